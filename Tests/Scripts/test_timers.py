@@ -24,11 +24,16 @@ class TimerTests(unittest.TestCase):
             for declaration in ["struct A: Service", "final class A: Sendable, Service", "extension A: Service"]:
                 self.assertEqual(found(body, declaration), [2], (declaration, body))
 
+    def test_a_node_loop_must_be_able_to_wait_for_a_write(self):
+        pace = "var pace: Pace { .state(every: pause, proposals) }"
+        self.assertEqual(found(f"{pace}\nreturn .onTimer", "struct A: NodeLoop"), [2])
+        self.assertEqual(found(f"{pace}\nreturn .onWrite", "struct A: NodeLoop"), [])
+
     def test_polling_a_mark_is_not_waiting(self):
-        self.assertEqual(found(f"{TICK}\nif StateMark(proposals).isCurrent {{}} // Rounds(every:)"), [2])
+        self.assertEqual(found(f"{TICK}\nif StateMark(proposals).isCurrent {{}} // .onWrite"), [2])
 
     def test_a_service_that_waits_and_other_types_pass(self):
-        for wait in ["var rounds = Rounds(every: pause, proposals)", "await mark.waitForChange()"]:
+        for wait in ["return .onWrite", "await mark.waitForChange()"]:
             self.assertEqual(found(f"{TICK}\n{wait}"), [], wait)
         self.assertEqual(found(TICK, "struct A: ServiceReader"), [])
 

@@ -42,22 +42,6 @@ import Testing
         try await late.value
     }
 
-    @Test func `a service without work gets its next round from a write, also from one during its round`() async {
-        let proposals = Proposals()
-        let service = Task {
-            var rounds = Rounds(every: .milliseconds(1), proposals)
-            var results = [await rounds.next(hasWork: true)]
-            proposals.applied([applied(1, term: 1)])
-            for _ in 0..<3 { results.append(await rounds.next(hasWork: false)) }
-            return results
-        }
-        #expect(await eventually { proposals.watching == 1 })
-        proposals.applied([applied(2, term: 1)])
-        #expect(await eventually { proposals.watching == 1 })
-        service.cancel()
-        #expect(await service.value == [true, true, true, false])
-    }
-
     @Test func `a mark is current until an entry is applied or its time is over`() async {
         let proposals = Proposals()
         let mark = StateMark(proposals, milliseconds: 3_600_000)

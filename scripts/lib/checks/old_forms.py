@@ -75,6 +75,14 @@ FORMS: list[OldForm] = [
     #
     # Loops and queues.
     OldForm(
+        r"\bRounds\(|\bvar hasWork\b|\bcancelWhenGracefulShutdown \{[^{}]*\bwhile (true|!Task\.isCancelled) \{\s*"
+        r"(do \{ try await Task\.sleep|guard await Clock\.tick)",
+        "make a service that repeats a round a `NodeLoop`",
+        "await cancelWhenGracefulShutdown { while true { do { try await Task.sleep(for: pause) } catch { return }",
+        "Sources/Daemon/",
+        {"Apps/GitSources/Controller/SourceCleaner.swift": "it sleeps for a day without a write, not for 30 s"},
+    ),
+    OldForm(
         r"\bvar waiters: \[\(?[^\]\n]*\bticket\b|\bFairQueue\(",
         "wait for one of a fixed number of slots with `FairSlots`",
         "var waiters: [(ticket: UInt64, continuation: CheckedContinuation<Bool, Never>)] = []",

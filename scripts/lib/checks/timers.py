@@ -33,9 +33,9 @@ EXCEPTIONS = {
     "Wiring/Bootstrap.swift": "a standalone node's address changes without a write",
     "Wiring/MetricsSampler.swift": "every node records its metrics",
 }
-SERVICE = re.compile(r"\b(struct|class|actor|extension) \w+[^{}]*[:,]\s*(ServiceLifecycle\.)?Service\b")
-TIMER = re.compile(r"\.sleep\(|\bClock\.tick\(")
-WAIT = re.compile(r"\bRounds\(|\.waitForChange\(|\.waitForIndex\(")
+SERVICE = re.compile(r"\b(struct|class|actor|extension) \w+[^{}]*[:,]\s*((ServiceLifecycle\.)?Service|NodeLoop)\b")
+TIMER = re.compile(r"\.sleep\(|\bClock\.tick\(|\bPace\b")
+WAIT = re.compile(r"\.onWrite\b|\.waitForChange\(|\.waitForIndex\(")
 
 
 def ticking(files: list[SwiftSource], exceptions: Mapping[str, str] = EXCEPTIONS) -> Iterator[Violation]:
@@ -50,6 +50,6 @@ def ticking(files: list[SwiftSource], exceptions: Mapping[str, str] = EXCEPTIONS
         unused.discard(name)
         if name not in exceptions:
             line = file.code.count("\n", 0, timer.start()) + 1
-            yield Violation(file.path, line, "a service without work must wait for a write; use `Rounds`")
+            yield Violation(file.path, line, "a service without work must wait for a write; use `NodeLoop`")
     for name in sorted(unused):
         yield Violation(DAEMON + name, 1, "needs no exception; remove it from timers.py")

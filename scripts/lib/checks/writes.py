@@ -83,7 +83,7 @@ FORBIDDEN = [
     ),
     Forbidden(
         serves_requests,
-        r"\.duty\(|\.leader\(term:|\bcore\.propose\(",
+        r"\.duty\(|\bvar duty\b|\.leader\(term:|\bcore\.propose\(",
         "code that serves a request writes for its caller: call `NodeBackend.write`",
     ),
 ]

@@ -3,13 +3,12 @@ internal import DaemonSupport
 package import Logging
 internal import Model
 package import Replication
-internal import ServiceLifecycle
 package import Store
 internal import Synchronization
 
 /// Stores the audit records that no command carries: those of sessions, images and refusals, and all of them below
 /// feature level 6.
-package final class ActRecorder: Service {
+package final class ActRecorder: NodeLoop {
     /// In one entry of the log.
     static let actsMax = 200
     /// From this many on, a second's refusals of one source become one record.
@@ -76,17 +75,16 @@ package final class ActRecorder: Service {
         acts.append(rest)
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown { [self] in
-            while true {
-                guard await Clock.tick(every: Self.interval) else {
-                    // A cancelled task cannot write the last records. Without a leader they would only delay the stop.
-                    if core.consensus.leaderlessMilliseconds == nil { await Task { await self.flush() }.value }
-                    return
-                }
-                await flush()
-            }
-        }
+    package var pace: Pace { .tick(Self.interval) }
+
+    package func round() async -> Wake {
+        await flush()
+        return .onTimer
+    }
+
+    package func finish() async {
+        // A cancelled task cannot write the last records. Without a leader they would only delay the stop.
+        if core.consensus.leaderlessMilliseconds == nil { await Task { await self.flush() }.value }
     }
 
     private func flush() async {

@@ -74,8 +74,7 @@ package struct MemoryTrimmer: Service {
             var schedule = TrimSchedule()
             var (looked, used) = (Clock.monotonic(), Self.processorMilliseconds())
             var specsDroppedAt: Int64 = looked
-            while !Task.isCancelled {
-                guard await Clock.tick(every: Self.interval) else { return }
+            while await Clock.tick(every: Self.interval) {
                 let (now, usedNow) = (Clock.monotonic(), Self.processorMilliseconds())
                 StateMachine.dropUnusedLargeSpecs()
                 if now - specsDroppedAt >= Self.specMilliseconds {

@@ -2,35 +2,32 @@
 internal import DaemonSupport
 package import Logging
 package import Model
-internal import ServiceLifecycle
+package import Replication
 
 /// Asks hubs again, once a day, what this node has kept of them. A node that has kept nothing asks nobody.
-package struct HubRenewer: Service {
+package struct HubRenewer: NodeLoop {
     static let ageMilliseconds: Int64 = 86_400_000
-    private static let interval = Duration.seconds(3_600)
 
     let catalogue: HubCatalogue
     package let log: Logger
+    private var tried: [String: Timestamp] = [:]
 
     package init(catalogue: HubCatalogue, log: Logger) {
         self.catalogue = catalogue
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var tried: [String: Timestamp] = [:]
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                let now = Clock.now()
-                tried = tried.filter { now - $0.value < Self.ageMilliseconds }
-                let kept = await catalogue.all()
-                for hub in Self.due(kept, now: now) where tried[hub] == nil {
-                    tried[hub] = now
-                    await renew(hub)
-                }
-            }
+    package var pace: Pace { .pause(.seconds(3_600)) }
+
+    package mutating func round() async -> Wake {
+        let now = Clock.now()
+        tried = tried.filter { now - $0.value < Self.ageMilliseconds }
+        let kept = await catalogue.all()
+        for hub in Self.due(kept, now: now) where tried[hub] == nil {
+            tried[hub] = now
+            await renew(hub)
         }
+        return .onTimer
     }
 
     /// Hubs with an answer that is a day old. Tokens are not kept: what was asked with one is left to its owner.

@@ -5,14 +5,12 @@ package import Model
 internal import Orchestrator
 package import Replication
 package import Secrets
-internal import ServiceLifecycle
 internal import Sessions
 package import Store
 internal import VolumeData
 
 /// Fills the volumes of this node with the files of models, from their hub or from another node, and checks them when asked.
-package struct WeightsKeeper: Service {
-    private static let interval = Duration.seconds(1)
+package struct WeightsKeeper: NodeLoop {
     private static let deadline = Duration.seconds(10)
     /// Models at the same time. A namespace that downloads none does not wait for the hubs of others.
     private static let limit: SharedLimit = SharedLimit(unreserved: 2, total: 16)
@@ -31,6 +29,8 @@ package struct WeightsKeeper: Service {
     package let volumes: any VolumeDriver
     let desk: WeightsDesk
     package let log: Logger
+    private var fills: [ObjectKey: WeightsWork] = [:]
+    private var checks: [ObjectKey: WeightsWork] = [:]
 
     package init(
         node: NodeID, core: CoreOwner, state: StateMachine, seal: ClusterSeal, calls: NodeCalls,
@@ -46,29 +46,18 @@ package struct WeightsKeeper: Service {
         self.log = log
     }
 
-    private struct Own {
-        var fills: [ObjectKey: WeightsWork] = [:]
-        var checks: [ObjectKey: WeightsWork] = [:]
+    package var pace: Pace { .state(every: .seconds(1), core.proposals) }
+
+    package func report(_ error: any Error) {
+        log.debug("cannot continue model downloads", metadata: ["reason": "\(failureText(error))"])
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var own = Own()
-            var rounds = Rounds(every: Self.interval, core.proposals)
-            while !Task.isCancelled {
-                var hasWork: Bool = true
-                do { hasWork = try await look(&own) } catch {
-                    log.debug("cannot continue model downloads", metadata: ["reason": "\(failureText(error))"])
-                }
-                guard await rounds.next(hasWork: hasWork) else { break }
-            }
-            for work in own.fills.values { await work.end() }
-            for work in own.checks.values { await work.end() }
-        }
+    package func finish() async {
+        for work in fills.values { await work.end() }
+        for work in checks.values { await work.end() }
     }
 
-    /// - Returns: false if this node has no model.
-    private func look(_ own: inout Own) async throws -> Bool {
+    package mutating func round() async throws -> Wake {
         let (mine, resting) = try await state.read { [node] view in
             let all = try view.weightsVolumes()
             let rows = all.filter { $0.node == node }
@@ -83,30 +72,30 @@ package struct WeightsKeeper: Service {
             }
             return (rows.filter { !moving.contains($0.key) }, resting)
         }
-        try await check(mine, &own.checks)
+        try await check(mine)
         let wanted = mine.filter { !$0.phase.isOver && $0.phase != .waiting }
-        for (key, work) in own.fills where !wanted.contains(work.row) {
+        for (key, work) in fills where !wanted.contains(work.row) {
             // The volume may be deleted next: nothing may be written any more.
             await work.end()
-            own.fills[key] = nil
+            fills[key] = nil
             desk.end(key)
         }
         for row in wanted {
-            if let work = own.fills[row.key] {
+            if let work = fills[row.key] {
                 guard let outcome = work.outcome else { continue }
                 if case .failure(let error) = outcome, error is CancellationError {
                     // Nothing is wrong with it: it begins again.
-                    own.fills[row.key] = nil
+                    fills[row.key] = nil
                 } else {
                     try await tell(outcome, of: row)
                 }
-            } else if Self.limit.allowsAnother(for: row.key.namespace, among: own.fills.keys.map(\.namespace)),
+            } else if Self.limit.allowsAnother(for: row.key.namespace, among: fills.keys.map(\.namespace)),
                 !resting.contains(row)
             {
-                own.fills[row.key] = begin(row)
+                fills[row.key] = begin(row)
             }
         }
-        return !mine.isEmpty || !own.checks.isEmpty
+        return mine.isEmpty && checks.isEmpty ? .onWrite : .onTimer
     }
 
     private func begin(_ row: WeightsVolumeRow) -> WeightsWork {
@@ -275,7 +264,7 @@ package struct WeightsKeeper: Service {
 
     // MARK: - Checking
 
-    private func check(_ mine: [WeightsVolumeRow], _ checks: inout [ObjectKey: WeightsWork]) async throws {
+    private mutating func check(_ mine: [WeightsVolumeRow]) async throws {
         let ready = mine.filter { $0.phase == .ready }
         desk.keep(only: Set(mine.map(\.key)))
         for (key, work) in checks where work.outcome != nil || !ready.contains(where: { $0.key == key }) {

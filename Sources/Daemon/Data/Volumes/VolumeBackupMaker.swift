@@ -49,38 +49,40 @@ package struct VolumeBackupMaker: Service {
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 group.addTask { await ScratchVolumes(volumes: volumes, log: log).removeLeftovers(unknownTo: state) }
-                var rounds = Rounds(every: Self.interval, core.proposals)
-                while !Task.isCancelled {
-                    var hasWork: Bool = true
-                    do {
-                        // A backup that runs now may delete files that the state still lists.
-                        let busy = backups.volumes
-                        let work = try await due()
-                        hasWork = work.mayBecomeDue
-                        for (row, files) in work.tests
-                        where !busy.contains(row.volume) && tests.begin([row.volume], reading: files) {
-                            group.addTask {
-                                await test(row, files)
-                                tests.end(row.volume)
-                            }
-                        }
-                        for rows in work.backups
-                        where rows.allSatisfy({ !busy.contains($0.volume) }) && backups.begin(rows.map(\.volume)) {
-                            let shared = SharedSnapshot(of: rows.map(\.volume), snapshots)
-                            for row in rows {
-                                group.addTask {
-                                    await make(row, shared)
-                                    await shared.leave(row.volume)
-                                    backups.end(row.volume)
-                                }
-                            }
-                        }
-                    } catch { log.debug("cannot check for due backups", metadata: ["reason": "\(error)"]) }
-                    guard await rounds.next(hasWork: hasWork) else { break }
+                await Pace.state(every: Self.interval, core.proposals).run(onError: report) {
+                    try await startDueWork(in: &group)
                 }
                 group.cancelAll()
             }
         }
+    }
+
+    private func report(_ error: any Error) {
+        log.debug("cannot check for due backups", metadata: ["reason": "\(error)"])
+    }
+
+    private func startDueWork(in group: inout DiscardingTaskGroup) async throws -> Wake {
+        // A backup that runs now may delete files that the state still lists.
+        let busy = backups.volumes
+        let work = try await due()
+        for (row, files) in work.tests where !busy.contains(row.volume) && tests.begin([row.volume], reading: files) {
+            group.addTask {
+                await test(row, files)
+                tests.end(row.volume)
+            }
+        }
+        for rows in work.backups
+        where rows.allSatisfy({ !busy.contains($0.volume) }) && backups.begin(rows.map(\.volume)) {
+            let shared = SharedSnapshot(of: rows.map(\.volume), snapshots)
+            for row in rows {
+                group.addTask {
+                    await make(row, shared)
+                    await shared.leave(row.volume)
+                    backups.end(row.volume)
+                }
+            }
+        }
+        return work.mayBecomeDue ? .onTimer : .onWrite
     }
 
     /// The volumes that have work of one kind, with the backups that this work reads.

@@ -4,13 +4,11 @@ package import Logging
 package import Model
 internal import Orchestrator
 package import Replication
-internal import ServiceLifecycle
 package import Store
 internal import Volumes
 
 /// Copies and deletes this node's data for volume moves. `VolumeMoveController` makes the leader's decisions.
-package struct VolumeMover: Service {
-    private static let interval = Duration.milliseconds(500)
+package struct VolumeMover: NodeLoop {
     /// So often it says how far a copy is.
     private static let progressInterval = Duration.seconds(3)
 
@@ -20,6 +18,9 @@ package struct VolumeMover: Service {
     package let stream: VolumeStream
     package let volumes: any VolumeDriver
     package let log: Logger
+    private var copies: [UInt64: VolumeCopy] = [:]
+    private var told: [UInt64: ContinuousClock.Instant] = [:]
+    private let deletions: CopyDeletions = CopyDeletions()
 
     package init(
         node: NodeID, core: CoreOwner, state: StateMachine, stream: VolumeStream, volumes: any VolumeDriver, log: Logger
@@ -32,36 +33,22 @@ package struct VolumeMover: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown { await work() }
+    package var pace: Pace { .state(every: .milliseconds(500), core.proposals) }
+
+    package func report(_ error: any Error) {
+        log.debug("cannot copy or delete data for volume moves", metadata: ["reason": "\(failureText(error))"])
+    }
+
+    package func finish() async {
+        for copy in copies.values { await copy.end() }
+        await deletions.end(except: [])
     }
 
     private func propose(_ step: StepVolumeMove) async throws {
         try await core.propose(step, as: .duty("volume moves"), log: log)
     }
 
-    private struct Own {
-        var copies: [UInt64: VolumeCopy] = [:]
-        var told: [UInt64: ContinuousClock.Instant] = [:]
-        let deletions: CopyDeletions = CopyDeletions()
-    }
-
-    private func work() async {
-        var own = Own()
-        var rounds = Rounds(every: Self.interval, core.proposals)
-        while !Task.isCancelled {
-            var hasWork: Bool = true
-            do { hasWork = try await look(&own) } catch {
-                log.debug("cannot copy or delete data for volume moves", metadata: ["reason": "\(failureText(error))"])
-            }
-            guard await rounds.next(hasWork: hasWork) else { break }
-        }
-        for copy in own.copies.values { await copy.end() }
-        await own.deletions.end(except: [])
-    }
-
-    /// - Returns: whether a move is in progress.
-    private func look(_ own: inout Own) async throws -> Bool {
+    package mutating func round() async throws -> Wake {
         let (moves, nodes, unused) = try await state.read { view in
             let moves = try view.volumeMoves().filter { !$0.phase.isOver }
             let unused = try moves.filter {
@@ -70,15 +57,15 @@ package struct VolumeMover: Service {
             return (moves, moves.isEmpty ? [] : try view.nodes(), Set(unused.map(\.id)))
         }
         let copying = Set(moves.filter { $0.phase == .copying || $0.phase == .finishing }.map(\.id))
-        for (id, copy) in own.copies where !copying.contains(id) {
+        for (id, copy) in copies where !copying.contains(id) {
             // What it wrote is deleted next, or in use: nothing may be written any more.
             await copy.end()
-            own.copies[id] = nil
-            own.told[id] = nil
+            copies[id] = nil
+            told[id] = nil
         }
-        await own.deletions.end(except: Set(moves.map(\.id)))
+        await deletions.end(except: Set(moves.map(\.id)))
         for move in moves {
-            if move.phase == .finishing, move.to == node, own.copies[move.id] == nil {
+            if move.phase == .finishing, move.to == node, copies[move.id] == nil {
                 try await propose(
                     move.step(
                         .cleaning,
@@ -91,37 +78,37 @@ package struct VolumeMover: Service {
             case .copy:
                 guard let source = nodes.first(where: { $0.id == move.from }) else { continue }
                 let copy =
-                    own.copies[move.id]
+                    copies[move.id]
                     ?? VolumeCopy(of: move.keys, size: move.totalBytes, from: source, stream, volumes)
-                own.copies[move.id] = copy
-                try await tell(of: copy, move, &own)
+                copies[move.id] = copy
+                try await tell(of: copy, move)
             case .finish:
-                own.copies[move.id]?.finish()
-                if let copy = own.copies[move.id] { try await tell(of: copy, move, &own) }
+                copies[move.id]?.finish()
+                if let copy = copies[move.id] { try await tell(of: copy, move) }
             case .delete:
                 // The move ends only after its deletion, so that cannot hit a later copy of the same volume.
-                let isDeleted: Bool = own.deletions.isDeleted(move.id, in: move.namespace) { await self.delete(move) }
+                let isDeleted = deletions.isDeleted(move.id, in: move.namespace) { [self] in await delete(move) }
                 if isDeleted { try await propose(move.step(move.reason == nil ? .done : .failed)) }
             case nil: break
             }
         }
-        return !moves.isEmpty
+        return moves.isEmpty ? .onWrite : .onTimer
     }
 
-    private func tell(of copy: VolumeCopy, _ move: VolumeMoveRow, _ own: inout Own) async throws {
+    private mutating func tell(of copy: VolumeCopy, _ move: VolumeMoveRow) async throws {
         let bytes = copy.bytes
-        let isDue = own.told[move.id].map { $0 + Self.progressInterval < ContinuousClock.now } ?? true
+        let isDue = told[move.id].map { $0 + Self.progressInterval < ContinuousClock.now } ?? true
         switch copy.state {
         case .finished: try await propose(move.step(.starting, copiedBytes: bytes))
         case .failed(let reason): try await propose(move.step(.cleaning, reason))
         case .copied where move.phase == .copying:
             // While a release is under way the answer is no.
             guard isDue else { return }
-            own.told[move.id] = ContinuousClock.now
+            told[move.id] = ContinuousClock.now
             try await propose(move.step(.finishing, copiedBytes: bytes))
         case .copying, .copied, .finishing:
             guard isDue, bytes > move.copiedBytes else { return }
-            own.told[move.id] = ContinuousClock.now
+            told[move.id] = ContinuousClock.now
             try await propose(move.step(move.phase, copiedBytes: bytes))
         }
     }

@@ -3,7 +3,6 @@ internal import DaemonSupport
 package import Logging
 package import Model
 package import Replication
-internal import ServiceLifecycle
 internal import Sessions
 internal import Store
 internal import Synchronization
@@ -13,8 +12,7 @@ internal import Volumes
 ///
 /// The files are complete on disk before the state names this node. A restore that fails or crashes leaves the state as it was,
 /// and its files are deleted.
-package final class VolumeRestorer: Service {
-    private static let interval = Duration.seconds(1)
+package final class VolumeRestorer: NodeLoop {
     private static let deadline = Duration.seconds(15)
     /// A restore first looks for its backup. One that has not started here after this long never will.
     private static let startMillisecondsMax: Int64 = 180_000
@@ -28,6 +26,7 @@ package final class VolumeRestorer: Service {
     private let claimed = Mutex<Set<ObjectKey>>([])
     /// The volumes whose directories have restored files without a confirmed commit.
     private let uncommitted: Mutex<[ObjectKey: RestoredFiles]> = Mutex([:])
+    private let hasListedCopies: Atomic<Bool> = Atomic(false)
 
     private struct RestoredFiles: Sendable {
         /// Nil below feature level 7.
@@ -211,25 +210,20 @@ package final class VolumeRestorer: Service {
 
     // MARK: - Housekeeping
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown { [self] in
-            var hasListed = false
-            var rounds = Rounds(every: Self.interval, core.proposals)
-            while !Task.isCancelled {
-                var hasWork: Bool = true
-                do {
-                    if core.isConfirmed.withLock({ $0 }), try await core.state.read({ try $0.meta().level >= .level6 })
-                    {
-                        let isBusy: Bool = try await tidy()
-                        if !hasListed { try await reportUnknownCopies() }
-                        (hasListed, hasWork) = (true, isBusy)
-                    }
-                } catch {
-                    log.debug("cannot check for old copies of volumes", metadata: ["reason": "\(failureText(error))"])
-                }
-                guard await rounds.next(hasWork: hasWork) else { return }
-            }
+    package var pace: Pace { .state(every: .seconds(1), core.proposals) }
+
+    package func report(_ error: any Error) {
+        log.debug("cannot check for old copies of volumes", metadata: ["reason": "\(failureText(error))"])
+    }
+
+    package func round() async throws -> Wake {
+        guard core.isConfirmed.withLock({ $0 }), try await core.state.read({ try $0.meta().level >= .level6 }) else {
+            return .onTimer
         }
+        let isBusy = try await tidy()
+        if !hasListedCopies.load(ordering: .relaxed) { try await reportUnknownCopies() }
+        hasListedCopies.store(true, ordering: .relaxed)
+        return isBusy ? .onTimer : .onWrite
     }
 
     /// - Returns: whether this node has restores or old copies to attend to.

@@ -4,15 +4,15 @@ package import Images
 package import Logging
 package import Model
 package import Replication
-internal import ServiceLifecycle
 internal import Store
 
 /// Raises and ends the alert for this node's own disk. It runs on every node.
-package struct DiskWatcher: Service {
+package struct DiskWatcher: NodeLoop {
     private let node: NodeID
     private let core: CoreOwner
     private let disk: NodeDisk
     private let log: Logger
+    private var filling: DiskFilling = DiskFilling()
 
     package init(node: NodeID, core: CoreOwner, disk: NodeDisk, log: Logger) {
         self.node = node
@@ -21,25 +21,22 @@ package struct DiskWatcher: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var filling = DiskFilling()
-            while true {
-                guard await Clock.tick(every: AlertWatcher.interval) else { return }
-                do { try await look(&filling) } catch {
-                    log.debug("cannot evaluate the disk's alert rule", metadata: ["error": "\(error)"])
-                }
-            }
-        }
+    package var pace: Pace { .tick(AlertWatcher.interval) }
+
+    package func report(_ error: any Error) {
+        log.debug("cannot evaluate the disk's alert rule", metadata: ["error": "\(error)"])
     }
 
-    private func look(_ filling: inout DiskFilling) async throws {
-        let (level, name, known, off) = try await core.state.read { view in
+    package mutating func round() async throws -> Wake {
+        let (level, name, known, off) = try await core.state.read { [node] view in
             (try view.meta().level, try view.node(node)?.name, try view.alerts(), try view.alertRulesOff())
         }
-        guard level >= .level5, let name, let room = disk.room, !off.contains(DiskFilling.rule) else { return }
+        guard level >= .level5, let name, let room = disk.room, !off.contains(DiskFilling.rule) else { return .onTimer }
         let lasting = known.first { $0.alert.rule == DiskFilling.rule && $0.alert.name == name && $0.endedAt == nil }
-        guard let change = filling.next(room, node: name, known: lasting?.alert, now: Clock.now()) else { return }
+        guard let change = filling.next(room, node: name, known: lasting?.alert, now: Clock.now()) else {
+            return .onTimer
+        }
         try await core.propose(.changeAlerts(change), as: .duty("disk alert"), deadline: .seconds(5))
+        return .onTimer
     }
 }

@@ -3,7 +3,6 @@ package import ContainerRuntime
 package import Logging
 package import Model
 package import Replication
-internal import ServiceLifecycle
 internal import Store
 
 /// A runtime whose logs can be read from their ends.
@@ -16,7 +15,7 @@ package protocol LogTailing: Sendable {
 extension ContainerdRuntime: LogTailing {}
 
 /// Gives a neighbour what the tasks of this node wrote last, a little at a time, and clears away what is kept here for others.
-package struct LogCopying: Service {
+package struct LogCopying: NodeLoop {
     /// Between two looks: what is written after the last one is lost with the node.
     package static let interval = Duration.seconds(10)
     private static let looksBeforeClearing = 6
@@ -33,6 +32,8 @@ package struct LogCopying: Service {
     package let runtime: any LogTailing
     package let copies: LogCopies
     package let log: Logger
+    private var progress: Progress = Progress()
+    private var looks: Int = 0
 
     package init(core: CoreOwner, calls: NodeCalls, runtime: any LogTailing, copies: LogCopies, log: Logger) {
         self.core = core
@@ -54,20 +55,17 @@ package struct LogCopying: Service {
         var restsUntil = ContinuousClock.now
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var progress = Progress(), looks = 0
-            while !Task.isCancelled {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                await refresh(&progress)
-                await send(&progress)
-                looks += 1
-                if looks % Self.looksBeforeClearing == 0 { await clear() }
-            }
-        }
+    package var pace: Pace { .pause(Self.interval) }
+
+    package mutating func round() async -> Wake {
+        await refresh()
+        await send()
+        looks += 1
+        if looks % Self.looksBeforeClearing == 0 { await clear() }
+        return .onTimer
     }
 
-    private func refresh(_ progress: inout Progress) async {
+    private mutating func refresh() async {
         let index = core.proposals.appliedIndex, own = calls.own
         guard index != progress.index,
             // Without the state, what it said last will do.
@@ -90,7 +88,7 @@ package struct LogCopying: Service {
         return (running + tasks.filter { $0.endedAt != nil }.suffix(tasksMax - running.count)).map(\.id)
     }
 
-    private func send(_ progress: inout Progress) async {
+    private mutating func send() async {
         guard let keeper = progress.keeper, progress.restsUntil <= .now else { return }
         var left = progress.tasks.count
         for _ in 0..<Self.callsMax where left > 0 {

@@ -2,13 +2,10 @@
 internal import DaemonSupport
 package import Logging
 internal import Model
-internal import ServiceLifecycle
+package import Replication
 
 /// Makes room on a disk that fills, as long as the node runs.
-package struct ImageCleaner: Service {
-    /// Between two looks.
-    package static let interval = Duration.seconds(60)
-
+package struct ImageCleaner: NodeLoop {
     package let disk: NodeDisk
     package let log: Logger
 
@@ -17,16 +14,15 @@ package struct ImageCleaner: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            while !Task.isCancelled {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                guard let room = disk.room else { continue }
-                do { try await clean(room, now: Clock.now()) } catch {
-                    log.warning("cannot check for unused images", metadata: ["reason": "\(reason(for: error).message)"])
-                }
-            }
-        }
+    package var pace: Pace { .pause(.seconds(60)) }
+
+    package func report(_ error: any Error) {
+        log.warning("cannot check for unused images", metadata: ["reason": "\(reason(for: error).message)"])
+    }
+
+    package func round() async throws -> Wake {
+        if let room = disk.room { try await clean(room, now: Clock.now()) }
+        return .onTimer
     }
 
     func clean(_ room: DiskRoom, now: Timestamp) async throws {

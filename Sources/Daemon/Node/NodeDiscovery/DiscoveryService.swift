@@ -6,12 +6,11 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import Logging
 internal import Model
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 internal import Store
 
 /// Applies the discovery settings on this node: it answers mDNS, and takes its labels from the metadata service.
-package actor DiscoveryService: Service {
+package actor DiscoveryService: NodeLoop {
     private let backend: NodeBackend
     private var responder: MDNSResponder?
     private var status: DiscoveryStatus = DiscoveryStatus()
@@ -21,23 +20,20 @@ package actor DiscoveryService: Service {
 
     package init(backend: NodeBackend) { self.backend = backend }
 
-    package func run() async throws {
-        await Authority.duty("node discovery").performUntilShutdown { await self.follow() }
-        responder?.stop()
+    package nonisolated var pace: Pace { .state(every: .seconds(2), backend.core.proposals) }
+    package nonisolated var duty: StaticString? { "node discovery" }
+
+    package nonisolated func report(_ error: any Error) {
+        backend.log.debug("cannot apply the discovery settings", metadata: ["error": "\(failureText(error))"])
     }
 
-    private func follow() async {
-        var rounds = Rounds(every: .seconds(2), backend.core.proposals)
-        while !Task.isCancelled {
-            var hasWork: Bool = true
-            do {
-                let settings = try await backend.state.read { try $0.get(DiscoverySettings.record) }
-                if let settings { try await apply(settings) } else { hasWork = false }
-            } catch {
-                backend.log.debug("cannot apply the discovery settings", metadata: ["error": "\(failureText(error))"])
-            }
-            guard await rounds.next(hasWork: hasWork) else { return }
-        }
+    package func finish() async { responder?.stop() }
+
+    package func round() async throws -> Wake {
+        let settings = try await backend.state.read { try $0.get(DiscoverySettings.record) }
+        guard let settings else { return .onWrite }
+        try await apply(settings)
+        return .onTimer
     }
 
     private func apply(_ settings: StoredRecord<NoKey, DiscoverySettings>) async throws {

@@ -5,11 +5,10 @@ package import Model
 internal import NodeMetrics
 internal import Orchestrator
 package import Replication
-internal import ServiceLifecycle
 package import Store
 
 /// Writes down what is asked of this node's web proxy, and who answered.
-package struct RequestLogger: Service {
+package struct RequestLogger: NodeLoop {
     /// The pipe they come by holds some thousands.
     private static let interval = Duration.milliseconds(200)
     private static let busyInterval = Duration.milliseconds(100)
@@ -20,6 +19,8 @@ package struct RequestLogger: Service {
     package let requests: RequestLog
     package let traces: TraceQueue
     package let log: Logger
+    private var fault: String?
+    private var routesCheckAt: Int64 = 0
 
     package init(
         core: CoreOwner, networking: any Networking, requests: RequestLog, traces: TraceQueue, log: Logger
@@ -32,52 +33,45 @@ package struct RequestLogger: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var fault: String?, pause = Self.interval
-            var checkAt: Int64 = 0
-            while await Clock.tick(every: pause) {
-                if pause == Self.interval, Clock.monotonic() >= checkAt, await waitForRoutes() {
-                    checkAt = Clock.monotonic() + 60_000
-                }
-                let found = await networking.webRequests(now: Clock.now())
-                pause = found.isEmpty ? Self.interval : Self.busyInterval
-                guard !found.isEmpty else { continue }
-                var why: String?
-                do {
-                    let (records, versions) = try await state.read { view in
-                        var versions: [WebAddress: UInt64] = [:]
-                        for route in Self.routes(of: found) { versions[route] = try view.webRoute(route)?.version }
-                        return (try Self.records(found, view), versions)
-                    }
-                    requests.recent.add(records, versions: versions)
-                    if traces.isWanted { traces.add(records.compactMap { RouteSpan.make($0) }) }
-                    try await Thread.value { [requests] in
-                        Result { () throws(DiskFailure) in try requests.append(records) }
-                    }.get()
-                } catch is CancellationError { return } catch { why = "\(error)" }
-                // Said once, however many are lost.
-                if let why, why != fault {
-                    log.warning("cannot write the request log", metadata: ["reason": "\(why)"])
-                } else if why == nil, fault != nil {
-                    log.notice("writing the request log again")
-                }
-                fault = why
-            }
+    package var pace: Pace { .state(every: Self.interval, proposals) }
+
+    package mutating func round() async -> Wake {
+        while await recordRequests(), await Clock.tick(every: Self.busyInterval) {}
+        guard Clock.monotonic() >= routesCheckAt else { return .onTimer }
+        if let routes = try? await state.read({ try $0.webRoutes().map(\.address) }) {
+            requests.recent.keep(only: Set(routes))
+            // The wait for a write has a limit, so a later round finds the last requests of a deleted route.
+            if routes.isEmpty { return .onWrite }
         }
+        routesCheckAt = Clock.monotonic() + 60_000
+        return .onTimer
     }
 
-    /// Without routes, waits for a write or for the fallback timer. That timer finds the last requests of a deleted route.
-    /// It first drops the recent requests of deleted routes.
-    /// - Returns: true, without waiting, if there are routes.
-    private func waitForRoutes() async -> Bool {
-        var rounds = Rounds(every: Self.interval, proposals)
-        let routes: [WebAddress]? = try? await state.read { view in try view.webRoutes().map { $0.address } }
-        guard let routes else { return true }
-        requests.recent.keep(only: Set(routes))
-        guard routes.isEmpty else { return true }
-        _ = await rounds.next(hasWork: false)
-        return false
+    /// - Returns: whether there were requests.
+    private mutating func recordRequests() async -> Bool {
+        let found = await networking.webRequests(now: Clock.now())
+        guard !found.isEmpty else { return false }
+        var why: String?
+        do {
+            let (records, versions) = try await state.read { view in
+                var versions: [WebAddress: UInt64] = [:]
+                for route in Self.routes(of: found) { versions[route] = try view.webRoute(route)?.version }
+                return (try Self.records(found, view), versions)
+            }
+            requests.recent.add(records, versions: versions)
+            if traces.isWanted { traces.add(records.compactMap { RouteSpan.make($0) }) }
+            try await Thread.value { [requests] in
+                Result { () throws(DiskFailure) in try requests.append(records) }
+            }.get()
+        } catch is CancellationError { return false } catch { why = "\(error)" }
+        // Said once, however many are lost.
+        if let why, why != fault {
+            log.warning("cannot write the request log", metadata: ["reason": "\(why)"])
+        } else if why == nil, fault != nil {
+            log.notice("writing the request log again")
+        }
+        fault = why
+        return true
     }
 
     /// Compares before it hashes, because most requests have the route of the one before.

@@ -4,50 +4,41 @@ internal import DaemonSupport
 package import Logging
 internal import Model
 internal import Orchestrator
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 internal import Store
 
 /// Wakes services that sleep when this node's web proxy holds a request for them.
-package struct WebWaker: Service {
-    private static let interval = Duration.milliseconds(250)
-
+package struct WebWaker: NodeLoop {
     let backend: NodeBackend
     package let log: Logger
+    private var known: (index: UInt64, sleepers: [WebAddress: [SleepingService]]) = (0, [:])
+    private var refused: Set<SleepingService> = []
 
     package init(backend: NodeBackend, log: Logger) {
         self.backend = backend
         self.log = log
     }
 
-    package func run() async throws {
-        await Authority.duty("waking idle services").performUntilShutdown {
-            var known: (index: UInt64, sleepers: [WebAddress: [SleepingService]]) = (0, [:])
-            var refused: Set<SleepingService> = []
-            var rounds = Rounds(every: Self.interval, backend.core.proposals)
-            while await rounds.next(
-                hasWork: !known.sleepers.isEmpty || known.index != backend.core.proposals.appliedIndex)
-            {
-                let index = backend.core.proposals.appliedIndex
-                if index != known.index {
-                    guard let sleepers = try? await backend.state.read({ try Self.sleepers($0) }) else { continue }
-                    known = (index, sleepers)
-                }
-                guard !known.sleepers.isEmpty else { continue }
-                let asked = Set(await backend.effects.networking.webRoutesAsked().flatMap { known.sleepers[$0] ?? [] })
-                refused.formIntersection(asked)
-                for service in asked {
-                    do { try await wake(service) } catch {
-                        // It is tried again for as long as somebody waits.
-                        if refused.insert(service).inserted {
-                            log.warning(
-                                "cannot wake an idle service for an incoming request",
-                                metadata: ["app": "\(service.app)", "reason": "\(failureText(error))"])
-                        }
-                    }
+    package var pace: Pace { .state(every: .milliseconds(250), backend.core.proposals) }
+    package var duty: StaticString? { "waking idle services" }
+
+    package mutating func round() async throws -> Wake {
+        let index = backend.core.proposals.appliedIndex
+        if index != known.index { known = (index, try await backend.state.read { try Self.sleepers($0) }) }
+        if known.sleepers.isEmpty { return index == backend.core.proposals.appliedIndex ? .onWrite : .onTimer }
+        let asked = Set(await backend.effects.networking.webRoutesAsked().flatMap { known.sleepers[$0] ?? [] })
+        refused.formIntersection(asked)
+        for service in asked {
+            do { try await wake(service) } catch {
+                // It is tried again for as long as somebody waits.
+                if refused.insert(service).inserted {
+                    log.warning(
+                        "cannot wake an idle service for an incoming request",
+                        metadata: ["app": "\(service.app)", "reason": "\(failureText(error))"])
                 }
             }
         }
+        return .onTimer
     }
 
     private func wake(_ service: SleepingService) async throws {

@@ -4,13 +4,11 @@ internal import FoundationEssentials
 package import Logging
 internal import Model
 internal import Programs
-internal import ServiceLifecycle
 
 /// Vouches for a node that is alone and serves the API over TLS, and renews its certificate.
 ///
 /// It lies in `listen/` of the data directory. `cluster init` makes it the cluster's authority, so that clients go on believing the node.
-package struct LoneAuthority: Service {
-    private static let interval = Duration.seconds(3_600)
+package struct LoneAuthority: NodeLoop {
     private static let renewalSeconds = TimeInterval(CertificateAuthority.nodeDays / 2) * 86_400
 
     package let authority: CertificateAuthority
@@ -64,17 +62,18 @@ package struct LoneAuthority: Service {
         if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                guard certificates.current.expiry < Date() + Self.renewalSeconds else { continue }
-                do {
-                    try Self.issue(by: authority, to: subject, in: files)
-                    try await certificates.reload()
-                } catch { log.warning("cannot renew the API certificate", metadata: ["error": "\(error)"]) }
-            }
+    package var pace: Pace { .pause(.seconds(3_600)) }
+
+    package func report(_ error: any Error) {
+        log.warning("cannot renew the API certificate", metadata: ["error": "\(error)"])
+    }
+
+    package func round() async throws -> Wake {
+        if certificates.current.expiry < Date() + Self.renewalSeconds {
+            try Self.issue(by: authority, to: subject, in: files)
+            try await certificates.reload()
         }
+        return .onTimer
     }
 
     private static func place(in dataDirectory: String) -> ClusterFiles {

@@ -69,7 +69,7 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
         let window = UInt64(environment.limits.snapshotWindow * SnapshotChunk.bytesMax)
         var sent = offset
         var acknowledged = offset
-        var pace = Pace(bytesPerSecond: environment.limits.snapshotBytesPerSecond)
+        var pace = SendRate(bytesPerSecond: environment.limits.snapshotBytesPerSecond)
         while true {
             while sent < total, sent - acknowledged < window {
                 if let error = over.withLock({ $0 }) { throw error }
@@ -159,7 +159,7 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
 }
 
 /// Spreads bytes over time.
-private struct Pace {
+private struct SendRate {
     let bytesPerSecond: Int
     private var free = ContinuousClock.now
 

@@ -111,10 +111,10 @@ package final class StandbyService: Service {
 
     /// Also wakes the service at the start, for the copies and frozen containers of an earlier daemon.
     private func wakeAfterWrites() async {
-        var rounds = Rounds(every: .seconds(1), backend.core.proposals)
-        repeat {
+        await Pace.state(every: .seconds(1), backend.core.proposals).run {
             host.fence.wakes.continuation.yield()
-        } while await rounds.next(hasWork: false)
+            return .onWrite
+        }
     }
 
     /// An error counts as work, so that the loops report it.

@@ -3,11 +3,10 @@ internal import DaemonSupport
 package import Logging
 package import Model
 package import Replication
-internal import ServiceLifecycle
 package import Store
 
 /// Looks at the directories of this node's volumes, so that the cluster learns of lost and returned data that nothing uses.
-package struct VolumeWatcher: Service {
+package struct VolumeWatcher: NodeLoop {
     private static let interval: Duration = .seconds(2)
     /// A container's start waits for a report.
     private static let deadline: Duration = .seconds(2)
@@ -31,26 +30,15 @@ package struct VolumeWatcher: Service {
         }
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var rounds = Rounds(every: Self.interval, core.proposals)
-            while !Task.isCancelled {
-                let start: ContinuousClock.Instant = .now
-                var hasWork: Bool = true
-                do { hasWork = try await checkAll() } catch {
-                    log.debug("cannot check the volumes", metadata: ["reason": "\(failureText(error))"])
-                }
-                // With many volumes, the checks take at most a twentieth of the time.
-                let pause: Duration = min(.seconds(60), (ContinuousClock.now - start) * 20)
-                if pause > Self.interval / 2 { try? await Task.sleep(for: pause) }
-                guard await rounds.next(hasWork: hasWork) else { return }
-            }
-        }
+    package var pace: Pace { .state(every: Self.interval, core.proposals) }
+
+    package func report(_ error: any Error) {
+        log.debug("cannot check the volumes", metadata: ["reason": "\(failureText(error))"])
     }
 
-    /// - Returns: false if this node has no volumes.
-    private func checkAll() async throws -> Bool {
-        guard core.isConfirmed.withLock({ $0 }) else { return true }
+    package func round() async throws -> Wake {
+        guard core.isConfirmed.withLock({ $0 }) else { return .onTimer }
+        let start = ContinuousClock.now
         let own: [VolumeRow] = try await core.state.read { [node] in try $0.volumes(on: node) }
         for volume in own where !volume.deleting {
             try Task.checkCancellation()
@@ -61,7 +49,10 @@ package struct VolumeWatcher: Service {
                     "cannot check a volume", metadata: ["volume": "\(volume.key)", "reason": "\(failureText(error))"])
             }
         }
-        return !own.isEmpty
+        // With many volumes, the checks take at most a twentieth of the time.
+        let pause: Duration = min(.seconds(60), (ContinuousClock.now - start) * 20)
+        if pause > Self.interval / 2 { try? await Task.sleep(for: pause) }
+        return own.isEmpty ? .onWrite : .onTimer
     }
 
     /// `ensure` labels and reports. It would also create the directory of a volume that nothing has used yet.

@@ -12,8 +12,6 @@ internal import Synchronization
 
 /// Has what this node's tasks write sent to the cluster's log targets, each by itself: one that is away holds up no other.
 package final class LogShipping: Service {
-    private static let interval = Duration.seconds(1)
-
     private let desk: LogTargetDesk
     private let proposals: Proposals
     private let runtime: any LogPaging
@@ -40,8 +38,7 @@ package final class LogShipping: Service {
         }
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { group in
-                var rounds = Rounds(every: Self.interval, proposals)
-                while !Task.isCancelled {
+                await Pace.state(every: .seconds(1), proposals).run {
                     let found: [LogTargetRow]? = await targets()
                     let targets: [LogTargetRow] = found ?? []
                     desk.traces.want(targets.contains(where: \.isForTraces))
@@ -52,7 +49,7 @@ package final class LogShipping: Service {
                             _ = running.withLock { $0.remove(name) }
                         }
                     }
-                    guard await rounds.next(hasWork: found?.isEmpty != true) else { return }
+                    return found?.isEmpty == true ? .onWrite : .onTimer
                 }
             }
         }

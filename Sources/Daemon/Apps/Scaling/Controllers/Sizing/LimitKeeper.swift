@@ -5,14 +5,13 @@ internal import ContainerRuntime
 internal import DaemonSupport
 internal import Logging
 internal import Model
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 internal import Store
 
 /// Gives the running containers of this node the limits of their spec after an in-place resize.
 ///
 /// It compares the spec with the cgroup, so it needs no leader and catches up after a restart of the daemon.
-package struct LimitKeeper: Service {
+package struct LimitKeeper: NodeLoop {
     private struct Goal: Hashable {
         var task: TaskID
         var container: ContainerID
@@ -29,6 +28,8 @@ package struct LimitKeeper: Service {
 
     private let backend: NodeBackend
     private let runtime: ContainerdRuntime
+    private var reached: Set<Goal> = []
+    private var failed: [Goal: Failure] = [:]
 
     /// Nil for a node with the simulated runtime, which has no cgroups.
     package init?(backend: NodeBackend) {
@@ -37,45 +38,34 @@ package struct LimitKeeper: Service {
         self.runtime = runtime
     }
 
-    package func run() async throws {
-        await Authority.duty("resource limits").performUntilShutdown {
-            var reached: Set<Goal> = []
-            var failed: [Goal: Failure] = [:]
-            var hasWork: Bool = true
-            var rounds = Rounds(every: .seconds(1), backend.core.proposals)
-            while await rounds.next(hasWork: hasWork) {
-                hasWork = true
-                let found: (goals: Set<Goal>, stored: ResizeFailures)?
-                do { found = try await read() } catch { continue }
-                guard let (goals, stored) = found else {
-                    hasWork = false
-                    continue
-                }
-                reached.formIntersection(goals)
-                failed = failed.filter { goals.contains($0.key) }
-                for goal in goals.subtracting(reached) where Clock.monotonic() >= failed[goal]?.retryAt ?? .min {
-                    let reason: String? = await apply(goal)
-                    if Task.isCancelled { return }
-                    guard let reason else {
-                        reached.insert(goal)
-                        failed[goal] = nil
-                        continue
-                    }
-                    if failed[goal] == nil {
-                        backend.log.warning(
-                            "cannot resize a container, will retry",
-                            metadata: ["container": "\(goal.container)", "error": "\(reason)"])
-                    }
-                    failed[goal] = Failure(
-                        reason: failed[goal]?.reason ?? reason, retryAt: Clock.monotonic() + Self.retryMilliseconds)
-                }
-                let failures: ResizeFailures = ResizeFailures(
-                    failed.map { ResizeFailures.Entry(task: $0.key.task, reason: $0.value.reason) })
-                hasWork = !failed.isEmpty || failures != stored
-                // Without a leader this fails, and the next round tries again.
-                if failures != stored { _ = try? await backend.write(failures.change(for: backend.identity.id)) }
+    package var pace: Pace { .state(every: .seconds(1), backend.core.proposals) }
+    package var duty: StaticString? { "resource limits" }
+
+    package mutating func round() async throws -> Wake {
+        guard let (goals, stored) = try await read() else { return .onWrite }
+        reached.formIntersection(goals)
+        failed = failed.filter { goals.contains($0.key) }
+        for goal in goals.subtracting(reached) where Clock.monotonic() >= failed[goal]?.retryAt ?? .min {
+            let reason: String? = await apply(goal)
+            if Task.isCancelled { return .onTimer }
+            guard let reason else {
+                reached.insert(goal)
+                failed[goal] = nil
+                continue
             }
+            if failed[goal] == nil {
+                backend.log.warning(
+                    "cannot resize a container, will retry",
+                    metadata: ["container": "\(goal.container)", "error": "\(reason)"])
+            }
+            failed[goal] = Failure(
+                reason: failed[goal]?.reason ?? reason, retryAt: Clock.monotonic() + Self.retryMilliseconds)
         }
+        let failures = ResizeFailures(
+            failed.map { ResizeFailures.Entry(task: $0.key.task, reason: $0.value.reason) })
+        // Without a leader this fails, and the next round tries again.
+        if failures != stored { _ = try await backend.write(failures.change(for: backend.identity.id)) }
+        return failed.isEmpty && failures == stored ? .onWrite : .onTimer
     }
 
     /// - Returns: why the container does not have the limits; nil when it has them.
