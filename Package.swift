@@ -105,7 +105,7 @@ let targets: [Target] = [
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
         uses: "Builds CSocketMount DockerReading Crypto GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
-    module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
+    module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "AppManagement FleetLink"),
 
     // Features that deploy and scale apps.
     module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ClusterAdmin Findings ModelWeights"),
@@ -115,14 +115,15 @@ let targets: [Target] = [
     module("AutomationPlan", "Daemon/Apps/Automation/Plan", uses: "StandbyPlan"),
     module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "AppManagement SizingPlan Telemetry"),
     module(
-        "CustomResources", "Daemon/Apps/Resources/Controller", [.loose], uses: "AppManagement FeatureAPI ResourcePlan"),
-    module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "AppManagement FeatureAPI FleetProtocol Telemetry"),
+        "CustomResources", "Daemon/Apps/Resources/Controller", [.loose],
+        uses: "Backend FeatureAPI Findings ResourcePlan"),
+    module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "ClusterAdmin FeatureAPI FleetProtocol Telemetry"),
     module("Builds", "Daemon/Apps/Builds", [.loose], uses: "AppManagement FeatureAPI"),
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
     module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),
     module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "FeatureAPI VolumeData"),
-    module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),
+    module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AppManagement AutomationPlan Standby"),
 
     // Features that keep data.
     module("VolumeDelta", "Daemon/Data/Volumes/Delta", [.optimized, .loose], uses: "Workers Crypto"),
@@ -135,7 +136,7 @@ let targets: [Target] = [
     module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "StandbyPlan VolumeData"),
     module(
         "Databases", "Daemon/Data/Databases/Operator", [.loose],
-        uses: "CReplica CustomResources DatabasePlan VolumeData"),
+        uses: "AppManagement CReplica CustomResources DatabasePlan"),
     module(
         "ClusterBackups", "Daemon/Data/ClusterBackups", [.loose],
         uses: "Databases OfflineTools ProjectDeploys StandbyPlan"),
