@@ -76,7 +76,7 @@ struct BuildShareTests {
             for namespace in ["team", "shop"] {
                 let service = ServiceSpec(name: "web", image: "web:1")
                 let spec = AppSpec(key: ObjectKey(namespace: namespace, name: "web"), services: [service])
-                _ = try await node.backend.chooseImages(of: spec, pull: [:]) { _ in
+                _ = try await ImageChoice(node.backend).chooseImages(of: spec, pull: [:]) { _ in
                     shares.update { $0.append(HTTPClient.share) }
                     return nil
                 }

@@ -155,14 +155,14 @@ import Testing
             let backend = server.node.backend
             var deployer = Deployer(backend)
             deployer.resolve = { name in
-                var image = try await backend.resolve(name)
+                var image = try await ImageChoice(backend).resolve(name)
                 image.volumes = ["/cache"]
                 return image
             }
             let named = service("shop") { $0.mounts = [MountSpec(source: .volume("shop-data"), target: "/data")] }
             // As version 0.3.0 stored it.
             var old = named
-            old.imageDigest = try await backend.resolve(old.image).digest
+            old.imageDigest = try await ImageChoice(backend).resolve(old.image).digest
             old.mounts.append(MountSpec(source: .volume("shop-cache"), target: "/cache"))
             try await server.node.write(.putApp(PutApp(spec: AppSpec(key: Self.shop, services: [old]))))
 

@@ -5,6 +5,7 @@ import Testing
 
 @testable import AppManagement
 @testable import Backend
+@testable import Daemon
 
 /// When the operation of a deploy may end.
 @Suite struct NodeProgressTests {
@@ -37,12 +38,14 @@ import Testing
         #expect(down.waitsFor == nil && down.warnings.count == 1)
     }
 
-    @Test func aNodeConfirmsEachChangeOnlyOnce() {
-        let checks = ReleaseChecks(), (a, b) = (NodeID("a"), NodeID("b"))
-        checks.confirm(7, by: [a])
-        #expect(checks.confirm(7, by: [b]) == [a, b])
-        #expect(checks.confirm(8).isEmpty)
-        for index in UInt64(9)...300 { checks.confirm(index, by: [a]) }
-        #expect(checks.confirm(7).isEmpty)
+    @Test func aNodeConfirmsEachChangeOnlyOnce() async throws {
+        try await withSimulatedNode { node in
+            let operations = node.features.operations, (a, b) = (NodeID("a"), NodeID("b"))
+            operations.confirm(7, by: [a])
+            #expect(operations.confirm(7, by: [b]) == [a, b])
+            #expect(operations.confirm(8).isEmpty)
+            for index in UInt64(9)...300 { operations.confirm(index, by: [a]) }
+            #expect(operations.confirm(7).isEmpty)
+        }
     }
 }

@@ -4,7 +4,6 @@ import FeatureAPI
 import Foundation
 import HTTPAPI
 import Model
-import ModelWeights
 import Orchestrator
 import Raft
 import TestSupport
@@ -23,6 +22,7 @@ import VolumeData
 @testable import DockerWriting
 @testable import FleetLink
 @testable import GitSources
+@testable import ModelWeights
 @testable import NodeDiscovery
 @testable import OIDCLogin
 @testable import OIDCPlan

@@ -73,7 +73,7 @@ import Testing
             func deploy(_ app: String, mounting volume: String? = nil) async throws {
                 var deployer = Deployer(backend)
                 deployer.resolve = { name in
-                    var image = try await backend.resolve(name)
+                    var image = try await ImageChoice(backend).resolve(name)
                     image.volumes = ["/data"]
                     return image
                 }

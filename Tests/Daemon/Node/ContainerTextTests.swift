@@ -7,6 +7,7 @@ import Testing
 
 @testable import AppManagement
 @testable import Backend
+@testable import Daemon
 
 /// The texts of containers that reach the API, on a simulated node.
 @Suite struct ContainerTextTests {

@@ -8,6 +8,7 @@ import Testing
 @testable import Backend
 @testable import DockerWriting
 @testable import HTTPAPI
+@testable import Routes
 @testable import SimulatedEffects
 
 /// Programs in containers as clients of the API use them; `SimulatedProgram` says what it is told.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Model
+import Store
 import TestSupport
 import Testing
 

@@ -162,7 +162,7 @@ package final class Operations: Sendable {
     /// ended does not run again when a node fails afterwards.
     /// - Returns: all nodes that have confirmed the index.
     @discardableResult
-    private func confirm(_ index: UInt64, by nodes: [NodeID] = []) -> Set<NodeID> {
+    func confirm(_ index: UInt64, by nodes: [NodeID] = []) -> Set<NodeID> {
         serving.withLock { all in
             if all[index] == nil, all.count >= Self.indexesMax, let oldest = all.keys.min() { all[oldest] = nil }
             all[index, default: []].formUnion(nodes)
