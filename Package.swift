@@ -47,6 +47,13 @@ let targets: [Target] = [
     module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles"),
     module("ResourceAPI", "API/Resources", uses: "APIModel"),
 
+    // The files that users write. The CLI and the daemon both read them.
+    module("Compose", "Formats/Compose", uses: "BaseText Yams"),
+    module("YAMLOutput", "Formats/YAML", [.optimized], uses: "BaseText Yams"),
+    module("Parse", "Formats/Parse", uses: "APIClient Compose"),
+    module("Projects", "Formats/Projects", uses: "Admission Archive FeatureAPI Parse YAMLOutput"),
+    module("Kubernetes", "Formats/Kubernetes", uses: "Projects ResourceAPI"),
+
     // Consensus, its log, and the replicated state.
     module("Raft", "Raft/Consensus", [.optimized]),
     module("RaftLog", "Raft/Log", [.optimized], uses: "Model Programs Raft"),
@@ -157,13 +164,10 @@ let targets: [Target] = [
             + "NodeDiscovery NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects Templates"),
 
     // The command line.
-    module("Compose", "CLI/Formats/Compose", uses: "BaseText Yams"),
-    module("Console", "CLI/Support/Console", [.optimized], uses: "APIClient BackupFormat ArgumentParser Yams"),
+    module(
+        "Console", "CLI/Support/Console", [.optimized], uses: "APIClient BackupFormat YAMLOutput ArgumentParser"),
     module("DaemonVerbs", "CLI/Commands/Daemon", uses: "Console"),
-    module("Parse", "CLI/Support/Parse", uses: "Compose Console"),
-    module("Projects", "CLI/Formats/Projects", uses: "Admission Archive FeatureAPI Parse"),
-    module("CommandSupport", "CLI/Support/Commands", uses: "Projects"),
-    module("Kubernetes", "CLI/Formats/Kubernetes", uses: "Projects ResourceAPI"),
+    module("CommandSupport", "CLI/Support/Commands", uses: "Console Projects"),
     module("ContainerCommands", "CLI/Commands/Container", uses: "CommandSupport"),
     module("MonitoringCommands", "CLI/Commands/Monitoring", uses: "CommandSupport"),
     module("NetworkCommands", "CLI/Commands/Network", uses: "CommandSupport DaemonVerbs"),
@@ -215,7 +219,8 @@ let targets: [Target] = [
 
     // Tests.
     module("TestSupport", "../Tests/Support", [.optimized], uses: "Model Raft"),
-    tests("ComposeTests", "CLI/Compose", uses: "Compose TestSupport"),
+    tests("ComposeTests", "Formats/Compose", uses: "Compose TestSupport"),
+    tests("FormatTests", "Formats/Projects", uses: "Projects TestSupport"),
     tests("DiscoveryTests", "Discovery", uses: "Discovery TestSupport"),
     tests("IntegrationTests", "Integration", uses: "TestSupport"),
     tests("ModelTests", "Model", uses: "APIModel Programs TestSupport"),

@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import CommandSupport
 import DaemonVerbs
 import Model
 import Parse

@@ -195,7 +195,7 @@ class Coverage(unittest.TestCase):
             for block, names in places.items():
                 used[block] = self.keys([own.get(name) for own in owners for name in names.split()])
         schema = "".join(
-            path.read_text() for path in (CHECKOUT / "Sources/CLI/Formats/Compose/Schema").glob("*Schema.swift")
+            path.read_text() for path in (CHECKOUT / "Sources/Formats/Compose/Schema").glob("*Schema.swift")
         )
         blocks = re.findall(r"static let (\w+) = Keys\((.*?)(?=static let |\n}\n)", schema, re.S)
         self.assertGreater(len(blocks), 20)

@@ -36,7 +36,7 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     # Dispatch delivers Ctrl-C as an event, because a signal handler may not call our code.
     "Sources/CLI/": USUAL | {"Dispatch"},
     "Sources/Executables/": USUAL | {"Dispatch"},
-    "Sources/CLI/Formats/Compose/": set(),
+    "Sources/Formats/Compose/": set(),
     "Sources/Hops/": USUAL | {"Dispatch"},
     "Sources/Hops/Model/": set(),
 }

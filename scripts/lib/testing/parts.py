@@ -63,7 +63,7 @@ SWIFT_PARTS = [
     SwiftPart("nodes/apps/a-l", Load.WAITS, r"IntegrationTests\.BlackBox/[A-L]"),
     SwiftPart("nodes/apps/m-z", Load.WAITS, r"IntegrationTests\."),
     # These modules use no clock.
-    SwiftPart("logic", Load.COMPUTES, r"(Compose|Feature|Model|Orchestrator|Raft|Store)Tests\."),
+    SwiftPart("logic", Load.COMPUTES, r"(Compose|Feature|Format|Model|Orchestrator|Raft|Store)Tests\."),
     # Without a limit all tests start at once, and one that awaits a socket resumes last, after its request's deadline.
     # The excepted suites have much shorter deadlines.
     SwiftPart("commands", Load.COMPUTES, r"CLITests\.(?!APIClientTests|SocketExchangeTests)", tests_at_once=4),

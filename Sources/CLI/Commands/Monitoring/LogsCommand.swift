@@ -2,10 +2,10 @@
 internal import APIClient
 internal import APIModel
 package import ArgumentParser
-internal import CommandSupport
+package import CommandSupport
 package import Console
 internal import Model
-package import Parse
+internal import Parse
 
 package struct LogsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(

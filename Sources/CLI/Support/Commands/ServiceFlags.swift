@@ -3,7 +3,7 @@ internal import APIClient
 internal import ArgumentParser
 package import Console
 package import Model
-package import Parse
+internal import Parse
 
 /// All flags that make a service. Each command has their groups side by side: reading flags takes some five times as long
 /// for every group around them.

@@ -160,8 +160,7 @@ private struct Logs: ParsableCommand {
                     try writer.write(follow ? json + "\n" : (isEmpty ? "[\n  " : ",\n  ") + json)
                 } else {
                     let prefix = (timestamps ? "\(line.at) " : "") + (workload.task == nil ? "\(line.name) | " : "")
-                    let parts = text.splitBytes(at: "\t", omittingEmpty: false).map(\.printable)
-                    try writer.write(prefix + parts.joined(separator: "\t") + "\n")
+                    try writer.write(prefix + printableLog(text) + "\n")
                 }
                 isEmpty = false
             }

@@ -53,7 +53,7 @@ private struct DumpConfig: ParsableCommand {
         dump.services = services
         for failure in failures { Output.warn(failure.message) }
         guard !options.global.json else { return try options.output.json(dump) }
-        try options.output.line(outline(Value(encoding: dump)).map(\.printable).joined(separator: "\n"))
+        try options.output.line(printableOutline(Value(encoding: dump)))
     }
 
     private func masked(_ value: String, named name: String) -> String {
@@ -121,3 +121,5 @@ struct FoundService: Encodable {
         return (found, failures)
     }
 }
+
+func printableOutline(_ value: Value) -> String { outline(value).map(\.printable).joined(separator: "\n") }

@@ -31,7 +31,7 @@ struct Describe: ParsableCommand {
         }
         let shown = isShown ? description : Masker(for: description).masked(withoutValues(description))
         guard !options.global.json else { return try options.output.json(shown) }
-        try options.output.line(outline(shown).map(\.printable).joined(separator: "\n"))
+        try options.output.line(printableOutline(shown))
     }
 
     private func describe(on platform: Platform) throws -> Value {

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 package import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import FeatureAPI
 internal import Model

@@ -5,7 +5,7 @@ package import ArgumentParser
 package import CommandSupport
 package import Console
 internal import Model
-package import Parse
+internal import Parse
 
 package struct RunCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(

@@ -2,7 +2,7 @@
 package import APIClient
 package import Console
 package import Model
-package import Parse
+internal import Parse
 
 /// The change that the flags of an update make to a service: what they do not name stays.
 package struct ServiceChange: Sendable {

@@ -4,25 +4,6 @@ extension String {
     /// Terminal columns it takes: wide characters two, combining ones none.
     var displayWidth: Int { reduce(0) { $0 + $1.displayWidth } }
 
-    /// As one safe line: line ends and tabs become spaces, other control characters `?`.
-    ///
-    /// Text of containers and registries must not move the cursor or set colours.
-    package var printable: String {
-        guard unicodeScalars.contains(where: { $0.value < 32 || (127...159).contains($0.value) }) else { return self }
-        var clean = String.UnicodeScalarView()
-        var isAfterReturn = false
-        for scalar in unicodeScalars {
-            switch scalar.value {
-            case 10 where isAfterReturn: break
-            case 9, 10, 13: clean.append(" ")
-            case ..<32, 127...159: clean.append("?")
-            default: clean.append(scalar)
-            }
-            isAfterReturn = scalar.value == 13
-        }
-        return String(clean)
-    }
-
     /// At most `columns` wide, cut with `…`.
     package func truncated(to columns: Int) -> String {
         guard displayWidth > columns else { return self }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 
 /// Meaning of a cell, shown as a colour on a terminal.
 package enum Paint: String, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 
 extension String {
     /// Programs that start a command in a hint.

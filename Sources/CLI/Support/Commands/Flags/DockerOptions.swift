@@ -2,6 +2,7 @@
 package import APIClient
 package import ArgumentParser
 package import Model
+internal import Parse
 
 /// Flags of `docker run` that have another name here, or need none. Taken as they are, and not shown in help.
 package struct DockerOptions: ParsableArguments {

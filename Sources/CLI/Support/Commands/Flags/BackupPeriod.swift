@@ -2,6 +2,7 @@
 package import APIClient
 internal import ArgumentParser
 internal import Model
+internal import Parse
 
 /// `--every`, `--schedule` and `--off` of backups that run on a cron schedule.
 package struct BackupPeriod: ParsableArguments {

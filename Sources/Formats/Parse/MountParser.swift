@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
-internal import Console
+internal import Compose
 package import Model
 
 /// `--volume`, `--tmpfs`, and `--mount` as Docker has it.
@@ -41,9 +41,9 @@ package enum MountParser {
         _ text: String, directory: String, _ refuse: (String, String) -> CLIError
     ) throws(CLIError) -> MountSpec.Source {
         guard !text.isEmpty else { throw refuse("has no source", form) }
-        if text.hasPrefix("/") { return .bind(AbsolutePath.normalized(text)) }
+        if text.hasPrefix("/") { return .bind(PathText.clean(text)) }
         if text.hasPrefix("~") { throw refuse("the shell did not expand `~`", "use $HOME instead") }
-        if text.hasPrefix(".") || text.contains("/") { return .bind(AbsolutePath.normalized("\(directory)/\(text)")) }
+        if text.hasPrefix(".") || text.contains("/") { return .bind(PathText.clean("/\(directory)/\(text)")) }
         if text.contains(where: { $0 == "{" || $0 == "}" }) {
             guard let fault = ReplicaVolumes.fault(text) else { return .volume(text) }
             throw refuse("`\(text)` \(fault)", "use a name like data-{replica}, which is data-2 for replica 2")

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
-internal import Model
+package import APIClient
+package import Model
 
 /// What `docker run --gpus` takes: `1`, `all`, `device=0,2`, or several of `driver=`, `count=` and `device=` with commas between.
-enum DeviceParser {
+package enum DeviceParser {
     /// - Parameter kind: nil for the driver's, which is NVIDIA's where none is named.
-    static func reservation(
+    package static func reservation(
         _ text: String, of kind: String? = nil, flag: String
     ) throws(CLIError) -> DeviceReservation {
         func fault(_ why: String, _ hint: String = "use 1, all or device=0,2") -> CLIError {

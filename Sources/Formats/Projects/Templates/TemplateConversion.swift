@@ -2,10 +2,10 @@
 internal import APIClient
 internal import BaseText
 internal import Compose
-internal import Console
 internal import FeatureAPI
 internal import Model
 internal import Parse
+internal import YAMLOutput
 
 /// Turns a template into an ordinary Compose file that needs no other file and contains no secret value.
 struct TemplateConversion {
@@ -90,7 +90,7 @@ struct TemplateConversion {
             notes.append("the template names no port, so \(domain) gets no route; add one with `hivemind route create`")
         }
         let file: JSONValue = JSONValue.object(top).mapTexts { $0.replacingBytes("$", with: "$$") }
-        return TemplateProject(compose: try JSONText.yaml(file), secrets: variables, notes: notes)
+        return TemplateProject(compose: try file.yamlText(), secrets: variables, notes: notes)
     }
 
     private mutating func convert(_ service: TemplateDocument.Service) throws -> [String: JSONValue] {

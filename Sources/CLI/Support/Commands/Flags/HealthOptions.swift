@@ -2,6 +2,7 @@
 package import APIClient
 internal import ArgumentParser
 package import Model
+internal import Parse
 
 /// The flags that say how a node finds out whether a task is well; named as Docker's.
 package struct HealthOptions: ParsableArguments {
@@ -95,7 +96,7 @@ package struct HealthOptions: ParsableArguments {
                 hint: "add --health-cmd, --health-http or --health-tcp; an image's health check keeps its own "
                     + "timing")
         case (let line?, nil, nil, false): probe = .command(["/bin/sh", "-c", line])
-        case (nil, let text?, nil, false): probe = try Self.http(text, flag: "--health-http")
+        case (nil, let text?, nil, false): probe = try ProbeParser.http(text, flag: "--health-http")
         case (nil, nil, let port?, false): probe = .tcp(port: port)
         case (nil, nil, nil, true): return HealthCheck(.disabled)
         default:
@@ -104,17 +105,5 @@ package struct HealthOptions: ParsableArguments {
                 hint: "use only one of --health-cmd, --health-http, --health-tcp and --no-healthcheck")
         }
         return times.newCheck(probe)
-    }
-
-    /// `/healthz`, `:8080/healthz`, `8080/healthz`, `:8080`
-    package static func http(_ text: String, flag: String) throws(CLIError) -> HealthCheck.Probe {
-        let port = text.prefix { $0 != "/" }
-        let path = String(text[port.endIndex...])
-        if port.isEmpty { return .http(path: path, port: nil) }
-        guard let number = UInt16(port.hasPrefix(":") ? port.dropFirst() : port), number > 0 else {
-            throw .usage(
-                "\(flag) `\(text)`: `\(port)` is not a port", hint: "use a form like /healthz or :8080/healthz")
-        }
-        return .http(path: path.isEmpty ? "/" : path, port: number)
     }
 }

@@ -2,7 +2,6 @@
 package import APIClient
 package import APIModel
 package import Compose
-internal import Console
 internal import Crypto
 internal import FoundationEssentials
 internal import Model

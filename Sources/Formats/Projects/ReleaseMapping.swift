@@ -88,7 +88,7 @@ struct ReleaseMapping: Sendable {
             guard !text.isEmpty else {
                 throw CLIError.usage("expected a path", hint: "use a value such as /healthz or 8080/healthz")
             }
-            return try HealthOptions.http(text, flag: key)
+            return try ProbeParser.http(text, flag: key)
         }
         if case .bool(true) = value.content { return HealthCheck.Probe.tcp(port: nil) }
         guard let port = UInt16(text), port > 0 else {
@@ -99,7 +99,7 @@ struct ReleaseMapping: Sendable {
 
     /// A list is taken as it is, a text split as `command` is.
     private static func words(_ value: Value, _ name: String) throws(CLIError) -> [String] {
-        if let text = value.text { return try UpdateOptions.words(text, name) }
+        if let text = value.text { return try CommandParser.words(text, name) }
         let words = value.list?.compactMap(word) ?? []
         guard !words.isEmpty, words.count == value.list?.count else {
             throw .usage(

@@ -99,7 +99,7 @@ struct ExtensionEntry {
             if let list = member.list { return try list.map(Self.scalar) }
             let line: String = try Self.scalar(member)
             if inShell { return ["/bin/sh", "-c", line] }
-            return line.isEmpty && key == "entrypoint" ? [] : try UpdateOptions.words(line, key)
+            return line.isEmpty && key == "entrypoint" ? [] : try CommandParser.words(line, key)
         }
     }
 

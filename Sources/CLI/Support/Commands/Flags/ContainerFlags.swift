@@ -2,6 +2,7 @@
 package import APIClient
 package import ArgumentParser
 package import Model
+internal import Parse
 
 /// Flags for what few containers need, by the names of `docker run`.
 package struct ContainerFlags: ParsableArguments {

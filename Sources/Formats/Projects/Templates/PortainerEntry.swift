@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
-internal import Console
 internal import FeatureAPI
 internal import Model
+internal import YAMLOutput
 
 /// An entry of a file in Portainer's template formats 2 and 3: a container, or a stack in a git repository.
 struct PortainerEntry: Sendable {
@@ -22,7 +22,7 @@ struct PortainerEntry: Sendable {
         template.note = entry["note"]?.text.map(Self.withoutTags)
         template.variables = (entry["env"]?.entries ?? []).compactMap(Self.variable)
         if entry["type"]?.scalar ?? "1" == "1", let image: String = entry["image"]?.text {
-            template.compose = try JSONText.yaml(compose(image: image, service: name, template.variables))
+            template.compose = try compose(image: image, service: name, template.variables).yamlText()
             return template
         }
         guard let url: String = entry["repository"]?["url"]?.text,

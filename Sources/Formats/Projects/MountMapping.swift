@@ -2,7 +2,6 @@
 internal import APIClient
 internal import BaseText
 internal import Compose
-internal import Console
 internal import Model
 internal import Parse
 
@@ -88,7 +87,7 @@ struct MountMapping: Sendable {
         case .volume:
             if let source = mount.source, let options = known.exports[source] {
                 var export = options.export
-                if let part = mount.subpath { export.path = AbsolutePath.normalized("\(export.path)/\(part)") }
+                if let part = mount.subpath { export.path = PathText.clean("/\(export.path)/\(part)") }
                 let isReadOnly = mount.isReadOnly || options.isReadOnly
                 mounts.append(MountSpec(source: .nfs(export), target: mount.target, readOnly: isReadOnly))
                 return nil
