@@ -108,7 +108,7 @@ let targets: [Target] = [
         uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
     module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "AppManagement"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "ClusterAdmin OIDCPlan JWTKit"),
-    module("Routes", "Daemon/Server/Routes", [.loose], uses: "Alerts AppManagement OfflineTools PageFiles Telemetry"),
+    module("Routes", "Daemon/Server/Routes", [.loose], uses: "Alerts AppManagement OfflineTools PageFiles Projects Telemetry"),
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
         uses: "Builds CSocketMount DockerReading Crypto GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
@@ -118,7 +118,7 @@ let targets: [Target] = [
     module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ClusterAdmin Findings ModelWeights"),
     module("ResourcePlan", "Daemon/Apps/Resources/Plan", uses: "ResourceAPI Store"),
     module("SizingPlan", "Daemon/Apps/Scaling/Plan", uses: "FeatureAPI"),
-    module("SourcePlan", "Daemon/Apps/GitSources/Plan", uses: "FeatureAPI Store"),
+    module("SourcePlan", "Daemon/Apps/GitSources/Plan", uses: "Compose FeatureAPI Store"),
     module("AutomationPlan", "Daemon/Apps/Automation/Plan", uses: "StandbyPlan"),
     module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "AppManagement SizingPlan Telemetry"),
     module(
@@ -126,7 +126,7 @@ let targets: [Target] = [
         uses: "Backend FeatureAPI Findings ResourcePlan"),
     module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "ClusterAdmin FeatureAPI FleetProtocol Telemetry"),
     module("Builds", "Daemon/Apps/Builds", [.loose], uses: "AppManagement FeatureAPI"),
-    module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds"),
+    module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds Projects"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
     module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),
     module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "FeatureAPI VolumeData"),
@@ -212,7 +212,7 @@ let targets: [Target] = [
     program("LogCapture", "Executables/hivemind-log", [.optimized], uses: "CCrashReports"),
     program("FleetExecutable", "Executables/hivemind-fleet", uses: "CCrashReports CICUData FleetCommands"),
     program("ClientExecutable", "Executables/hivemind", uses: "CConformances CCrashReports CICUData RootCommand"),
-    module("DaemonTools", "Executables/DaemonTools", uses: "Daemon DaemonVerbs Projects Yams"),
+    module("DaemonTools", "Executables/DaemonTools", uses: "Daemon DaemonVerbs Yams"),
     program(
         "DaemonExecutable", "Executables/hivemindd", uses: "CAllocator CConformances CCrashReports CICUData DaemonTools"
     ),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-public import APIModel
+internal import APIModel
 internal import Backend
 internal import ClusterMembership
 public import DaemonSupport
@@ -20,9 +20,8 @@ public enum DaemonMain {
     ///
     /// A node that founds, joins or leaves a cluster starts again in the same process: whatever it has open belongs to the node
     /// it was. The container runtime keeps running.
-    /// - Parameter readers: of files that the daemon does not know.
     /// - Throws: `DaemonError` and errors of the rooms, each saying what to do.
-    public static func run(_ configuration: DaemonConfiguration, readers: FileReaders) async throws {
+    public static func run(_ configuration: DaemonConfiguration) async throws {
         try configuration.validate()
         let log = makeLogger(configuration)
         raiseFileLimit()
@@ -32,7 +31,7 @@ public enum DaemonMain {
         if let path = configuration.dockerSocketPath { try SocketFile.requireFree(path) }
         let effects = EffectsLoader()
         do {
-            while try await runNode(configuration, lock, effects, readers, log), !UpgradeProcess.isLeaving {
+            while try await runNode(configuration, lock, effects, log), !UpgradeProcess.isLeaving {
                 log.info("restarting the node")
             }
         } catch {
@@ -50,7 +49,7 @@ public enum DaemonMain {
     /// - Returns: whether the node is to start again.
     private static func runNode(
         _ configuration: DaemonConfiguration, _ lock: DirectoryLock, _ effects: EffectsLoader,
-        _ readers: FileReaders, _ log: Logger
+        _ log: Logger
     ) async throws -> Bool {
         try IdentityChange.finish(configuration.dataDirectory)
         let listed = try configuration.peersFile.map { path in
@@ -81,7 +80,7 @@ public enum DaemonMain {
             return restarts
         }
         restarts = try await Services(
-            configuration, cluster, identity, state, core, try await effects.value(), readers: readers, log: log
+            configuration, cluster, identity, state, core, try await effects.value(), log: log
         ).run()
         return restarts
     }

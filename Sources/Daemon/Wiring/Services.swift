@@ -59,7 +59,6 @@ struct Services {
     let images: NodeImages
     /// Nil when there is no name server.
     let nameServerPort: UInt16?
-    let readers: FileReaders
     let log: Logger
 
     private let coreFailure = CoreFailure()
@@ -69,7 +68,7 @@ struct Services {
 
     init(
         _ configuration: DaemonConfiguration, _ cluster: PeerConfiguration?, _ identity: NodeIdentity,
-        _ state: StateMachine, _ core: CoreOwner, _ running: NodeEffects, readers: FileReaders,
+        _ state: StateMachine, _ core: CoreOwner, _ running: NodeEffects,
         log: Logger
     ) async throws {
         self.configuration = configuration
@@ -88,7 +87,6 @@ struct Services {
         self.effects = effects
         images = running.images
         nameServerPort = try await running.startNameServer()
-        self.readers = readers
         self.log = log
     }
 
@@ -182,7 +180,7 @@ struct Services {
             state: state, core: core, effects: effects, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
             webPorts: configuration.webPorts, calls: calls, seal: seal, acts: acts,
-            readers: readers, grants: .withIssuers(), listDirectory: calls.listDirectory, log: log)
+            grants: .withIssuers(), listDirectory: calls.listDirectory, log: log)
         let standbyReports = StandbyReports()
         let status = NodeStatus(backend, publisher: publisher, webObstacles: webObstacles)
         let webRoutes = WebRoutes(backend, obstacles: webObstacles)

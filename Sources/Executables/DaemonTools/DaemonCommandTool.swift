@@ -8,19 +8,13 @@ internal import DaemonSupport
 internal import DaemonVerbs
 internal import Model
 internal import Parse
-internal import Projects
-
-extension FileReaders {
-    /// Only the runner's child processes call these.
-    static let daemon = FileReaders(compose: SentProject.check, model: ModelServeFile.check)
-}
 
 extension DaemonCommand: DaemonTool {
     func perform() async throws {
         do {
             let configuration = try daemonConfiguration(Terminal.current)
             do {
-                try await DaemonMain.run(configuration, readers: .daemon)
+                try await DaemonMain.run(configuration)
             } catch is CancellationError {
                 throw CancellationError()
             } catch {

@@ -9,7 +9,7 @@ internal import DaemonVerbs
 internal import Glibc
 internal import Model
 internal import ProjectDeploys
-internal import Projects
+internal import Routes
 internal import Standby
 internal import Templates
 internal import VolumeDelta
@@ -85,9 +85,10 @@ struct Hivemindd: AsyncParsableCommand {
 
 /// The entry point of `hivemindd`.
 package func runDaemonProgram() async -> Never {
-    ProjectTranslator.serveIfChild(ReceivedProject.translate)
-    TemplateWorker.serveIfChild(TemplateReader.answer)
-    CallerInput(.daemon).serveIfChild()
+    ProjectTranslator.serveIfChild()
+    TemplateWorker.serveIfChild()
+    FileChecks.serveIfChild()
+    CallerInput().serveIfChild()
     Watchdog.serveIfChild()
     Worker.serveIfChild([ArchiveJob.self, SenderWorker.Job.self, MirrorWorker.Job.self, ManifestJob.self])
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
-import DaemonSupport
-import Dispatch
 import HTTPAPI
 import Model
 import Synchronization
 import Testing
 
-@testable import Backend
+@testable import DaemonSupport
+@testable import Routes
 
 @Suite struct ComposeRouteTests {
     @Test func `a Compose file is judged without a trace, and what cannot be one is refused`() async throws {
         try await withServer { server async throws in
             let path = "/v1/compose/check"
-            let answer = try await server.request("POST", path, body: #"{"text":"services: {}","name":"shop"}"#)
+            let answer = try await server.request("POST", path, body: #"{"text":"services: {web: {image: nginx}}","name":"shop"}"#)
             #expect(answer.status == 200)
             let view = try answer.json(ComposeCheckView.self)
             #expect(view.app == "shop" && view.findings.first?.verdict == .honoured)
@@ -27,26 +26,22 @@ import Testing
     }
 
     @Test func `a namespace waits for its own file checks, and another does not`() async throws {
-        let begun = Mutex(0), end = DispatchSemaphore(value: 0)
-        let readers = FileReaders(
-            compose: { _, _ in
-                begun.withLock { $0 += 1 }
-                end.wait()
-                return ComposeCheckView(findings: [])
-            }, model: { _ in ServedModelReport(model: "", items: []) })
-        let input = CallerInput(readers), request = ComposeCheckRequest(text: "")
+        let request = ComposeCheckRequest(text: "")
         func share(_ namespace: String, token: String) -> String {
             Caller(kind: .token, name: token, token: token, role: .operator, namespace: namespace).share
         }
         let (blue, alsoBlue, green) = (share("blue", token: "a"), share("blue", token: "b"), share("green", token: "c"))
         #expect(blue == alsoBlue && blue != green)
-        async let first = input.check(request, volumes: [], for: blue)
-        #expect(await eventually { begun.withLock { $0 == 1 } })
-        async let second = input.check(request, volumes: [], for: alsoBlue)
-        async let other = input.check(request, volumes: [], for: green)
-        #expect(await eventually { begun.withLock { $0 == 2 } })
-        for _ in 1...3 { end.signal() }
-        _ = try await (first, second, other)
-        #expect(begun.withLock { $0 } == 3)
+        let running = try await FileChecks.runner.slots.take(for: blue, within: nil)
+        let isDone = Mutex(false)
+        async let second: Void = {
+            _ = try await FileChecks.check(request, volumes: [], for: alsoBlue)
+            isDone.withLock { $0 = true }
+        }()
+        _ = try await FileChecks.check(request, volumes: [], for: green)
+        #expect(isDone.withLock { !$0 })
+        running.release()
+        try await second
+        #expect(isDone.withLock { $0 })
     }
 }

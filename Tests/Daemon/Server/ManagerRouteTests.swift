@@ -21,7 +21,7 @@ import Testing
                 #expect(try await server.request("GET", "/models").text == "[]")
                 for path in ["/v1/models/check", "/catalog/validate"] {
                     let report = try await server.request("POST", path, body: #"{"text":"name: chat"}"#)
-                    #expect(try report.json(ServedModelReport.self).items.map(\.detail) == ["name: chat"])
+                    #expect(try report.json(ServedModelReport.self).model == "chat")
                     let large = String(repeating: "a", count: (1 << 20) + 1)
                     #expect(try await server.request("POST", path, body: #"{"text":"\#(large)"}"#).status == 413)
                 }

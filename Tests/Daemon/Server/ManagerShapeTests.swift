@@ -84,16 +84,17 @@ import Testing
                     """
                 let answer = try await server.request("POST", "/catalog/validate", body: model)
                 let result = try object(answer)
-                // The reader of `SimulatedNode` refuses every definition with its text.
-                #expect(answer.status == 400 && result["valid"] as? Bool == false)
-                let errors = try #require(result["errors"] as? [String])
+                #expect(answer.status == 200 && result["valid"] as? Bool == true, "\(answer.text)")
+                let weights = try await server.request("GET", "/v1/weights/m").json(WeightsView.self)
+                let entry = try JSONDecoder().decode(ManagerCatalogModel.self, from: Data(model.utf8))
                 #expect(
-                    errors == [
-                        #"{"arguments":["--dtype","float16"],"context":4096,"env":{},"name":"chat-1","resources":{"gpus":2},"#
-                            + #""runtime":"vllm","secrets":{"HF_TOKEN":"hub"},"weights":"m"}"#
-                    ])
+                    try entry.definition(installed: [weights])
+                        == #"{"arguments":["--dtype","float16"],"context":4096,"env":{},"name":"chat-1","resources":{"gpus":2},"#
+                        + #""runtime":"vllm","secrets":{"HF_TOKEN":"hub"},"weights":"m"}"#)
                 let checks = try #require(result["checks"] as? [[String: String]])
-                #expect(checks.map { $0["status"] } == ["fail", "warn", "warn", "warn"], "\(checks)")
+                #expect(checks.map { $0["status"] } == ["pass", "warn", "warn", "warn"], "\(checks)")
+                let unknown = try await server.request("POST", "/catalog/validate", body: #"{"id":"a","hfModelId":"a/m","runtime":"none"}"#)
+                #expect(try unknown.status == 400 && object(unknown)["valid"] as? Bool == false, "\(unknown.text)")
                 #expect(try await server.request("POST", "/catalog/validate", body: "{}").status == 400)
             }
         }

@@ -41,15 +41,6 @@ struct SimulatedNode: Sendable {
         DiskWatcher.self,
     ]
 
-    /// The daemon gets its readers from its caller. These repeat their input, so a test sees what a route passed to them.
-    fileprivate static let readers = FileReaders(
-        compose: { request, _ in
-            ComposeCheckView(
-                app: request.name, services: [],
-                findings: [.init(.honoured, service: "web", key: "image", request.text, file: "compose.yaml", line: 1)])
-        },
-        model: { request in ServedModelReport(model: "chat", items: [.init("file", .fail, request.text)]) })
-
     /// Each node has threads and a preallocated log, and all tests of a run start at the same time.
     fileprivate static let slots = FairSlots(of: "nodes", slots: 4, perShare: 4)
     /// The second node of a cluster must not wait for a slot that the first one holds.
@@ -89,7 +80,7 @@ private func runNode(_ options: SimulatedNode.Options, _ body: @Sendable (Simula
     let (state, core) = try await DaemonMain.openCore(configuration, identity, peers, log)
     defer { core.stop() }
     let services = try await Services(
-        configuration, peers, identity, state, core, effects, readers: SimulatedNode.readers, log: log)
+        configuration, peers, identity, state, core, effects, log: log)
     try await services.assemble { assembly in
         let started = assembly.runnable(without: SimulatedNode.neverStarted + options.omitted)
         let node = SimulatedNode(

@@ -23,7 +23,7 @@ EXCEPTIONS = {
 }
 RULES = (
     (re.compile(r"\b(ProgramStart(\.command)?|posix_spawnp?|popen)\("), "start a child process with `Runner` (ADR 40)"),
-    (re.compile(r"\bimport Yams\b"), "parse YAML in a child process, through `CallerInput` (ADR 40)"),
+    (re.compile(r"\bimport Yams\b"), "parse YAML in a `ChildFunction`, as `FileChecks` does (ADR 40)"),
     (re.compile(r"\b(TarReader\.(read|survey)|TreeCopy\.copy|hm_unpack)\("), "use an `ArchiveJob` (ADR 40)"),
 )
 

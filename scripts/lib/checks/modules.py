@@ -126,7 +126,7 @@ def daemon_code_in_hub(manifest: Manifest) -> Iterator[Violation]:
 
 
 def cli_code_in_daemon(manifest: Manifest) -> Iterator[Violation]:
-    """What the daemon and the CLI share belongs in Sources/API."""
+    """What the daemon and the CLI share belongs in Sources/API or Sources/Formats."""
     for module in manifest.shipped:
         if module.folder.startswith("Sources/Daemon/"):
             for name, chain in manifest.chains_from([module.name]).items():

@@ -91,6 +91,25 @@ FORMS: list[OldForm] = [
     #
     # Files, formats and other programs.
     OldForm(
+        r"\bimport (Compose|Projects|Kubernetes)\b",
+        "read a caller's file in a `ChildFunction`, as `FileChecks` does (ADR 40)",
+        "internal import Projects",
+        folder="Sources/Daemon/",
+        exceptions={
+            "Apps/GitSources/Plan/SourceVariables.swift": "it only checks the names of variables",
+            "Apps/GitSources/Plan/VariableDefinition.swift": "it splits a small `.env` file, and expands nothing",
+            "Apps/Projects/ProjectTranslator.swift": "its child function reads projects",
+            "Apps/Templates/TemplateWorker.swift": "its child function reads templates",
+            "Server/Routes/Apps/FileChecks.swift": "its child functions read Compose files and model definitions",
+        },
+    ),
+    OldForm(
+        r"\bimport (ArgumentParser|Console)\b",
+        "the daemon uses this code too; put flags and output in Sources/CLI",
+        "internal import ArgumentParser",
+        folder="Sources/Formats/",
+    ),
+    OldForm(
         r"throws \{\s*var \w+ = encoder\.container\(keyedBy: CodingKeys\.self\)"
         r"(\s*try \w+\.encode(IfPresent)?\((\w+), forKey: \.\3\))+\s*\}",
         "let the compiler write this encoder, and mark the properties that are written as null with @OrNull",

@@ -106,10 +106,3 @@ public struct VolumeClaims: Hashable, Codable, Sendable {
         self.anonymous = anonymous
     }
 }
-
-/// Reads a Compose file that came alone. It may take seconds, and blocks.
-///
-/// The daemon does not know such files: who starts it hands this over.
-/// - Parameter volumes: those there are, for what the file calls `external`.
-public typealias ComposeReader =
-    @Sendable (_ request: ComposeCheckRequest, _ volumes: Set<String>) -> ComposeCheckView

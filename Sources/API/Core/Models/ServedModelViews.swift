@@ -92,19 +92,3 @@ public struct ServedModelReport: Hashable, Codable, Sendable {
         self.items = items
     }
 }
-
-/// Reads the definition of a model that came alone. It may take long, and blocks.
-///
-/// The daemon does not know such files: who starts it hands this over.
-public typealias ServedModelReader = @Sendable (ServedModelCheckRequest) -> ServedModelReport
-
-/// Files that people write and the daemon cannot read by itself.
-public struct FileReaders: Sendable {
-    public var compose: ComposeReader
-    public var model: ServedModelReader
-
-    public init(compose: @escaping ComposeReader, model: @escaping ServedModelReader) {
-        self.compose = compose
-        self.model = model
-    }
-}

@@ -3,6 +3,7 @@ internal import APIClient
 internal import AppCommands
 internal import ArgumentParser
 internal import ClusterCommands
+internal import CommandSupport
 internal import Console
 internal import DaemonVerbs
 internal import NetworkCommands

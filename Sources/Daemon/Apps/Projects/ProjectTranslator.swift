@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
-package import FeatureAPI
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
 internal import Programs
+internal import Projects
 internal import Synchronization
 
 /// Unpacks and translates projects in child processes (docs/decisions/0040-one-runner.md).
@@ -48,18 +49,17 @@ package enum ProjectTranslator {
     /// A larger answer needs a `Turn`.
     private static let smallBytesMax: Int = 2 << 20
 
-    /// Call first in `main`. In a child process, it answers the request and exits. The daemon's modules cannot read
-    /// Compose files, so the program supplies `translate`.
-    package static func serveIfChild(_ translate: @escaping @Sendable (ProjectJob) throws -> ProjectTranslation) {
-        function { try answer(try translate($0.job), mayBeLarge: $0.mayBeLarge) }.serveIfCalled()
-    }
+    private static let child: ChildFunction<Question> = ChildFunction(
+        name: "project", subject: "the project", hint: "make the Compose file and the files that it uses smaller",
+        limits: limits
+    ) { try answer(try ReceivedProject.translate($0.job), mayBeLarge: $0.mayBeLarge) }
+
+    /// Call first in `main`. In a child process, it answers the request and exits.
+    package static func serveIfChild() { child.serveIfCalled() }
 
     /// - Parameter turn: begins if the project is large. The caller ends it.
     /// - Throws: a `Problem` that names the fault of the project, or the limit that it exceeds.
     static func translate(_ job: ProjectJob, _ turn: Turn) async throws -> ProjectTranslation {
-        let child: ChildFunction<Question> = function { _ in
-            throw Problem(.internal, "this program cannot read projects")
-        }
         let question: Question = Question(job: job, mayBeLarge: turn.isHeld)
         let answer: [UInt8] = try await child.call(question, in: job.directory, on: runner, for: turn.share)
         if answer.isEmpty, !question.mayBeLarge {
@@ -93,11 +93,5 @@ package enum ProjectTranslator {
         }
         let whole: Data = try JSON.encodeExact(project)
         return mayBeLarge || whole.count <= smallBytesMax ? whole : Data()
-    }
-
-    private static func function(_ body: @escaping @Sendable (Question) throws -> Data) -> ChildFunction<Question> {
-        ChildFunction(
-            name: "project", subject: "the project", hint: "make the Compose file and the files that it uses smaller",
-            limits: limits, body: body)
     }
 }

@@ -35,7 +35,7 @@ package final class NodeBackend: Sendable {
     package let seal: ClusterSeal
     package let acts: ActRecorder
     package let page = PageSessions()
-    package let callerInput: CallerInput
+    package let callerInput: CallerInput = CallerInput()
     let sharedReads = SharedReads()
     package let releaseChecks = ReleaseChecks()
     let operators = Mutex<[any ServiceOperator]>([])
@@ -58,7 +58,7 @@ package final class NodeBackend: Sendable {
         state: StateMachine, core: CoreOwner, effects: Effects, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
         webPorts: WebPorts, calls: NodeCalls, seal: ClusterSeal, acts: ActRecorder,
-        readers: FileReaders, grants: Grants, listDirectory: @escaping DirectoryListing, log: Logger
+        grants: Grants, listDirectory: @escaping DirectoryListing, log: Logger
     ) {
         self.grants = grants
         self.state = state
@@ -74,7 +74,6 @@ package final class NodeBackend: Sendable {
         self.calls = calls
         self.seal = seal
         self.acts = acts
-        callerInput = CallerInput(readers)
         self.listDirectory = listDirectory
         self.log = log
     }

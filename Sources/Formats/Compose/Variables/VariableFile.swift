@@ -5,7 +5,7 @@
 ///
 /// Without quotes a value ends at ` #` or with its line; in double quotes it may have several lines, escapes and variables; in
 /// single quotes it counts as it stands. `$` is expanded but there: later lines see earlier ones, and what is set outside wins.
-struct VariableFile {
+package struct VariableFile {
     typealias Variable = (name: String, value: String, line: Int)
 
     let file: String
@@ -24,6 +24,9 @@ struct VariableFile {
     private var text: [Unicode.Scalar] = []
     private var position = 0
     private var line = 1
+    /// False for `split`, which keeps each value as it is written.
+    private var expands: Bool = true
+    private var invalidLine: Int?
 
     init(
         file: String, lookup: @escaping (String) -> String?, earlier: @escaping (String) -> String? = { _ in nil }
@@ -39,6 +42,17 @@ struct VariableFile {
             if !readVariable() { skipLine() }
         }
     }
+
+    /// Splits a file into its definitions, and expands nothing. A value keeps its quotes, or the comment that ends its line.
+    /// - Returns: also the number of the first line that is invalid. Such lines are skipped.
+    package static func split(_ text: String) -> (definitions: [(name: String, written: String)], invalidLine: Int?) {
+        var file = VariableFile(file: "") { _ in nil }
+        file.expands = false
+        file.read(String(text.unicodeScalars.drop { $0 == "\u{feff}" }))
+        return (file.variables.map { ($0.name, $0.value) }, file.invalidLine)
+    }
+
+    package static func isName(_ text: String) -> Bool { !text.isEmpty && text.unicodeScalars.allSatisfy(isNamePart) }
 
     /// `format: raw`: what follows the first `=` counts as it stands, quotes, `#` and `$` included.
     mutating func readRaw(_ text: String) {
@@ -111,6 +125,7 @@ struct VariableFile {
         let isNote = current == "#" && position > afterSign
         let start = position
         while let scalar = current, scalar != "\n" { position += 1 }
+        guard expands else { return keep(name, from: start) }
         var value = text[start..<position]
         if let comment = value.indices.dropFirst().first(where: { value[$0] == "#" && value[$0 - 1] == " " }) {
             value = value[..<comment]
@@ -145,15 +160,22 @@ struct VariableFile {
             fail(
                 "unclosed quote \(quote) in the value of `\(name)`",
                 hint: "close the quote, or enclose the value in the other kind of quotes")
+            guard expands else { return false }
             position = text.count
             return true
         }
         position += 1
+        guard expands else { return keep(name, from: start) }
         if quote == "'" {
             set(name, Self.string(value[...]), line: startLine)
             return true
         }
         return expand(Self.unescaped(value), as: name, from: startLine)
+    }
+
+    private mutating func keep(_ name: String, from start: Int) -> Bool {
+        set(name, Self.string(text[start..<position]))
+        return true
     }
 
     private mutating func expand(_ written: String, as name: String, from line: Int) -> Bool {
@@ -236,7 +258,8 @@ struct VariableFile {
     }
 
     private mutating func fail(_ message: String, hint: String) {
-        findings.fail(.syntax, message, at: place, hint: hint)
+        invalidLine = invalidLine ?? line
+        if expands { findings.fail(.syntax, message, at: place, hint: hint) }
     }
 
     private static func isNamePart(_ scalar: Unicode.Scalar) -> Bool {

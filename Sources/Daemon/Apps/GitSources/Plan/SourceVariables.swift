@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Compose
 package import Model
 
 /// The stored variables of a source or of its previews.
@@ -79,7 +80,7 @@ package struct SourceVariables: Equatable, Sendable {
 
     private static func check(_ changes: [KeptProject.Variable], and listed: [VariableDefinition]) throws(Problem) {
         guard max(changes.count, listed.count) <= countMax else { throw tooLarge }
-        for name in changes.map(\.name) where !VariableDefinition.isName(name) || name.utf8.count > nameBytesMax {
+        for name in changes.map(\.name) where !VariableFile.isName(name) || name.utf8.count > nameBytesMax {
             // The name is not repeated, because a mistyped one may contain the value.
             throw Problem(
                 .badRequest, "invalid variable name: nothing was changed",

@@ -4,6 +4,7 @@ package import Backend
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Store
 
 /// Compose files of clients that cannot read them, as the web page.
 package enum ComposeRoutes {
@@ -22,8 +23,9 @@ package enum ComposeRoutes {
                         .payloadTooLarge, "\(what) has \(text.utf8.count) bytes, more than \(bytesMax)",
                         hint: "deploy it from a machine that has the file: hivemind up")
                 }
-                return .encoded(
-                    try await backend.checkCompose(file, namespace: namespace, for: request.caller), index: nil)
+                let volumes = try await backend.state.read { try $0.volumes(namespace: namespace).map(\.key.name) }
+                let view = try await FileChecks.check(file, volumes: Set(volumes), for: request.caller.share)
+                return .encoded(view, index: nil)
             }
         ]
     }

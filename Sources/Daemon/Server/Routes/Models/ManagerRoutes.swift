@@ -42,7 +42,7 @@ package enum ManagerRoutes {
                     ]
                 }
                 let file = ServedModelCheckRequest(text: try model.definition(installed: known))
-                let report = try await backend.checkModel(file, for: request.caller)
+                let report = try await FileChecks.check(file, for: request.caller.share)
                 let result = ManagerValidation(report.items + model.remarks(installed: known), at: Clock.now())
                 return answer(Array(try JSON.encodeExact(result)), result.valid ? .ok : .badRequest)
             },

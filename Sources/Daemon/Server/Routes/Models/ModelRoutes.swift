@@ -62,7 +62,7 @@ package enum ModelRoutes {
                 "the model definition has \(file.text.utf8.count) bytes, more than \(definitionBytesMax)",
                 hint: "put each model in its own file")
         }
-        var report: ServedModelReport = try await backend.checkModel(file, for: request.caller)
+        var report: ServedModelReport = try await FileChecks.check(file, for: request.caller.share)
         if let service = report.service {
             let namespace: String = try request.namespace()
             let isStrict: Bool = try request.flag("strict")
