@@ -59,3 +59,29 @@ public struct CLIError: Error, Hashable, Sendable {
 extension CLIError: CustomStringConvertible {
     public var description: String { message }
 }
+
+extension CLIError {
+    /// - Parameter problem: found here, with the words of the API.
+    /// - Parameter object: to stand before them, when there are several.
+    package init(_ problem: Problem, of object: String? = nil) {
+        self.init(
+            Client.exitStatus(code: problem.code, status: 0),
+            object.map { "\($0): \(problem.detail)" } ?? problem.detail, hint: problem.hint)
+    }
+
+    /// A problem that was found without the API ends the command as the same problem from the API would.
+    package static func local(_ problem: Problem) -> CLIError {
+        CLIError(
+            Client.exitStatus(code: problem.code, status: problem.status), problem.detail,
+            hint: problem.hint ?? Hints.problem(problem.code), code: problem.code.rawValue)
+    }
+
+    /// Whether it is worth trying again.
+    package var mayPass: Bool {
+        switch code.flatMap({ Problem.Code(rawValue: $0) }) {
+        case .noLeader, .busy, .timeout, .runtimeUnavailable: true
+        case nil: exit == .connection || exit == .timeout
+        default: false
+        }
+    }
+}

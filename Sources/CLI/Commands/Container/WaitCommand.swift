@@ -112,7 +112,7 @@ private struct EndWatch {
                 let answer = try await client.call(TaskAPI.get, task.id.raw)
                 last = answer.value
                 absentSince = nil
-            } catch let error as CLIError where EventWatch.mayPass(error) {
+            } catch let error as CLIError where error.mayPass {
                 let since = absentSince ?? terminal.elapsed()
                 absentSince = since
                 guard terminal.elapsed() - since < RolloutWatch.toleratedAbsence else { throw error }

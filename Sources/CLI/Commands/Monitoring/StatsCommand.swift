@@ -65,7 +65,7 @@ package struct StatsCommand: AsyncParsableCommand {
                 do {
                     answer = try await client.call(TaskAPI.stats, query: try await targets.query(client))
                     isTold = false
-                } catch let error as CLIError where error.exit == .notFound || EventWatch.mayPass(error) {
+                } catch let error as CLIError where error.exit == .notFound || error.mayPass {
                     // An app may be gone for good, or only between two deploys.
                     if !isTold {
                         screen.leave()

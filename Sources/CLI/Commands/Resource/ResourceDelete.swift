@@ -168,7 +168,7 @@ struct Removal {
                 reason = found
             } catch let error as CLIError where error.exit == .notFound {
                 return
-            } catch let error as CLIError where EventWatch.mayPass(error) {
+            } catch let error as CLIError where error.mayPass {
                 reason = error.message
             }
             let waited: Duration = terminal.elapsed() - start

@@ -79,7 +79,7 @@ struct ChangePrinter: Sendable {
                         position = event.index ?? position
                     }
                 }
-            } catch let error as CLIError where hasConnected && EventWatch.mayPass(error) {
+            } catch let error as CLIError where hasConnected && error.mayPass {
                 if !isReported { output.terminal.note("connection lost: \(error.message); reconnecting") }
                 isReported = true
             }

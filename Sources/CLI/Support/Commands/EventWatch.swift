@@ -46,22 +46,13 @@ package struct EventWatch: Sendable {
                     // Only after it was shown: an event that was not comes again after a reconnect.
                     if let id = frame.id { position = id }
                 }
-            } catch let error as CLIError where !isFirst && Self.mayPass(error) {
+            } catch let error as CLIError where !isFirst && error.mayPass {
                 if attempt == 0 { terminal.note("connection lost: \(error.message); reconnecting") }
             }
             try Task.checkCancellation()
             isFirst = false
             try await terminal.sleep(Self.pauses[min(attempt, Self.pauses.count - 1)])
             attempt += 1
-        }
-    }
-
-    /// Whether it is worth trying again.
-    package static func mayPass(_ error: CLIError) -> Bool {
-        switch error.code.flatMap({ Problem.Code(rawValue: $0) }) {
-        case .noLeader, .busy, .timeout, .runtimeUnavailable: true
-        case nil: error.exit == .connection || error.exit == .timeout
-        default: false
         }
     }
 

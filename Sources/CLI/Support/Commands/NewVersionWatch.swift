@@ -53,6 +53,6 @@ package struct NewVersionWatch: Sendable {
                 .interrupted, "stopped waiting; the update of `\(app)` to the new version continues",
                 hint: "run `hivemind app info \(app)\(output.context)` to see its progress")
         }
-        try await RolloutOutcome(client: client, output: output, app: app, verb: "\(kind) update").check(ended)
+        try await RolloutOutcome(client: client, output: output, app: app, verb: "\(kind) update").verdict.check(ended)
     }
 }

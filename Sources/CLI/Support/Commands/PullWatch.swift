@@ -54,28 +54,11 @@ package struct PullWatch: Sendable {
             while let ended = try await group.next() {
                 if let answer = ended { return answer }
                 // A daemon of 0.1.0 does not know it: then there is nothing more to show.
-                guard let progress = await progress(endpoint, []) else { continue }
+                guard let progress = try? await client.silent.call(endpoint).value.items else { continue }
                 if let own = progress.first(where: { $0.image == image }) { show(Self.lines(own)) }
                 wait()
             }
             throw CancellationError()
-        }
-    }
-
-    /// Images that tasks wait for, a line for each node that fetches one. It changes on a terminal alone.
-    package func lines(for tasks: [TaskView]) async -> [Line] {
-        let waiting = tasks.filter { $0.state == TaskState.preparing.rawValue }
-        guard !waiting.isEmpty, let pulls = await progress(ImageAPI.pulls, [("all", "true")]) else {
-            return []
-        }
-        return pulls.compactMap { pull in
-            guard let node = pull.node, pull.sizeBytes > 0,
-                waiting.contains(where: { $0.node == node && $0.image == pull.image })
-            else { return nil }
-            let share =
-                terminal.isErrorTTY
-                ? Format.share(pull.receivedBytes, of: pull.sizeBytes) : Format.bytes(pull.sizeBytes)
-            return (key: "pull \(node) \(pull.image)", text: "  pulling \(pull.image.printable): \(share) on \(node)")
         }
     }
 
@@ -85,12 +68,5 @@ package struct PullWatch: Sendable {
             let share = isThere ? Format.bytes(layer.sizeBytes) : Format.share(layer.receivedBytes, of: layer.sizeBytes)
             return (key: layer.digest, text: "  \(Format.digest(layer.digest))  \(share)\(isThere ? ", complete" : "")")
         }
-    }
-
-    /// Nil when the daemon does not answer this: progress is not worth an error.
-    private func progress(_ endpoint: Endpoint<NoBody, ItemList<PullProgress>>, _ query: [(String, String?)]) async
-        -> [PullProgress]?
-    {
-        try? await client.silent.call(endpoint, query: query).value.items
     }
 }

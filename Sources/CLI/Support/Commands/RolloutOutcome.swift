@@ -3,7 +3,7 @@ package import APIClient
 package import APIModel
 package import Console
 internal import FoundationEssentials
-package import Model
+internal import Model
 
 /// The end of a waiting change of an app: what it says and which exit code it has.
 package struct RolloutOutcome: Sendable {
@@ -30,9 +30,11 @@ package struct RolloutOutcome: Sendable {
         self.isWayBack = isWayBack
         self.namedMounts = namedMounts
     }
-    static let tailLines = 20
 
     private var terminal: Terminal { output.terminal }
+    package var verdict: RolloutVerdict {
+        RolloutVerdict(client: client, output: output.status, app: app, verb: verb, isWayBack: isWayBack)
+    }
 
     /// Waits as the options say and shows the result.
     /// - Parameter answer: of the write; without an operation nothing had to change, or the app is watched instead.
@@ -40,7 +42,7 @@ package struct RolloutOutcome: Sendable {
         // Warnings about the request itself come before the wait.
         let codes: Set<Reason.Code> = [.registryUnreachable, .digestMismatch, .volumeFailed]
         let doubts = answer.value.warnings?.filter { codes.contains($0.code) } ?? []
-        show(doubts)
+        verdict.show(doubts)
         // What changed nothing itself is done when what is under way is, as a release for the new version of a secret.
         let operation =
             answer.operation
@@ -60,7 +62,7 @@ package struct RolloutOutcome: Sendable {
                 if let operation { return try await watch.follow(operation) { await announce($0, remaining: $1) } }
                 if !isUnchanged { _ = try await watch.settled() }
             } catch let error as CLIError where error.exit == .timeout {
-                throw await explained(error, release: nil)
+                throw await verdict.explained(error, release: nil)
             }
             guard let last, DryRun.current == nil else { return nil }
             return try await watch.follow(last, listsTasks: false)
@@ -70,7 +72,7 @@ package struct RolloutOutcome: Sendable {
                 .interrupted, "stopped waiting; the \(verb) of `\(app)` continues",
                 hint: "run `hivemind app info \(app)\(output.context)` to see its progress")
         }
-        if let ended { try await check(ended.rollout) }
+        if let ended { try await verdict.check(ended.rollout) }
         let view: Answer<AppView> = try await watch.current()
         try output.show(json: view.body, names: [app]) { AppText.summary(view.value).rendered($0) }
         if isUnchanged, doubts.isEmpty {
@@ -90,7 +92,7 @@ package struct RolloutOutcome: Sendable {
                     "`\(mount.target)` is stored in volume `\(name)`, because the image declares a volume there")
             }
         }
-        show(view.value.warnings ?? [])
+        verdict.show(view.value.warnings ?? [])
         await showKept(view.value)
         if view.value.status == .stopped {
             output.note("`\(app)` is stopped: it will start with \(plural(view.value.replicas.desired, "replica"))")
@@ -99,24 +101,13 @@ package struct RolloutOutcome: Sendable {
         if tellRest(view.value) { return }
         let isStrict: Bool = verb == "deploy"
         if let ended, ended.notes != nil {
-            try report(ended, isStrict: isStrict)
+            try verdict.report(ended, isStrict: isStrict)
         } else if view.value.services.contains(where: { $0.spec.automation != nil }) {
             // The operations of version 0.3.0 end before the declarations are written.
             let key: ObjectKey = ObjectKey(namespace: view.value.namespace, name: app)
             try await DeclarationWatch.wait(for: key, isStrict: isStrict, client, output)
         }
         output.next("logs \(app) -f", "ps \(app)")
-    }
-
-    /// Prints the routes and declarations of a finished operation.
-    /// - Parameter isStrict: a failed declaration is an error. Any other failure always is.
-    package func report(_ operation: OperationView, isStrict: Bool) throws {
-        for line in operation.notes ?? [] where verb == "deploy" { output.note(line.printable) }
-        let failures: [Reason] = operation.failures ?? []
-        let fatal: Reason? = failures.first { isStrict || $0.code != .waiting }
-        show((operation.warnings ?? []) + failures.filter { $0 != fatal })
-        guard let fatal else { return }
-        throw CLIError(.deployFailed, "app `\(app)` is deployed, but \(fatal.message)", hint: fatal.hint)
     }
 
     /// Prints where the app serves, so that the user need not wait while the release is watched.
@@ -182,15 +173,6 @@ package struct RolloutOutcome: Sendable {
         }
     }
 
-    private func show(_ warnings: [Reason]) {
-        // Services of one image say the same.
-        var said: Set<String> = []
-        for warning in warnings where said.insert(warning.message).inserted {
-            output.note("warning: \(warning.message.printable)")
-            if let hint = warning.hint { output.note("hint: \(hint.printable)") }
-        }
-    }
-
     private func showOperation(_ operation: String?, _ answer: Answer<AppView>) async throws {
         guard let operation else {
             try output.show(json: answer.body, names: [app]) { AppText.summary(answer.value).rendered($0) }
@@ -207,104 +189,5 @@ package struct RolloutOutcome: Sendable {
             return block.rendered(style)
         }
         output.next("app info \(app)", "ps \(app)")
-    }
-
-    /// Nothing when it went well, else the error with its exit code, after the log of the task that failed.
-    package func check(_ rollout: RolloutView) async throws {
-        do { try await judge(rollout) } catch var error as CLIError {
-            // The hint of a final reason tells how to fix the spec. Others point to the app's status or a task's log.
-            let isAboutTask = rollout.failedTask != nil && rollout.reason?.code.isFinal != true
-            if isAboutTask || rollout.reason?.hint == nil || rollout.rest == .paused { error.cause = .inspectApp }
-            let hasFailed: Bool = rollout.state == .failed || rollout.state == .rolledBack && !rollout.isTakenBack
-            throw hasFailed ? await explained(error, release: rollout.release) : error
-        }
-    }
-
-    private func judge(_ rollout: RolloutView) async throws {
-        let cause = rollout.reason?.message ?? "reason unknown"
-        let hint = rollout.reason?.hint
-        switch rollout.state {
-        case .running where rollout.rest == .paused && rollout.reason != nil:
-            await showLog(of: rollout.failedTask)
-            throw CLIError(
-                .deployFailed, "the \(verb) of `\(app)` is paused: \(cause)",
-                hint: rollout.standing(of: app + output.context)?.hint ?? hint)
-        case .succeeded, .running: return
-        case .rolledBack where isWayBack: return
-        case .superseded:
-            let now = try await client.call(AppAPI.get, app)
-            guard now.value.status != .stopped else {
-                throw CLIError(
-                    .conflict, "the \(verb) of `\(app)` was interrupted: the app was stopped",
-                    hint: "run `hivemind app start \(app)\(output.context)` to continue it")
-            }
-            throw CLIError(
-                .conflict, "the \(verb) of `\(app)` was superseded by a newer change",
-                hint: "run `hivemind app info \(app)\(output.context)` to see the current release")
-        case .rolledBack where rollout.isTakenBack:
-            throw CLIError(
-                .rolledBack, "the \(verb) of `\(app)` was aborted: the previous release is running", hint: hint)
-        case .rolledBack:
-            await showLog(of: rollout.failedTask)
-            throw CLIError(
-                .rolledBack, "the \(verb) of `\(app)` failed and was rolled back: \(cause)",
-                hint: hint ?? "the previous release is running; fix the cause and deploy again")
-        case .failed:
-            await showLog(of: rollout.failedTask)
-            throw CLIError(
-                .deployFailed, "the \(verb) of `\(app)` failed: \(cause)",
-                hint: hint
-                    ?? "run `hivemind app info \(app)\(output.context)` for details, fix the cause and deploy again")
-        }
-    }
-
-    private func showLog(of task: TaskID?) async {
-        guard let task else { return }
-        let known = try? await client.call(TaskAPI.list, query: [("app", app), ("all", "true")]).value.items
-        let name: String =
-            known?.first { $0.id == task }.map {
-                AppLogLine.name(app: $0.app, service: $0.service, replica: $0.replica, task: task)
-            } ?? task.raw
-        let failed: String = name == task.raw ? "task \(task) of app `\(app)`" : "task \(name) (\(task))"
-        var lines: [String] = []
-        do {
-            try await client.logs(
-                app: app, [("task", task.raw), ("tail", String(Self.tailLines))], timeout: .seconds(5)
-            ) { line, _ in lines.append("  | \(line.text.printable)") }
-        } catch let error as CLIError where error.exit == .notFound {
-            // A task that never had a container has no log.
-        } catch {
-            let text = (error as? CLIError)?.message ?? "\(error)"
-            return terminal.note("cannot read the log of failed \(failed): \(text)")
-        }
-        if lines.isEmpty { return terminal.note("failed \(failed) wrote no log") }
-        terminal.note("last log lines of failed \(failed):")
-        for line in lines.suffix(Self.tailLines) { terminal.note(line) }
-    }
-}
-
-extension Problem.Cause {
-    /// A rollout failed, and the error's hint is of use only while the failed app exists.
-    package static let inspectApp = Self(rawValue: "inspect_app")
-}
-
-/// Problems of the image: the daemon refuses them before anything changes.
-package enum ImageProblem {
-    package static let codes: Set<String> = Set(
-        [Problem.Code.imageNotFound, .imageInvalid, .registryUnreachable, .registryDenied].map(\.rawValue))
-
-    /// A deploy refused for its image leaves an app that existed as it was.
-    package static func deployError(_ refusal: CLIError, app: String, client: Client) async -> CLIError {
-        guard let code = refusal.code, codes.contains(code) else { return refusal }
-        var rejection = CLIError(
-            .deployFailed, "the deploy of `\(app)` was rejected: \(refusal.message)", hint: refusal.hint, code: code)
-        rejection.subject = refusal.subject
-        // If the app is absent or cannot be read, no earlier release can be promised.
-        if (try? await client.call(AppAPI.get, app)) != nil {
-            rejection.exit = .rolledBack
-            rejection.message =
-                "the deploy of `\(app)` was rejected, and the previous release keeps running: \(refusal.message)"
-        }
-        return rejection
     }
 }

@@ -72,7 +72,7 @@ package struct TaskLogFollow {
             } catch let error as CLIError where hasBegun && error.exit == .notFound {
                 return
             } catch let error as CLIError
-                where EventWatch.mayPass(error) && (hasBegun || terminal.elapsed() - started > .seconds(1))
+                where error.mayPass && (hasBegun || terminal.elapsed() - started > .seconds(1))
             {
                 hasBegun = true
                 let since = lostAt ?? terminal.elapsed()

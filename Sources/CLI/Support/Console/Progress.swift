@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 /// What goes on while a command waits, on standard error: lines that renew themselves on a terminal, else one line
 /// for each change.
-package struct Progress {
+package struct Progress: ProgressDisplay {
     private let terminal: Terminal
     private var shown: [String: String] = [:]
     private var drawnLines = 0
@@ -39,4 +40,8 @@ package struct Progress {
     }
 
     private func erasing() -> String { drawnLines > 0 ? "\u{1B}[\(drawnLines)A\u{1B}[J" : "" }
+}
+
+extension Terminal: Reporter {
+    package func progress() -> any ProgressDisplay { Progress(terminal: self) }
 }

@@ -27,7 +27,7 @@ package struct Terminal: Sendable {
     package var elapsed: @Sendable () -> Duration
     package var sleep: @Sendable (Duration) async throws -> Void
     /// Yields once for each Ctrl-C, which from then on no longer ends the process.
-    var interrupts: @Sendable () -> AsyncStream<Void>
+    package var interrupts: @Sendable () -> AsyncStream<Void>
     /// A transport to the daemon behind a socket path.
     package var connect: @Sendable (String) -> any Transport
     /// A transport to the nodes of a context.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Console
 internal import FeatureAPI
 

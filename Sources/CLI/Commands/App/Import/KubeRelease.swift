@@ -95,7 +95,7 @@ package struct KubeJobRuns: Sendable {
     }
 
     /// Prints the end of a failed job's log.
-    package static func showLog(of id: String, _ client: Client, _ terminal: Terminal) async {
+    package static func showLog(of id: String, _ client: Client, _ terminal: any Reporter) async {
         var lines: [String] = []
         do {
             try await client.logs(app: id, [("tail", "20")], timeout: .seconds(10)) { line, _ in

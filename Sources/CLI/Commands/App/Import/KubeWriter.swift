@@ -196,7 +196,7 @@ package struct KubeWriter: Sendable {
                 .interrupted, "stopped waiting; the deploy of `\(name)` continues",
                 hint: "run the import again to create the remaining objects; nothing is created twice")
         }
-        let outcome: RolloutOutcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        let outcome = RolloutVerdict(client: client, output: output.status, app: name, verb: "deploy")
         try await outcome.check(ended.rollout)
         try outcome.report(ended, isStrict: true)
         tell("app `\(name)` is running")

@@ -61,7 +61,7 @@ struct RolloutStatus: AsyncParsableCommand {
         try output.show(json: app.body, names: [name]) { AppText.summary(app.value).rendered($0) }
         guard let rollout = app.value.rollout else { return }
         let outcome: RolloutOutcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollout")
-        if app.value.status != .stopped { try await outcome.check(rollout) }
+        if app.value.status != .stopped { try await outcome.verdict.check(rollout) }
         if rollout.state == .succeeded { output.note("release \(rollout.release) of `\(name)` was rolled out") }
         _ = outcome.tellRest(app.value)
     }

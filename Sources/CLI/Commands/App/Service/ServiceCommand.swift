@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import APIModel
 package import ArgumentParser
 internal import Console

@@ -115,7 +115,7 @@ struct JobWatch: Sendable {
                 } catch let error as CLIError where error.exit == .notFound {
                     guard let seen = last, InstallationJob.model(of: id) != nil else { throw error }
                     return try Self.cancelled(seen)
-                } catch let error as CLIError where EventWatch.mayPass(error) {
+                } catch let error as CLIError where error.mayPass {
                     bar.clear()
                     bell?.end()
                     bell = nil

@@ -84,7 +84,7 @@ struct ModelInstall: AsyncParsableCommand {
         let last: Answer<WeightsView>?
         do {
             last = try await watch.follow(first, isOver: { !$0.isUnderWay }, lines: { watch.installing($0) })
-        } catch var error as CLIError where EventWatch.mayPass(error) {
+        } catch var error as CLIError where error.mayPass {
             error.hint =
                 "the installation is not cancelled; when the daemon is back, or on another node, follow it with "
                 + "`\(Output.program) job wait \(InstallationJob.id(of: first.value.name))`"

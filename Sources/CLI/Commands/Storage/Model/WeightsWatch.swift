@@ -24,7 +24,7 @@ struct WeightsWatch: Sendable {
                 if !output.format.isForPrograms { progress.update(lines(view.value)) }
                 try await output.terminal.sleep(Self.interval)
                 do { view = try await client.call(WeightsAPI.get, name) } catch let error as CLIError
-                    where EventWatch.mayPass(error)
+                    where error.mayPass
                 {
                     // The node that answers may be starting again.
                     try await output.terminal.sleep(Self.interval * 3)

@@ -93,7 +93,7 @@ package struct VolumeMove: AsyncParsableCommand {
             said = text
             try await Task.sleep(for: .milliseconds(500))
             do { view = try await client.call(VolumeAPI.getMove, name) } catch let error as CLIError
-                where EventWatch.mayPass(error)
+                where error.mayPass
             {
                 // The node that answers may be one of the two, and start again.
                 output.note("the daemon is not responding: \(error.message.printable)")

@@ -134,7 +134,7 @@ struct VolumeStandby: AsyncParsableCommand {
                 do {
                     answer = try await client.call(StandbyAPI.get, name)
                     failures = 0
-                } catch let error as CLIError where EventWatch.mayPass(error) && failures < 5 { failures += 1 }
+                } catch let error as CLIError where error.mayPass && failures < 5 { failures += 1 }
             }
             return answer
         }

@@ -4,62 +4,7 @@ package import APIModel
 package import Console
 package import Model
 
-/// What a deploy would do: asked of the daemon, and shown.
-package struct DeployPlan: Sendable {
-    package let app: String
-    package private(set) var request: PutAppRequest
-    /// As `exact_size` of the deploy.
-    package var isExactSize: Bool = false
-
-    package init(app: String, request: PutAppRequest) {
-        self.app = app
-        self.request = request
-    }
-
-    /// - Parameter id: of an earlier plan; the daemon refuses when that does not hold any more.
-    package func ask(_ client: Client, holding id: String? = nil, timeout: Duration = .seconds(300)) async throws
-        -> Answer<AppPlanView>
-    {
-        let query: [(String, String?)] = [("plan", id), ("exact_size", isExactSize ? "true" : nil)]
-        let answer: Answer<AppPlanView> = try await client.call(
-            AppAPI.plan, app, query: query, body: request, timeout: timeout)
-        if answer.value.losses == nil { try request.rejectForOlderDaemon() }
-        return answer
-    }
-
-    /// The same plan, but a missing image or too little capacity is an error, as in the deploy.
-    package var strict: DeployPlan {
-        var plan: DeployPlan = self
-        plan.request.strict = true
-        return plan
-    }
-
-    /// Fails as the deploy would fail, and changes nothing.
-    /// - Parameter login: offers a local registry login to the cluster; nil in a dry run.
-    /// - Returns: nil if the daemon is too old to make plans.
-    package func check(
-        _ client: Client, holding id: String? = nil, login: LoginHandover?, timeout: Duration
-    ) async throws -> AppPlanView? {
-        let ask: @Sendable () async throws -> Answer<AppPlanView> = { [strict] in
-            try await strict.ask(client, holding: id, timeout: timeout)
-        }
-        do {
-            guard let login else { return try await ask().value }
-            return try await login.retrying(ask).value
-        } catch let error as CLIError {
-            // Released wording: daemons up to version 0.2.0 send no cause.
-            let isUnknownPath = error.cause == .unknownPath || error.message.hasPrefix("there is nothing at ")
-            // Only a daemon without the route for plans answers like this.
-            guard id == nil, error.exit == .notFound, isUnknownPath else {
-                throw await ImageProblem.deployError(error, app: app, client: client)
-            }
-            if request.newerFeature != nil, await client.featureLevel() ?? .newest < .level7 {
-                try request.rejectForOlderDaemon()
-            }
-            return nil
-        }
-    }
-
+extension DeployPlan {
     /// - Parameter command: does it, without `hivemind` and the plan's id; nil for a verb that takes none.
     package func show(_ client: Client, _ output: Output, holding id: String? = nil, next command: String?) async throws
     {

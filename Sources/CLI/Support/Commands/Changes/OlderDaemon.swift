@@ -6,25 +6,6 @@ package import Model
 // Daemons before 0.4.0 ignore the fields that they do not know, and their plans name no losses. The CLI then runs the
 // daemon's own pure functions, or rejects the deploy.
 extension PutAppRequest {
-    /// A part of the request that an older daemon would drop in silence, in words.
-    var newerFeature: String? {
-        if recreate != nil { return "--force-recreate" }
-        if domains != nil || services.contains(where: { $0.routes?.isEmpty == false }) { return "routes in a deploy" }
-        return services.first { service in
-            var spec: ServiceSpec = service
-            spec.forgetMountOrigins()
-            spec.routes = nil
-            return spec.level > .level6
-        }.map { "some settings of service `\($0.name)`" }
-    }
-
-    func rejectForOlderDaemon() throws(CLIError) {
-        guard let newerFeature else { return }
-        throw CLIError(
-            .conflict, "the daemon is older than this CLI and does not support \(newerFeature): nothing was deployed",
-            hint: "upgrade the daemon, or use a CLI of its version; `hivemind version` shows both versions")
-    }
-
     /// Merges the request here if the cluster may still have a node that ignores `keep`.
     /// - Returns: the version of the app on which the deploy must then be conditional.
     package mutating func mergeForOlderCluster(over current: CurrentApp?, of app: String, _ client: Client) async throws

@@ -5,7 +5,7 @@ package import Console
 package import Model
 
 /// Gives the cluster the login that Docker has here for a registry that refused it, and tries again.
-package struct LoginHandover: Sendable {
+package struct LoginHandover: LoginOffer {
     package let client: Client
     package let terminal: Terminal
     /// Docker config files from Kubernetes manifests, by the name of their Secret. They are tried first.
@@ -61,6 +61,11 @@ package struct LoginHandover: Sendable {
                 throw error
             }
         }
+    }
+
+    /// Whether there is any place to look for a login.
+    package var hasSources: Bool {
+        !pullSecrets.isEmpty || DockerFile.all(terminal).contains { (try? terminal.readFile(.file($0.path))) != nil }
     }
 
     func login(for registry: String) -> RegistryLogin? { find(registry)?.login }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 package import BackupFormat
 internal import FoundationEssentials
 package import Model

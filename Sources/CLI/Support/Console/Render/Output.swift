@@ -73,6 +73,8 @@ package struct Output: Sendable {
         self.context = context
     }
 
+    package var status: StatusOutput { StatusOutput(terminal: terminal, isQuiet: format.isForPrograms, context: context) }
+
     package var style: Style {
         Style(
             isWide: format == .wide, usesColor: terminal.usesColor,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 package import APIModel
 internal import Model
 

@@ -84,7 +84,7 @@ package struct Attachment: Sendable {
                 now = try await client.silent.call(TaskAPI.get, task.id.raw, query: [("consistency", "local")]).value
             } catch let error as CLIError where error.exit == .notFound {
                 return nil
-            } catch let error as CLIError where EventWatch.mayPass(error) {
+            } catch let error as CLIError where error.mayPass {
                 continue
             }
             if now.pid != task.pid || now.restarts != task.restarts {

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
-internal import Console
 internal import Model
 
-extension RolloutOutcome {
+extension RolloutVerdict {
     private static let findingsMax: Int = 3
 
     /// Prints what `why` finds for a release that failed or did not finish, and gives the error its fix.
     /// - Parameter release: nil for one that is still in progress.
-    func explained(_ error: CLIError, release: Int?) async -> CLIError {
+    package func explained(_ error: CLIError, release: Int?) async -> CLIError {
         // Without findings, as from an older daemon, the error is still true.
         let all: [Finding] = (try? await client.call(SystemAPI.why, "app", app).value.findings) ?? []
         let own: [Finding] = all.filter { $0.failedRelease == release && (release != nil || $0.severity == .error) }

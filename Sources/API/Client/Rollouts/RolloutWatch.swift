@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
 package import APIModel
-package import Console
 package import Model
 
 /// Follows a change of an app to its end.
@@ -11,7 +9,7 @@ package import Model
 package struct RolloutWatch: Sendable {
     package let client: Client
     package let app: String
-    package let terminal: Terminal
+    package let terminal: any Reporter
     /// On `terminal.elapsed`.
     package let deadline: Duration
     /// As given, for messages.
@@ -22,7 +20,7 @@ package struct RolloutWatch: Sendable {
     /// A shorter absence is not worth a line.
     private static let untoldAbsence = Duration.seconds(1)
 
-    package init(client: Client, app: String, terminal: Terminal, timeout: Duration, started: Duration) {
+    package init(client: Client, app: String, terminal: any Reporter, timeout: Duration, started: Duration) {
         self.client = client
         self.app = app
         self.terminal = terminal
@@ -43,7 +41,7 @@ package struct RolloutWatch: Sendable {
         whenServing: ((OperationView, _ remaining: Duration) async -> Void)? = nil
     ) async throws -> OperationView {
         var isAnnounced = false
-        var progress = Progress(terminal: terminal)
+        var progress = terminal.progress()
         var tasks = TaskLines()
         var watchEnd: Duration?
         func shortened(_ pause: Duration) -> Duration {
@@ -58,7 +56,7 @@ package struct RolloutWatch: Sendable {
             // Without a namespace, a client gets the tasks of all.
             let listed: [TaskView] = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
                 .value.items.filter { $0.namespace == view.value.namespace }
-            let pulls = await PullWatch(client: client, terminal: terminal).lines(for: listed)
+            let pulls = await pullLines(for: listed)
             progress.update(
                 [("", "\(app): \(Format.progress(of: rollout))")]
                     + (listsTasks ? tasks.changes(listed, rollout: rollout) : []) + pulls)
@@ -71,6 +69,24 @@ package struct RolloutWatch: Sendable {
         }
     }
 
+    /// Images that tasks wait for, a line for each node that fetches one. It changes on a terminal alone.
+    private func pullLines(for tasks: [TaskView]) async -> [(key: String, text: String)] {
+        let waiting = tasks.filter { $0.state == TaskState.preparing.rawValue }
+        // Progress is not worth an error.
+        guard !waiting.isEmpty,
+            let pulls = try? await client.silent.call(ImageAPI.pulls, query: [("all", "true")]).value.items
+        else { return [] }
+        return pulls.compactMap { pull in
+            guard let node = pull.node, pull.sizeBytes > 0,
+                waiting.contains(where: { $0.node == node && $0.image == pull.image })
+            else { return nil }
+            let share =
+                terminal.isErrorTTY
+                ? Format.share(pull.receivedBytes, of: pull.sizeBytes) : Format.bytes(pull.sizeBytes)
+            return (key: "pull \(node) \(pull.image)", text: "  pulling \(pull.image.printable): \(share) on \(node)")
+        }
+    }
+
     /// Aims the next poll just after the end of a release's watch period. If the result is late, the pauses grow again.
     /// - Parameter untilEnd: negative once the end has passed.
     private static func pause(atMost usual: Duration, untilEnd: Duration) -> Duration {
@@ -79,14 +95,14 @@ package struct RolloutWatch: Sendable {
     }
 
     /// The app after its rollout. A daemon that is briefly unavailable must not make a finished deploy fail.
-    func current() async throws -> Answer<AppView> {
-        var progress = Progress(terminal: terminal)
+    package func current() async throws -> Answer<AppView> {
+        var progress = terminal.progress()
         return try await poll(&progress) { _ in try await client.call(AppAPI.get, app) }
     }
 
     /// Until the job has ended.
     package func job(_ id: String) async throws -> JobView {
-        var progress = Progress(terminal: terminal)
+        var progress = terminal.progress()
         return try await poll(&progress) { _ in
             let job = try await client.call(JobAPI.get, id).value
             return job.state.isEnded ? job : nil
@@ -95,7 +111,7 @@ package struct RolloutWatch: Sendable {
 
     /// For a change that started no rollout: until as many replicas run as are wanted, or none will.
     package func settled() async throws -> AppView {
-        var progress = Progress(terminal: terminal)
+        var progress = terminal.progress()
         return try await poll(&progress) { progress in
             let view = try await client.call(AppAPI.get, app)
             // Services that were stopped one by one are not waited for.
@@ -116,7 +132,7 @@ package struct RolloutWatch: Sendable {
 
     /// Until every task of a stopped app has ended, but for those on nodes that do not answer: they end when these come back.
     package func stopped() async throws -> Answer<AppView> {
-        var progress = Progress(terminal: terminal)
+        var progress = terminal.progress()
         return try await poll(&progress) { progress in
             let view = try await client.call(AppAPI.get, app)
             progress.update([("", "\(app): \(view.value.reason?.message.printable ?? view.value.status.rawValue)")])
@@ -141,7 +157,7 @@ package struct RolloutWatch: Sendable {
 
     /// Until every task of one service has ended.
     package func stopped(service: String) async throws -> Answer<AppView> {
-        var progress = Progress(terminal: terminal)
+        var progress = terminal.progress()
         return try await poll(&progress) { progress in
             let tasks = try await client.call(TaskAPI.list, query: [("app", app)])
             var open: [TaskView] = tasks.value.items.filter { $0.service == service && $0.state != "unknown" }
@@ -158,7 +174,7 @@ package struct RolloutWatch: Sendable {
     /// Until the app is not found any more.
     package func gone() async throws {
         guard DryRun.current == nil else { return }
-        var progress = Progress(terminal: terminal)
+        var progress = terminal.progress()
         let _: Bool = try await poll(&progress) { progress in
             do {
                 let view = try await client.call(AppAPI.get, app)
@@ -193,8 +209,8 @@ package struct RolloutWatch: Sendable {
     }
 
     private func poll<Value>(
-        _ progress: inout Progress, pause adjusted: (Duration) -> Duration = { $0 },
-        _ step: (inout Progress) async throws -> Value?
+        _ progress: inout any ProgressDisplay, pause adjusted: (Duration) -> Duration = { $0 },
+        _ step: (inout any ProgressDisplay) async throws -> Value?
     ) async throws -> Value {
         defer { progress.clear() }
         var pause = Duration.milliseconds(100)
@@ -204,7 +220,7 @@ package struct RolloutWatch: Sendable {
             do {
                 if let value = try await step(&progress) { return value }
                 absentSince = nil
-            } catch let error as CLIError where EventWatch.mayPass(error) {
+            } catch let error as CLIError where error.mayPass {
                 let since = absentSince ?? terminal.elapsed()
                 absentSince = since
                 let absence = terminal.elapsed() - since

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
 package import APIModel
-package import Console
 internal import Model
 
 extension Client {
@@ -13,7 +11,7 @@ extension Client {
     /// one job all the same.
     package func beginJob<Body: Codable & Sendable>(
         _ endpoint: Endpoint<Body, JobView>, _ parameters: [String], body: Body?, timeout: Duration = .seconds(60),
-        _ terminal: Terminal
+        _ terminal: any Reporter
     ) async throws -> Answer<JobView> {
         var random = SystemRandomNumberGenerator()
         let headers = ["Idempotency-Key": IdentifierMaker.make(using: &random) + IdentifierMaker.make(using: &random)]
@@ -24,7 +22,7 @@ extension Client {
         while true {
             do {
                 return try decode(try await send(request))
-            } catch let error as CLIError where error.isAnswerLost || lostAt != nil && EventWatch.mayPass(error) {
+            } catch let error as CLIError where error.isAnswerLost || lostAt != nil && error.mayPass {
                 if lostAt == nil {
                     terminal.note("note: no response from the daemon; retrying, which does not start a second job")
                 }
@@ -36,7 +34,7 @@ extension Client {
         }
     }
 
-    package func beginJob(_ request: JobRequest, _ terminal: Terminal) async throws -> Answer<JobView> {
+    package func beginJob(_ request: JobRequest, _ terminal: any Reporter) async throws -> Answer<JobView> {
         // The registry may be asked for its image first.
         try await beginJob(JobAPI.create, [], body: request, timeout: .seconds(300), terminal)
     }

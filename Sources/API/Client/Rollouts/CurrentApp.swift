@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
 package import APIModel
 internal import BaseText
 internal import FoundationEssentials

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
 internal import APIModel
 package import Model
 
