@@ -54,6 +54,9 @@ let targets: [Target] = [
     module("Projects", "Formats/Projects", uses: "Admission Archive FeatureAPI Parse YAMLOutput"),
     module("Kubernetes", "Formats/Kubernetes", uses: "Projects ResourceAPI"),
 
+    // The steps of imports and Helm operations. The daemon takes them; the CLI only for dry runs and older daemons.
+    module("Deploys", "API/Deploys", uses: "Kubernetes"),
+
     // Consensus, its log, and the replicated state.
     module("Raft", "Raft/Consensus", [.optimized]),
     module("RaftLog", "Raft/Log", [.optimized], uses: "Model Programs Raft"),
@@ -108,7 +111,9 @@ let targets: [Target] = [
         uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
     module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "AppManagement"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "ClusterAdmin OIDCPlan JWTKit"),
-    module("Routes", "Daemon/Server/Routes", [.loose], uses: "Alerts AppManagement OfflineTools PageFiles Projects Telemetry"),
+    module(
+        "Routes", "Daemon/Server/Routes", [.loose],
+        uses: "Alerts AppManagement OfflineTools PageFiles Projects Telemetry"),
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
         uses: "Builds CSocketMount DockerReading Crypto GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
@@ -129,6 +134,7 @@ let targets: [Target] = [
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds Projects"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
     module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),
+    module("ManifestRuns", "Daemon/Apps/Manifests", [.loose], uses: "Backend Deploys"),
     module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "FeatureAPI VolumeData"),
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AppManagement AutomationPlan Standby"),
 
@@ -160,25 +166,27 @@ let targets: [Target] = [
     // Creates the parts of a node and runs them.
     module(
         "Daemon", "Daemon/Wiring", [.loose],
-        uses: "Automation ClusterBackups Compliance Controllers DockerWriting Gateways "
+        uses: "Automation ClusterBackups Compliance Controllers DockerWriting Gateways ManifestRuns "
             + "NodeDiscovery NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects Templates"),
 
     // The command line.
     module(
         "Console", "CLI/Support/Console", [.optimized], uses: "APIClient BackupFormat YAMLOutput ArgumentParser"),
     module("DaemonVerbs", "CLI/Commands/Daemon", uses: "Console"),
-    module("CommandSupport", "CLI/Support/Commands", uses: "Console Projects"),
+    module("CommandSupport", "CLI/Support/Commands", uses: "Console Deploys"),
     module("ContainerCommands", "CLI/Commands/Container", uses: "CommandSupport"),
     module("MonitoringCommands", "CLI/Commands/Monitoring", uses: "CommandSupport"),
     module("NetworkCommands", "CLI/Commands/Network", uses: "CommandSupport DaemonVerbs"),
-    module("ResourceCommands", "CLI/Commands/Resource", uses: "CommandSupport Kubernetes"),
+    module("ResourceCommands", "CLI/Commands/Resource", uses: "CommandSupport"),
     module("StorageCommands", "CLI/Commands/Storage", uses: "CommandSupport"),
     module(
         "AppCommands", "CLI/Commands/App", [.loose],
-        uses: "MonitoringCommands NetworkCommands ResourceCommands StorageCommands"),
+        uses: "MonitoringCommands StorageCommands"),
     module("ClusterCommands", "CLI/Commands/Cluster", uses: "DaemonVerbs MonitoringCommands StorageCommands"),
     module("HelmCommands", "CLI/Commands/Helm", uses: "AppCommands"),
-    module("RootCommand", "CLI/Commands/Root", uses: "ClusterCommands ContainerCommands HelmCommands"),
+    module(
+        "RootCommand", "CLI/Commands/Root",
+        uses: "ClusterCommands ContainerCommands HelmCommands NetworkCommands ResourceCommands"),
 
     // The hub.
     module("FleetProtocol", "Fleet/Protocol", uses: "Model"),

@@ -3,7 +3,7 @@ package import BaseText
 package import Model
 
 /// A resource or a CRD from a user's file, with the names that address it.
-package struct ResourceManifest: Hashable, Sendable {
+package struct ResourceManifest: Hashable, Codable, Sendable {
     /// With its group, such as `Widget.example.com`.
     package var kind: String
     package var name: String

@@ -13,6 +13,7 @@ internal import FleetLink
 internal import Gateways
 internal import GitSources
 internal import HTTPAPI
+internal import ManifestRuns
 internal import Model
 internal import NodeDiscovery
 internal import NodeUpgrade
@@ -98,6 +99,7 @@ extension RouteTable {
             ProjectRoutes.routes(backend, builder: builder),
             TemplateRoutes.routes(backend, builder: builder),
             HelmRoutes.routes(backend),
+            ManifestRoutes.routes(backend),
             OpenAIRoutes.routes(backend),
             ModelRoutes.routes(backend),
             ManagerRoutes.routes(backend, refresher: features.hubRefresher),

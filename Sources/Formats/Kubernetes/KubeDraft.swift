@@ -5,7 +5,7 @@ internal import Projects
 /// What comes together while manifests are gone through.
 package struct KubeDraft: Sendable {
     /// A secret that no file has: it must be there already.
-    package struct Need: Hashable, Sendable {
+    package struct Need: Hashable, Codable, Sendable {
         package var namespace: String?
         package var name: String
     }

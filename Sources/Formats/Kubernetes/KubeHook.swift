@@ -2,7 +2,7 @@
 internal import Projects
 
 /// When Helm would create an object that is annotated as a hook. Argo CD's hooks are read as their Helm equivalents.
-package struct KubeHook: Hashable, Encodable, Sendable {
+package struct KubeHook: Hashable, Codable, Sendable {
     /// A Helm operation. An import corresponds to an install or an upgrade.
     package enum Action: String, CaseIterable, Sendable { case install, upgrade, rollback, delete }
 
@@ -14,7 +14,6 @@ package struct KubeHook: Hashable, Encodable, Sendable {
     package private(set) var deletePolicies: [String] = ["before-hook-creation"]
     /// A release also runs rollback and delete hooks.
     private var isOfRelease: Bool
-    private enum CodingKeys: CodingKey { case events, weight }
 
     private static let importEvents = ["pre-install", "post-install", "pre-upgrade", "post-upgrade"]
     private static let otherEvents = [

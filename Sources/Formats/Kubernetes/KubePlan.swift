@@ -6,41 +6,39 @@ package import Projects
 package import ResourceAPI
 
 /// What manifests become here, and what was said of each key. Pure.
-package struct KubePlan: Sendable {
-    package struct File: Hashable, Sendable {
+package struct KubePlan: Codable, Sendable {
+    package struct File: Hashable, Codable, Sendable {
         package var namespace: String?
         package var file: ProjectPlan.GivenFile
     }
 
-    package struct App: Encodable, Equatable, Sendable {
+    package struct App: Codable, Equatable, Sendable {
         package var namespace: String?
         package var name: String
         package var services: [ServiceSpec]
         /// Positions of apps that it speaks of: they come before it.
         package var after: [Int] = []
-        private enum CodingKeys: CodingKey { case namespace, name, services }
     }
 
-    package struct Job: Encodable, Sendable {
+    package struct Job: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var spec: JobSpec
         /// Nil for a job that starts with the apps.
         package var hook: KubeHook?
-        private enum CodingKeys: CodingKey { case namespace, name, spec, hook }
 
         /// Names the Helm release of a job, because other jobs may have the same name.
         package static let releaseLabel: String = "hivemind.release"
     }
 
-    package struct Cron: Encodable, Sendable {
+    package struct Cron: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var request: CronRequest
         package var isPaused: Bool
     }
 
-    package struct Route: Sendable {
+    package struct Route: Codable, Sendable {
         package var namespace: String?
         package var address: WebAddress
         package var spec: WebRouteSpec
@@ -52,7 +50,7 @@ package struct KubePlan: Sendable {
         }
     }
 
-    package struct Autoscaler: Sendable {
+    package struct Autoscaler: Codable, Sendable {
         package var namespace: String?
         package var app: String
         package var rule: AutoscaleRequest
@@ -64,7 +62,7 @@ package struct KubePlan: Sendable {
         }
     }
 
-    package struct Policy: Sendable {
+    package struct Policy: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var spec: NetworkPolicySpec
@@ -77,7 +75,7 @@ package struct KubePlan: Sendable {
     }
 
     /// Of the calls of an app.
-    package struct Limit: Sendable {
+    package struct Limit: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var spec: EgressPolicySpec
@@ -90,7 +88,7 @@ package struct KubePlan: Sendable {
     }
 
     /// A name that leads out of the cluster.
-    package struct External: Sendable {
+    package struct External: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var place: ExternalPlace
@@ -100,6 +98,12 @@ package struct KubePlan: Sendable {
             self.name = name
             self.place = place
         }
+    }
+
+    /// The parts that the daemon needs to apply the plan.
+    private enum CodingKeys: CodingKey {
+        case namespace, level, apps, jobs, crons, routes, autoscalers, autosizers, policies, closed, opened
+        case egressOpened, limits, egressClosed, externals, definitions, resources, files, fileHooks, needs, claims
     }
 
     /// Of what names none.

@@ -5,7 +5,7 @@ internal import Model
 internal import Projects
 
 /// A VerticalPodAutoscaler. Its bounds apply to a container's request; those of a rule apply to the limit, if there is one.
-package struct KubeAutosizer: Encodable, Sendable {
+package struct KubeAutosizer: Codable, Sendable {
     package var namespace: String?
     package var app: String
     package var rule: AutosizeRule

@@ -40,7 +40,7 @@ package struct ProjectPlan: Sendable {
     }
 
     /// What must be there before the app is.
-    package struct GivenFile: Hashable, Sendable {
+    package struct GivenFile: Hashable, Codable, Sendable {
         package var kind: FileKind
         package var name: String
         package var content: SecretBytes

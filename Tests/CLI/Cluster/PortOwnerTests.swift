@@ -3,7 +3,7 @@ import APIClient
 import Model
 import Testing
 
-@testable import AppCommands
+@testable import Deploys
 
 /// An import continues after a port conflict only if one of its own apps has the port.
 @Suite struct PortOwnerTests {

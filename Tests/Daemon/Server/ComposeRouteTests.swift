@@ -12,7 +12,8 @@ import Testing
     @Test func `a Compose file is judged without a trace, and what cannot be one is refused`() async throws {
         try await withServer { server async throws in
             let path = "/v1/compose/check"
-            let answer = try await server.request("POST", path, body: #"{"text":"services: {web: {image: nginx}}","name":"shop"}"#)
+            let answer = try await server.request(
+                "POST", path, body: #"{"text":"services: {web: {image: nginx}}","name":"shop"}"#)
             #expect(answer.status == 200)
             let view = try answer.json(ComposeCheckView.self)
             #expect(view.app == "shop" && view.findings.first?.verdict == .honoured)

@@ -93,7 +93,8 @@ import Testing
                         + #""runtime":"vllm","secrets":{"HF_TOKEN":"hub"},"weights":"m"}"#)
                 let checks = try #require(result["checks"] as? [[String: String]])
                 #expect(checks.map { $0["status"] } == ["pass", "warn", "warn", "warn"], "\(checks)")
-                let unknown = try await server.request("POST", "/catalog/validate", body: #"{"id":"a","hfModelId":"a/m","runtime":"none"}"#)
+                let unknown = try await server.request(
+                    "POST", "/catalog/validate", body: #"{"id":"a","hfModelId":"a/m","runtime":"none"}"#)
                 #expect(try unknown.status == 400 && object(unknown)["valid"] as? Bool == false, "\(unknown.text)")
                 #expect(try await server.request("POST", "/catalog/validate", body: "{}").status == 400)
             }

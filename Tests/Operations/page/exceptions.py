@@ -44,6 +44,8 @@ UNUSED: dict[str, list[str]] = {
         "POST /v1/helm-releases/{name}/content",
         "POST /v1/helm-releases/{name}/end",
         "POST /v1/helm-releases/{name}/renew",
+        "POST /v1/manifest-runs",
+        "POST /v1/manifest-runs/{id}/interrupt",
     ],
     "A step of an upgrade that the CLI runs. The UI asks a node to run all steps.": [
         "POST /v1/cluster/upgrade/begin",

@@ -91,6 +91,12 @@ FORMS: list[OldForm] = [
     #
     # Files, formats and other programs.
     OldForm(
+        r"\bHelmAPI\.(begin|end)\b",
+        "send the whole operation with `ManifestSender`, so that a killed CLI leaves no half release (ADR 42)",
+        "client.call(HelmAPI.begin, name, body: request)",
+        folder="Sources/CLI/",
+    ),
+    OldForm(
         r"\bimport (Compose|Projects|Kubernetes)\b",
         "read a caller's file in a `ChildFunction`, as `FileChecks` does (ADR 40)",
         "internal import Projects",

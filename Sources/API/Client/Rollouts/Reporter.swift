@@ -16,6 +16,23 @@ package protocol Reporter: Sendable {
         -> Value?
 }
 
+extension Reporter {
+    /// Runs `operation`. A signal cancels it, and the result is nil.
+    package func untilInterrupted<Value: Sendable>(
+        by signals: AsyncStream<Void>, _ operation: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value? {
+        try await withThrowingTaskGroup(of: Value?.self) { group in
+            defer { group.cancelAll() }
+            group.addTask { try await operation() }
+            group.addTask {
+                for await _ in signals { return nil }
+                throw CancellationError()
+            }
+            return try await group.next() ?? nil
+        }
+    }
+}
+
 /// The lines that show the progress of one wait.
 package protocol ProgressDisplay {
     mutating func update(_ lines: [(key: String, text: String)])

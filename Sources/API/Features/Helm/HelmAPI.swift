@@ -2,7 +2,7 @@
 package import APIModel
 package import Model
 
-/// The endpoints for Helm releases. The cluster stores and locks them; the CLI renders charts and applies the objects.
+/// The endpoints for Helm releases. They store and lock a release; `ManifestAPI` applies its objects.
 package enum HelmAPI {
     package static let list: Endpoint<NoBody, ItemList<HelmRelease>> = Endpoint(
         .get, "/v1/helm-releases", access: .read(.app), group: .apps, summary: "List Helm releases")
@@ -83,8 +83,16 @@ package struct HelmBegin: Hashable, Codable, Sendable {
 
 package struct HelmRenew: Hashable, Codable, Sendable {
     package var id: String
+    /// The daemon applies the operation, and its client has gone.
+    package var detached: Bool?
+    /// Takes the lock from a detached operation instead of renewing it.
+    package var revoke: Bool?
 
-    package init(id: String) { self.id = id }
+    package init(id: String, detached: Bool? = nil, revoke: Bool? = nil) {
+        self.id = id
+        self.detached = detached
+        self.revoke = revoke
+    }
 }
 
 package struct HelmEnd: Hashable, Codable, Sendable {

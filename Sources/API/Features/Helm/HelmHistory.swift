@@ -59,9 +59,17 @@ extension HelmRelease {
     }
 
     /// An expired lock can be renewed as long as no other operation has started.
-    package mutating func renew(_ id: String, now: Timestamp) throws(Problem) {
+    package mutating func renew(_ id: String, detached: Bool? = nil, now: Timestamp) throws(Problem) {
         _ = try held(by: id)
         operation?.expiresAt = now + Self.lockMilliseconds
+        operation?.detached = detached
+    }
+
+    /// The holder stops at its next renewal. The lock lasts until it expires, so the next operation does not overlap with it.
+    package mutating func revoke(_ id: String) throws(Problem) {
+        let holder = try held(by: id)
+        guard holder.detached == true else { throw busy(holder) }
+        operation?.id = "revoked"
     }
 
     /// Leaves the history empty if the release is to be deleted.

@@ -29,19 +29,21 @@ package struct HelmRelease: Hashable, Codable, Sendable {
         /// A token that is limited to a namespace stored it.
         package var restricted: Bool
         package var sizeBytes: Int
-        /// Set if the command that applied it was killed.
+        /// Set if the process that applied it was killed or stopped.
         package var interrupted: Action?
         /// These two are stored, and never sent.
         package var grant: StoredGrant?
         package var hasHooks: Bool?
     }
 
-    /// The lock. It expires unless the CLI that holds it renews it.
+    /// The lock. It expires unless its holder renews it.
     package struct Operation: Hashable, Codable, Sendable {
         package var id: String
         package var action: Action
         package var by: String
         package var expiresAt: Timestamp
+        /// The daemon applies the operation, and its client has gone.
+        package var detached: Bool?
     }
 
     package var name: String

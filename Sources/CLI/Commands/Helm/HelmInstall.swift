@@ -6,6 +6,7 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Compose
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Kubernetes
 internal import Model
@@ -26,7 +27,7 @@ struct HelmInstall: AsyncParsableCommand {
 
     func run() async throws {
         let cluster: HelmCluster = try await arguments.cluster()
-        let release: HelmRelease? = try await cluster.unlockedRelease()
+        let release: HelmRelease? = try await cluster.unlockedRelease(timeout: try arguments.wait.deadline())
         guard release?.deployed == nil else {
             throw CLIError(
                 .conflict, "release `\(arguments.name)` is already installed",
@@ -63,7 +64,7 @@ struct HelmUpgrade: AsyncParsableCommand {
 
     func run() async throws {
         let cluster: HelmCluster = try await arguments.cluster()
-        let release: HelmRelease? = try await cluster.unlockedRelease()
+        let release: HelmRelease? = try await cluster.unlockedRelease(timeout: try arguments.wait.deadline())
         guard install || release != nil && release?.status != .uninstalled else {
             throw CLIError(
                 .notFound, "release `\(arguments.name)` is not installed", hint: "add --install to install it")
@@ -125,14 +126,11 @@ struct ChartArguments: ParsableArguments {
                 target.plan, all: all, partly: skipUnsupported, cluster.output, refusal: "nothing was changed")
         }
         if let base, !options.dryRun, isUpgrade || isDerived {
-            try await previous?.announceLimits(of: base, yes: options.yes)
+            try await previous?.announceLimits(of: base, cluster, yes: options.yes)
         }
-        try await HelmDeploy(
-            cluster: cluster, release: release, action: isUpgrade ? .upgrade : .install, target: target,
-            current: isUpgrade ? previous : nil,
-            summary: options.description ?? (isUpgrade ? "Upgrade complete" : "Install complete"), options: options,
-            wait: wait, showsAll: all
-        ).run()
+        try await options.deploy(
+            isUpgrade ? .upgrade : .install, target, over: isUpgrade ? previous : nil, of: release, cluster,
+            summary: isUpgrade ? "Upgrade complete" : "Install complete", wait: wait, showsAll: all)
         if options.dryRun, !skipUnsupported, !target.plan.refused.isEmpty {
             throw ExitCode(CLIExitStatus.usage.rawValue)
         }
@@ -167,7 +165,7 @@ struct ChartArguments: ParsableArguments {
         // A secret that outlived its release has a value that no stored manifest knows.
         for key in random.added where keeps {
             let object: HelmObject = HelmObject(.secret, key.namespace, KubeData.name(.secret, key.secret, key.key))
-            guard try await cluster.exists(object) else { continue }
+            guard try await cluster.objects.exists(object) else { continue }
             kept.append(key)
             preserved.append("\(object.namespace)/\(object.name)")
         }

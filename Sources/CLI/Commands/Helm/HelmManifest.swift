@@ -5,30 +5,21 @@ internal import AppCommands
 internal import CommandSupport
 internal import Compose
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Kubernetes
 internal import Model
 internal import Projects
 internal import ResourceAPI
-internal import ResourceCommands
 
-/// A revision's content, converted into objects of the cluster.
-struct HelmManifest: Sendable {
-    let chart: HelmChart
-    private(set) var content: HelmContent
-    let documents: [Value]
-    let inventory: HelmInventory
-    private(set) var plan: KubePlan
-    /// Every request that the manifest causes goes through this, so that it has at most its author's permissions.
-    let cluster: HelmCluster
-
+extension HelmManifest {
+    /// Converts a revision's content with at most its author's permissions.
     init(_ chart: HelmChart, _ content: HelmContent, _ caller: HelmCluster) async throws {
-        let cluster: HelmCluster = caller.limited(to: content.limits)
-        self.cluster = cluster
+        let cluster = caller.objects.limited(to: content.limits)
         var documents: [Value] = try Self.read(content.manifest.text)
         // As in Helm, the definitions of a `crds` directory are created but never replaced.
         for name in try Self.fixedDefinitions(in: content.manifest.text) {
-            guard try await cluster.ifFound({ try await cluster.client(nil).send(ResourceAPI.definition, name) }) != nil
+            guard try await ifFound({ try await cluster.client(nil).send(ResourceAPI.definition, name) }) != nil
             else { continue }
             documents.removeAll {
                 $0["kind"]?.text == "CustomResourceDefinition" && $0["metadata"]?["name"]?.text == name
@@ -45,7 +36,7 @@ struct HelmManifest: Sendable {
         var whole: KubePlan = convert(documents)
         if !whole.references.isEmpty {
             // The release deletes its objects that this manifest does not have.
-            let owned: [HelmObject] = try await caller.ifFound { try await caller.release() }?.objects ?? []
+            let owned: [HelmObject] = try await ifFound { try await caller.release() }?.objects ?? []
             do {
                 existing = try await KubeExisting.find(for: whole, client: cluster.client) {
                     isSecret, namespace, name in
@@ -56,11 +47,9 @@ struct HelmManifest: Sendable {
             }
             whole = convert(documents)
         }
-        self.chart = chart
-        self.content = content
-        self.documents = documents
-        inventory = HelmInventory(whole, documents, convert: convert)
-        plan = whole
+        self.init(
+            chart: chart, content: content, documents: documents,
+            inventory: HelmInventory(whole, documents, convert: convert), plan: whole)
         if whole.refused.isEmpty { self.content.isWhole = true }
         plan.labelJobs(release: cluster.label)
         for file in whole.files {
@@ -74,38 +63,13 @@ struct HelmManifest: Sendable {
         try await self.init(revision.chart, try await cluster.content(revision.revision), cluster)
     }
 
-    var areHooksPaused: Bool { content.hooksPaused == true }
-
-    /// Objects that the manifest names, to be deleted with its author's permissions.
-    func limiting(_ objects: [HelmObject]) -> [HelmObject] {
-        objects.map { object in
-            var limited: HelmObject = object
-            limited.limits = content.limits
-            return limited
-        }
-    }
-
-    func hasHooks(of action: KubeHook.Action) -> Bool { !hooks(of: action).isEmpty }
-
-    func hooks(of action: KubeHook.Action) -> [String] {
-        plan.jobs.filter { $0.hook?.runs(before: action) == true || $0.hook?.runs(after: action) == true }.map(\.name)
-    }
-
-    func cancelHooks() async throws {
-        do { try await KubeJobRuns.cancelHooks(of: plan, cluster.client, cluster.terminal) } catch let error as CLIError
-            where error.exit == .permission && content.limits != nil
-        {
-            // Its author could not have started such a hook either.
-        }
-    }
-
     /// The latest revision if it failed. Its command may have been killed while a hook ran.
     static func abandoned(by release: HelmRelease, _ cluster: HelmCluster) async throws -> HelmManifest? {
         guard let latest: HelmRelease.Revision = release.history.last, [.failed, .uninstalling].contains(latest.status)
         else { return nil }
         do {
             let manifest: HelmManifest = try await HelmManifest(stored: latest, cluster)
-            return try await manifest.isUnguarded(latest) ? nil : manifest
+            return try await manifest.isUnguarded(latest, cluster) ? nil : manifest
         } catch let error as CLIError where error.exit == .usage {
             // A manifest that cannot be read has started no hooks, and must not block the release.
             return nil
@@ -129,7 +93,9 @@ struct HelmManifest: Sendable {
     }
 
     /// Tells the user that a stored revision has fewer permissions than they have.
-    func announceLimits(of revision: HelmRelease.Revision, isInstalled: Bool = true, yes: Bool) async throws {
+    func announceLimits(of revision: HelmRelease.Revision, _ cluster: HelmCluster, isInstalled: Bool = true, yes: Bool)
+        async throws
+    {
         let author: String = revision.updatedBy.printable
         if content.limits != nil {
             // A take-over covers only the installed revision.
@@ -140,7 +106,7 @@ struct HelmManifest: Sendable {
             cluster.output.note(
                 "note: revision \(revision.revision) has only the permissions of the caller that stored it (\(author)); "
                     + "to give it yours: \(remedy)")
-        } else if try await isUnguarded(revision) {
+        } else if try await isUnguarded(revision, cluster) {
             try cluster.terminal.confirm(
                 "use revision \(revision.revision), which a limited token (\(author)) stored, with your permissions",
                 yes: yes, instead: "review it with `hivemind helm get`, then add --yes")
@@ -148,7 +114,7 @@ struct HelmManifest: Sendable {
     }
 
     /// A daemon of 0.3.0 sends no limits and enforces none.
-    private func isUnguarded(_ revision: HelmRelease.Revision) async throws -> Bool {
+    private func isUnguarded(_ revision: HelmRelease.Revision, _ cluster: HelmCluster) async throws -> Bool {
         guard revision.restricted, content.limits == nil else { return false }
         return try await cluster.client(nil).call(TokenAPI.whoAmI).value.namespace == nil
     }

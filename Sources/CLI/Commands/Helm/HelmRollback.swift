@@ -3,6 +3,7 @@ internal import APIClient
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Kubernetes
 internal import Model
@@ -29,11 +30,10 @@ struct HelmRollback: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        _ = try wait.deadline()
+        let timeout = try wait.deadline()
         let cluster: HelmCluster = try await HelmCluster(name, global, scope).resolved()
-        guard let release: HelmRelease = try await cluster.unlockedRelease() else {
-            throw CLIError(HelmRelease.unknown(name))
-        }
+        let found = try await cluster.unlockedRelease(timeout: timeout, isDryRun: options.dryRun, yes: options.yes)
+        guard let release = found else { throw CLIError(HelmRelease.unknown(name)) }
         var wanted: Int? = revision == 0 ? nil : revision
         if wanted == nil { wanted = try await interruptedTarget(of: release, cluster) ?? release.previous?.revision }
         guard let number: Int = wanted else {
@@ -44,7 +44,7 @@ struct HelmRollback: AsyncParsableCommand {
         func load(_ revision: HelmRelease.Revision) async throws -> HelmManifest {
             let manifest: HelmManifest = try await HelmManifest(stored: revision, cluster)
             try await manifest.announceLimits(
-                of: revision, isInstalled: revision.revision == release.deployed?.revision,
+                of: revision, cluster, isInstalled: revision.revision == release.deployed?.revision,
                 yes: options.yes || options.dryRun)
             return manifest
         }
@@ -63,10 +63,8 @@ struct HelmRollback: AsyncParsableCommand {
         }
         var current: HelmManifest?
         if let deployed = release.deployed { current = deployed.revision == number ? target : try await load(deployed) }
-        try await HelmDeploy(
-            cluster: cluster, release: release, action: .rollback, target: target, current: current,
-            summary: options.description ?? "Rollback to \(number)", options: options, wait: wait
-        ).run()
+        try await options.deploy(
+            .rollback, target, over: current, of: release, cluster, summary: "Rollback to \(number)", wait: wait)
     }
 
     /// The revision to which a killed rollback was returning. Repeating the command must finish it, not undo it.

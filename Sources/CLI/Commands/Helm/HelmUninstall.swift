@@ -3,6 +3,7 @@ internal import APIClient
 internal import AppCommands
 internal import ArgumentParser
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Kubernetes
 internal import Model
@@ -39,10 +40,10 @@ struct HelmUninstall: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let limit: Duration = .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
+        let wait = WaitSettings(timeoutMilliseconds: try DurationParser.milliseconds(timeout, flag: "--timeout"))
         let cluster: HelmCluster = try await HelmCluster(name, global, scope).resolved()
         let output: Output = cluster.output, terminal: Terminal = cluster.terminal
-        guard var release: HelmRelease = try await cluster.unlockedRelease() else {
+        guard var release = try await cluster.unlockedRelease(timeout: wait.deadline, isDryRun: dryRun, yes: yes) else {
             guard ignoreNotFound else { throw CLIError(HelmRelease.unknown(name)) }
             return output.note("release `\(name)` is not installed")
         }
@@ -51,7 +52,7 @@ struct HelmUninstall: AsyncParsableCommand {
         if dryRun {
             let going: [HelmObject] = release.objects.filter { !$0.keep }
             try output.show(json: Array(try JSON.encode(["objects": going])), names: going.map(\.id)) { _ in
-                going.map { "would delete \(HelmCluster.text($0))\n" }.joined()
+                going.map { "would delete \(ReleaseObjects.text($0))\n" }.joined()
             }
             if let revision { await Self.announceHooks(of: revision, cluster) }
             return output.note("dry run: nothing was changed")
@@ -60,7 +61,7 @@ struct HelmUninstall: AsyncParsableCommand {
         var manifest: HelmManifest?
         if let revision {
             manifest = try await HelmManifest(stored: revision, cluster)
-            try await manifest?.announceLimits(of: revision, yes: yes)
+            try await manifest?.announceLimits(of: revision, cluster, yes: yes)
         }
         if let paused = manifest, paused.areHooksPaused {
             if paused.hasHooks(of: .delete) {
@@ -69,14 +70,10 @@ struct HelmUninstall: AsyncParsableCommand {
             }
             manifest = nil
         }
-        let abandoned: HelmManifest? = try await HelmManifest.abandoned(by: release, cluster)
-        let lock: HelmLock = HelmLock(cluster: cluster)
-        // An object may have been replaced while the question was open.
-        let objects = try await lock.begin(HelmBegin(id: lock.id, action: .uninstall, after: release.revision)).objects
-        try await lock.holding { [manifest] in
-            try await abandoned?.cancelHooks()
-            try await remove(objects, manifest, lock, cluster, limit)
-        }
+        var removal = HelmRemoval(cluster.key, revision: release.revision, keepHistory: keepHistory)
+        removal.manifest = manifest
+        removal.abandoned = try await HelmManifest.abandoned(by: release, cluster)
+        try await ManifestSender(output: output, client: cluster.client).run(.uninstall(removal: removal), wait: wait)
         (release.status, release.objects) = (.uninstalled, [])
         try output.show(json: Array(try JSON.encode(release)), names: [name]) { _ in "release `\(name)` uninstalled\n" }
         output.next("helm list")
@@ -92,50 +89,5 @@ struct HelmUninstall: AsyncParsableCommand {
             let action = manifest.areHooksPaused ? "would skip paused" : "would run"
             cluster.output.note("\(action) hook `\(hook.printable)`; `hivemind helm get manifest` shows it")
         }
-    }
-
-    private func remove(
-        _ objects: [HelmObject], _ manifest: HelmManifest?, _ lock: HelmLock, _ cluster: HelmCluster, _ limit: Duration
-    ) async throws {
-        var hooks: KubeHookRunner?
-        // Hooks may read the release's configs and secrets, so those go last.
-        let files: [HelmObject] = objects.filter { $0.kind == .config || $0.kind == .secret }
-        var end: HelmEnd = HelmEnd(id: lock.id), failure: CLIError?
-        do {
-            var temporary: [HelmObject] = []
-            if let manifest {
-                // The hooks must neither overwrite nor clean up a file of others.
-                var plan = manifest.plan
-                let foreign = try await manifest.cluster.foreign(
-                    plan.fileHooks.keys.map { HelmInventory.object($0, plan) }, besides: objects)
-                plan.files.removeAll { foreign.contains(HelmInventory.object($0, manifest.plan)) }
-                temporary = manifest.limiting(manifest.inventory.temporary.without(foreign))
-                hooks = try await KubeHookRunner(
-                    plan, release: .delete, output: cluster.output, timeout: limit, client: manifest.cluster.client)
-            }
-            try await hooks?.runBefore()
-            let volumes: Set<ObjectKey> = try await cluster.volumes(of: objects.filter { !$0.keep })
-            end.objects = objects
-            _ = try await cluster.remove(objects.without(files), timeout: limit)
-            cluster.reportKept(volumes)
-            do { try await hooks?.runAfter() } catch let error as CLIError {
-                failure = CLIError(
-                    error.exit, "release `\(name)` is uninstalled, but \(error.message)", hint: error.hint)
-            }
-            try await manifest?.cancelHooks()
-            _ = try await cluster.remove(files + temporary.without(files), timeout: limit)
-            (end.objects, end.purge) = ([], !keepHistory)
-        } catch let error as CLIError {
-            try Task.checkCancellation()
-            let isUntouched: Bool = end.objects == nil
-            if isUntouched { try await manifest?.cancelHooks() }
-            end.failure = "The uninstall failed: \(error.message)"
-            failure = CLIError(
-                error.exit,
-                "cannot uninstall release `\(name)`: \(error.message)\(isUntouched ? "; nothing was deleted" : "")",
-                hint: isUntouched ? "fix the cause, or add --no-hooks" : "run the command again to delete the rest")
-        }
-        try await lock.end(end)
-        if let failure { throw failure }
     }
 }

@@ -3,6 +3,8 @@ internal import APIClient
 internal import ArgumentParser
 internal import BaseText
 internal import Console
+internal import Deploys
+internal import Model
 internal import ResourceAPI
 
 struct ResourceApply: AsyncParsableCommand {
@@ -55,5 +57,25 @@ extension Output {
         }
         let json: JSONValue = done.count == 1 && !isPart ? done[0].json : ["items": .array(done.map(\.json))]
         try show(json: json.bytes, names: done.map(\.name)) { _ in done.map { "\($0.name) \($0.outcome)\n" }.joined() }
+    }
+}
+
+extension ResourceApplier {
+    /// Applies the CRDs and then the resources, and shows them. The first failure stops it.
+    func apply(_ manifests: [ResourceManifest], _ output: Output) async throws {
+        var done: [Applied] = []
+        for manifest in manifests.filter(\.isDefinition) + manifests.filter({ !$0.isDefinition }) {
+            do { done.append(try await apply(manifest)) } catch var error as CLIError where manifests.count > 1 {
+                if !done.isEmpty { try output.show(done, isPart: true) }
+                let name: String = Validation.shown(
+                    manifest.isDefinition ? "definition/\(manifest.name)" : manifest.document.reference)
+                error.message =
+                    "applied \(done.count) of \(manifests.count) documents and stopped at \(name)"
+                    + "\(error.isAnswerLost ? ", which may have been applied too" : ""): \(error.message)"
+                error.hint = (error.hint.map { "\($0); then " } ?? "") + "run the command again to apply the rest"
+                throw error
+            }
+        }
+        try output.show(done)
     }
 }

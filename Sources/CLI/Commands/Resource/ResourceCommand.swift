@@ -2,7 +2,6 @@
 internal import APIClient
 internal import APIModel
 package import ArgumentParser
-internal import BaseText
 internal import CommandSupport
 internal import Console
 internal import ResourceAPI
@@ -67,29 +66,6 @@ struct SelectionOptions: ParsableArguments {
         let client: Client = global.client(namespace: scope.namespace)
         return allNamespaces ? Client(transport: client.transport, namespace: nil) : client
     }
-}
-
-extension APIReply {
-    func document() throws(CLIError) -> JSONValue {
-        guard let json = JSONValue(parsing: String(decoding: body, as: UTF8.self)) else {
-            throw CLIError(
-                .general, "the daemon's response is not JSON", hint: "compare versions with `hivemind version`")
-        }
-        return json
-    }
-
-    /// What a write did, in the words of kubectl.
-    var outcome: String {
-        let change: String = headers[ResourceAPI.changeHeader] ?? "updated"
-        return change == "updated" ? "configured" : change
-    }
-}
-
-extension JSONValue {
-    var bytes: [UInt8] { Array(jsonText.utf8) }
-
-    /// `website/blog`, for a resource.
-    var reference: String { "\((self["kind"]?.text ?? "").lowercased())/\(member(["metadata", "name"]).plainText)" }
 }
 
 @Sendable

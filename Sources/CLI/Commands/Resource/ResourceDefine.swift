@@ -3,6 +3,7 @@ internal import APIClient
 internal import ArgumentParser
 internal import BaseText
 internal import Console
+internal import Deploys
 internal import ResourceAPI
 
 struct ResourceDefine: AsyncParsableCommand {

@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import BaseText
 internal import Console
+internal import Deploys
 internal import Model
 internal import ResourceAPI
 

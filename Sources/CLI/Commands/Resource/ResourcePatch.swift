@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import BaseText
 internal import Console
+internal import Deploys
 internal import ResourceAPI
 
 struct ResourcePatch: AsyncParsableCommand {

@@ -5,6 +5,7 @@ internal import ArgumentParser
 internal import BaseText
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import Model
 internal import ResourceAPI
 

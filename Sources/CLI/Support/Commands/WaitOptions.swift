@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+package import Deploys
 internal import Parse
 
 /// On verbs that start something and wait for its end.
@@ -12,7 +13,10 @@ package struct WaitOptions: ParsableArguments {
 
     package init() {}
 
-    package func deadline() throws -> Duration {
-        .milliseconds(try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") } ?? 300_000)
+    package func deadline() throws -> Duration { try settings().deadline }
+
+    package func settings() throws -> WaitSettings {
+        let milliseconds = try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") }
+        return WaitSettings(timeoutMilliseconds: milliseconds, isNotWaiting: isNotWaiting)
     }
 }

@@ -305,15 +305,7 @@ extension Terminal {
     ) async throws -> Value? {
         let signals = interrupts()
         try announce()
-        return try await withThrowingTaskGroup(of: Value?.self) { group in
-            defer { group.cancelAll() }
-            group.addTask { try await operation() }
-            group.addTask {
-                for await _ in signals { return nil }
-                throw CancellationError()
-            }
-            return try await group.next() ?? nil
-        }
+        return try await untilInterrupted(by: signals, operation)
     }
 
     package func untilInterrupted<Value: Sendable>(

@@ -4,12 +4,14 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Compose
 internal import Console
+package import Deploys
 internal import FoundationEssentials
 internal import Kubernetes
 internal import Model
 internal import Projects
 internal import ResourceAPI
-internal import ResourceCommands
+
+extension KubeHookRunner.Choice: ExpressibleByArgument {}
 
 struct ImportKube: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -55,11 +57,11 @@ struct ImportKube: AsyncParsableCommand {
     func run() async throws {
         let terminal = Terminal.current
         let output = try global.result(namespace: scope.namespace)
-        _ = try wait.deadline()
+        let settings = try wait.settings()
         let standard: String = global.client(namespace: scope.namespace).namespace ?? ObjectKey.defaultNamespace
         let documents: [Value] = try KubeReader(terminal: terminal).read(filename + files)
         let client: @Sendable (_ namespace: String?) -> Client = global.clients(standard: scope.namespace)
-        let writer = KubeWriter(output: output, wait: wait, client: client)
+        let writer = KubeWriter(ManifestHost(output: output.status, client: client), wait: settings)
         var defined: [ResourceDefinition] = []
         do { defined = try await ResourceApplier.definitions(for: documents, global.client()) } catch {
             // A dry run also works without a daemon.
@@ -96,9 +98,35 @@ struct ImportKube: AsyncParsableCommand {
             }
             throw CLIError.usage("the manifests contain nothing to import", hint: "add --dry-run --all to see why")
         }
-        try await writer.write(plan, hooks: hooks, yes: yes)
+        if !yes { try await confirm(plan, writer, client) }
+        let sender = ManifestSender(output: output, client: client)
+        await sender.offerLogins(for: plan)
+        try await sender.run(.import(plan: plan, hooks: hooks), wait: settings)
         if output.format.isForPrograms { try KubeText.show(plan, all: all, output) }
         next(plan, output)
+    }
+
+    /// Asks before a network policy or an app that was not imported is replaced.
+    private func confirm(_ plan: KubePlan, _ writer: KubeWriter, _ client: (String?) -> Client) async throws {
+        // No question comes before a rejection.
+        try await writer.check(plan)
+        let policies = try await writer.ways.replacedPolicies(plan).map { "`\($0)`" }
+        if !policies.isEmpty {
+            try Terminal.current.confirm(
+                "replace network \(policies.count == 1 ? "policy" : "policies") \(policies.joined(separator: ", ")), "
+                    + "which \(policies.count == 1 ? "has" : "have") different rules", yes: false)
+        }
+        var strangers: [String] = []
+        for app in plan.apps {
+            let current = try await CurrentApp.find(app.name, client(app.namespace))
+            if let current, current.services.allSatisfy({ $0.labels[OriginLabel.kubernetes] == nil }) {
+                strangers.append("`\(app.name)`")
+            }
+        }
+        guard !strangers.isEmpty else { return }
+        try Terminal.current.confirm(
+            "replace \(strangers.joined(separator: ", ")), which \(strangers.count == 1 ? "was" : "were") not imported",
+            yes: false)
     }
 
     /// Names alone stand for what is in the namespace that is asked anyway.

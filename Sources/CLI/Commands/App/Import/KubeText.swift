@@ -15,6 +15,21 @@ package enum KubeText {
             var namespace: String?
             var name: String
         }
+        struct App: Encodable {
+            var namespace: String?
+            var name: String
+            var services: [ServiceSpec]
+        }
+        struct Job: Encodable {
+            var namespace: String?
+            var name: String
+            var spec: JobSpec
+            var hook: Hook?
+        }
+        struct Hook: Encodable {
+            var events: [String]
+            var weight: Int
+        }
         struct Schedule: Encodable {
             var namespace: String?
             var name: String
@@ -61,8 +76,8 @@ package enum KubeText {
             }
         }
         var findings: [Finding]
-        var apps: [KubePlan.App]
-        var jobs: [KubePlan.Job]
+        var apps: [App]
+        var jobs: [Job]
         var schedules: [Schedule]
         var configs: [Name]
         var secrets: [Name]
@@ -138,8 +153,12 @@ package enum KubeText {
             Report.External(namespace: $0.namespace, name: $0.name, external: $0.place.description)
         }
         let report = Report(
-            findings: plan.ranked.map { Report.Finding(finding: $0, impact: plan.impact(of: $0)) }, apps: plan.apps,
-            jobs: plan.jobs,
+            findings: plan.ranked.map { Report.Finding(finding: $0, impact: plan.impact(of: $0)) },
+            apps: plan.apps.map { Report.App(namespace: $0.namespace, name: $0.name, services: $0.services) },
+            jobs: plan.jobs.map { job in
+                let hook = job.hook.map { Report.Hook(events: $0.events, weight: $0.weight) }
+                return Report.Job(namespace: job.namespace, name: job.name, spec: job.spec, hook: hook)
+            },
             schedules: plan.crons.map {
                 Report.Schedule(namespace: $0.namespace, name: $0.name, schedule: $0.request, paused: $0.isPaused)
             }, configs: names(.config), secrets: names(.secret),

@@ -5,6 +5,7 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Compose
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Model
 internal import Parse

@@ -4,6 +4,7 @@ internal import APIModel
 internal import CommandSupport
 internal import Compose
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Model
 internal import Projects

@@ -62,17 +62,6 @@ extension ProjectPlan {
 }
 
 extension ProjectPlan.GivenFile {
-    /// Whether the cluster has it, with whatever content.
-    func isThere(_ client: Client) async throws -> Bool {
-        do {
-            let endpoint = kind == .secret ? SecretAPI.get.description : ConfigAPI.get.description
-            _ = try await client.send(client.request(endpoint, [name]))
-            return true
-        } catch let error as CLIError where error.exit == .notFound {
-            return false
-        }
-    }
-
     /// - Returns: false while something has it.
     func remove(_ client: Client) async throws -> Bool {
         do {

@@ -5,6 +5,7 @@ package import ArgumentParser
 package import CommandSupport
 internal import Compose
 package import Console
+internal import Deploys
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model

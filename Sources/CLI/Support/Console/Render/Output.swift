@@ -73,7 +73,9 @@ package struct Output: Sendable {
         self.context = context
     }
 
-    package var status: StatusOutput { StatusOutput(terminal: terminal, isQuiet: format.isForPrograms, context: context) }
+    package var status: StatusOutput {
+        StatusOutput(terminal: terminal, isQuiet: format.isForPrograms, context: context)
+    }
 
     package var style: Style {
         Style(

@@ -7,8 +7,8 @@ internal import HTTPAPI
 internal import Model
 internal import Store
 
-/// A release has a grant for each revision, and limits for each listed object. The CLI applies a release, so the daemon sends it
-/// these limits, and the CLI sends them back with each request that the stored content causes.
+/// A release has a grant for each revision, and limits for each listed object. The client gets these limits,
+/// and they come back with each request that the stored content causes.
 struct HelmGrants: StoredWorkSource {
     unowned let grants: Grants
 

@@ -52,10 +52,11 @@ package enum HelmRoutes {
             content,
             Route(HelmAPI.begin) { request in try .json(try await begin(request, records)) },
             Route(HelmAPI.renew, isAudited: false) { request in
-                let id: String = try request.json(for: HelmAPI.renew).id
+                let body = try request.json(for: HelmAPI.renew)
                 _ = try await records.change(try request.key("release")) { release in
                     try release.permit(request.caller)
-                    try release.renew(id, now: Clock.now())
+                    if body.revoke == true { return try release.revoke(body.id) }
+                    try release.renew(body.id, detached: body.detached, now: Clock.now())
                 }
                 return APIReply(.noContent)
             },

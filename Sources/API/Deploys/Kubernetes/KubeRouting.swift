@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
-internal import Console
 internal import Kubernetes
 internal import Model
 internal import Projects

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
-internal import CommandSupport
-internal import Console
 internal import Kubernetes
 internal import Model
 internal import Projects
@@ -23,7 +21,8 @@ struct KubeUploads: Sendable {
 
     /// Plans every app, so that a refusal comes before anything is written.
     init(
-        _ plan: KubePlan, _ release: KubeReleaseSteps?, isDryRun: Bool, client: (String?) -> Client, terminal: Terminal,
+        _ plan: KubePlan, _ release: KubeReleaseSteps?, isDryRun: Bool, client: (String?) -> Client,
+        terminal: any Reporter,
         timeout: Duration
     ) async throws {
         self.plan = plan
@@ -34,10 +33,9 @@ struct KubeUploads: Sendable {
             var request = self.request(of: app, isPlan: true)
             try await uploads(of: app).describe(in: &request, client)
             do {
-                let login: LoginHandover? = isDryRun ? nil : plan.login(client, terminal)
                 do {
                     checked[Self.key(of: app)] = try await DeployPlan(app: app.name, request: request)
-                        .check(client, login: login, timeout: timeout)
+                        .check(client, timeout: timeout)
                 } catch let error as CLIError where isDryRun && ImageProblem.codes.contains(error.code ?? "") {
                     // The real run may have a login or the image by then.
                     terminal.note("warning: \(error.message.printable)")
@@ -103,14 +101,5 @@ struct KubeUploads: Sendable {
 
     private static func key(of app: KubePlan.App) -> ObjectKey {
         ObjectKey(namespace: app.namespace ?? "", name: app.name)
-    }
-}
-
-extension KubePlan {
-    /// Offers the cluster the logins of the pull secrets and of this machine, if a registry asks for one.
-    func login(_ client: Client, _ terminal: Terminal) -> LoginHandover {
-        var login: LoginHandover = LoginHandover(client: client, terminal: terminal)
-        login.pullSecrets = pullSecrets
-        return login
     }
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 internal import APIModel
-internal import BaseText
+package import BaseText
 package import Compose
-internal import Console
 internal import FoundationEssentials
 internal import Kubernetes
 internal import Model
@@ -16,8 +15,12 @@ package struct ResourceApplier: Sendable {
         package var name: String
         /// `created`, `configured` or `unchanged`.
         package var outcome: String
-        var json: JSONValue
-        var warnings: [String] = []
+        package var json: JSONValue
+        package var warnings: [String]
+
+        package init(name: String, outcome: String, json: JSONValue, warnings: [String] = []) {
+            (self.name, self.outcome, self.json, self.warnings) = (name, outcome, json, warnings)
+        }
     }
 
     private let client: @Sendable (_ namespace: String?) -> Client
@@ -91,24 +94,6 @@ package struct ResourceApplier: Sendable {
         }
     }
 
-    /// Applies the CRDs and then the resources, and shows them. The first failure stops it.
-    func apply(_ manifests: [ResourceManifest], _ output: Output) async throws {
-        var done: [Applied] = []
-        for manifest in manifests.filter(\.isDefinition) + manifests.filter({ !$0.isDefinition }) {
-            do { done.append(try await apply(manifest)) } catch var error as CLIError where manifests.count > 1 {
-                if !done.isEmpty { try output.show(done, isPart: true) }
-                let name: String = Validation.shown(
-                    manifest.isDefinition ? "definition/\(manifest.name)" : manifest.document.reference)
-                error.message =
-                    "applied \(done.count) of \(manifests.count) documents and stopped at \(name)"
-                    + "\(error.isAnswerLost ? ", which may have been applied too" : ""): \(error.message)"
-                error.hint = (error.hint.map { "\($0); then " } ?? "") + "run the command again to apply the rest"
-                throw error
-            }
-        }
-        try output.show(done)
-    }
-
     package func apply(_ manifest: ResourceManifest) async throws -> Applied {
         if manifest.isDefinition { return try await define(manifest.document) }
         let reply: APIReply = try await send(manifest, [])
@@ -117,7 +102,7 @@ package struct ResourceApplier: Sendable {
     }
 
     /// - Throws: `DryRun.Ended` in a dry run.
-    func define(_ document: JSONValue) async throws -> Applied {
+    package func define(_ document: JSONValue) async throws -> Applied {
         let definition: ResourceDefinition = try Self.draft(document).definition
         let reply: APIReply = try await client(nil).send(
             ResourceAPI.define, definition.name, body: .bytes(document.bytes))
@@ -127,7 +112,7 @@ package struct ResourceApplier: Sendable {
             warnings: definition.warnings)
     }
 
-    static func draft(_ document: JSONValue) throws(CLIError) -> DefinitionDraft {
+    package static func draft(_ document: JSONValue) throws(CLIError) -> DefinitionDraft {
         do throws(Problem) { return try DefinitionDraft(document) } catch { throw CLIError.local(error) }
     }
 
@@ -135,5 +120,30 @@ package struct ResourceApplier: Sendable {
         try await client(manifest.namespace).send(
             ResourceAPI.put, manifest.kind, manifest.name, query: [("apply", "true")] + query,
             body: .bytes(manifest.document.bytes))
+    }
+}
+
+extension APIReply {
+    package func document() throws(CLIError) -> JSONValue {
+        guard let json = JSONValue(parsing: String(decoding: body, as: UTF8.self)) else {
+            throw CLIError(
+                .general, "the daemon's response is not JSON", hint: "compare versions with `hivemind version`")
+        }
+        return json
+    }
+
+    /// What a write did, in the words of kubectl.
+    package var outcome: String {
+        let change: String = headers[ResourceAPI.changeHeader] ?? "updated"
+        return change == "updated" ? "configured" : change
+    }
+}
+
+extension JSONValue {
+    package var bytes: [UInt8] { Array(jsonText.utf8) }
+
+    /// `website/blog`, for a resource.
+    package var reference: String {
+        "\((self["kind"]?.text ?? "").lowercased())/\(member(["metadata", "name"]).plainText)"
     }
 }

@@ -1,34 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
+internal import APIClient
 internal import APIModel
-package import CommandSupport
-package import Console
 package import Kubernetes
 internal import Model
 internal import Projects
 internal import ResourceAPI
-internal import ResourceCommands
 
 /// Makes what a plan says: what apps need first, then one app after the other as far as they speak of one another.
 package struct KubeWriter: Sendable {
-    let output: Output
-    let wait: WaitOptions
-    let client: @Sendable (_ namespace: String?) -> Client
+    private let host: ManifestHost
+    private let wait: WaitSettings
     /// Nil for an import.
-    private let release: KubeReleaseSteps?
+    var release: KubeReleaseSteps?
 
-    package init(
-        output: Output, wait: WaitOptions, release: KubeReleaseSteps? = nil,
-        client: @escaping @Sendable (_ namespace: String?) -> Client
-    ) {
-        self.output = output
+    package init(_ host: ManifestHost, wait: WaitSettings) {
+        self.host = host
         self.wait = wait
-        self.release = release
-        self.client = client
     }
 
-    private var terminal: Terminal { output.terminal }
-    private var ways: KubeWays { KubeWays(output: output, client: client) }
+    private var output: StatusOutput { host.output }
+    private var terminal: any Reporter { output.terminal }
+    private var client: @Sendable (_ namespace: String?) -> Client { host.client }
+    package var ways: KubeWays { KubeWays(output: output, client: client) }
 
     /// An app whose release is under way.
     private struct Pending: Sendable {
@@ -40,17 +33,17 @@ package struct KubeWriter: Sendable {
     /// How long an app or hook waits for other apps. These may in turn be waiting for it.
     private static let patience = Duration.seconds(60)
 
-    func write(_ given: KubePlan, hooks choice: KubeHookRunner.Choice, yes: Bool) async throws {
-        try await check(given, yes: yes)
-        try await write(KubeHookRunner(given, choice, output: output, timeout: try wait.deadline(), client: client))
+    func write(_ given: KubePlan, hooks choice: KubeHookRunner.Choice) async throws {
+        try await check(given)
+        try await write(KubeHookRunner(given, choice, output: output, timeout: wait.deadline, client: client))
     }
 
     /// Applies a revision of a Helm release, which has checked that the objects are its own.
-    package func write(_ given: KubePlan) async throws {
-        try await check(given, yes: true)
+    func write(_ given: KubePlan) async throws {
+        try await check(given)
         try await write(
             KubeHookRunner(
-                given, release: release?.action, output: output, timeout: try wait.deadline(), client: client))
+                given, release: release?.action, output: output, timeout: wait.deadline, client: client))
     }
 
     /// Plans the apps as `write` does, and names the losses.
@@ -58,7 +51,7 @@ package struct KubeWriter: Sendable {
 
     private func planApps(_ plan: KubePlan, isDryRun: Bool) async throws -> KubeUploads {
         let uploads: KubeUploads = try await KubeUploads(
-            plan, release, isDryRun: isDryRun, client: client, terminal: terminal, timeout: try wait.deadline())
+            plan, release, isDryRun: isDryRun, client: client, terminal: terminal, timeout: wait.deadline)
         for loss in uploads.losses { terminal.note("warning: \(loss.printable)") }
         return uploads
     }
@@ -66,13 +59,14 @@ package struct KubeWriter: Sendable {
     private func write(_ hooks: KubeHookRunner) async throws {
         let plan = hooks.plan
         let uploads = try await planApps(plan, isDryRun: false)
+        if host.isDaemon { try await tryWrites(hooks) }
         try await apply(plan.definitions)
         try await hooks.runBefore()
         try await release?.beforeChanges(uploads.blocking)
         for file in plan.files {
             let isFirst = try await uploads.comesFirst(file.file, in: file.namespace, client(file.namespace))
             if isFirst { try await file.file.put(client(file.namespace)) }
-            tell("\(file.file.kind.rawValue) `\(file.file.name)` written\(isFirst ? "" : " with its app")")
+            output.tell("\(file.file.kind.rawValue) `\(file.file.name)` written\(isFirst ? "" : " with its app")")
         }
         try await ways.putExternals(plan)
         // An app is guarded from its first moment.
@@ -83,16 +77,38 @@ package struct KubeWriter: Sendable {
         try await deploy(plan, uploads, hooks)
     }
 
+    /// Tries the other writes as dry runs, so that a missing permission or a policy stops the plan before its first change.
+    /// Other errors prove nothing, because a write may need an earlier one.
+    private func tryWrites(_ hooks: KubeHookRunner) async throws {
+        func attempt(_ write: () async throws -> Void) async throws {
+            do { try await DryRun.$current.withValue(DryRun(), operation: write) } catch is DryRun.Ended {
+                // The write would succeed.
+            } catch let error as CLIError where error.exit != .permission {
+                // The real write reports it.
+            }
+        }
+        let plan = hooks.plan
+        // An app that leaves may free the quota first.
+        if release?.leaving.isEmpty ?? true { try await KubeQuota.check(plan, client) }
+        for file in plan.files { try await attempt { try await file.file.put(client(file.namespace)) } }
+        for step in [ways.putExternals, ways.putPolicies, ways.putLimits, ways.open] {
+            try await attempt { try await step(plan) }
+        }
+        for cron in plan.crons { try await attempt { try await put(cron) } }
+        for job in plan.jobs where job.hook == nil { try await attempt { try await run(job) } }
+        for job in hooks.hooksToRun { try await attempt { _ = try await start(job) } }
+    }
+
     private func deploy(_ plan: KubePlan, _ uploads: KubeUploads, _ hooks: KubeHookRunner) async throws {
         // An app may wait for what an operator creates for a resource.
         try await apply(plan.resources)
         var pending: [Int: Pending] = [:]
         for (index, app) in plan.apps.enumerated() {
             try await settle(app.after, of: &pending, for: "app `\(app.name)`")
-            pending[index] = Pending(app: app, answer: try await put(app, of: plan, uploads))
+            pending[index] = Pending(app: app, answer: try await put(app, uploads))
         }
-        for cron in plan.crons { try await put(cron, of: plan) }
-        try await runJobs(of: plan)
+        for cron in plan.crons { try await put(cron) }
+        for job in plan.jobs where job.hook == nil { try await run(job) }
         if hooks.hasHooksAfter {
             try await settle(pending.keys.sorted(), of: &pending, for: "the hooks")
         } else {
@@ -111,7 +127,7 @@ package struct KubeWriter: Sendable {
         for index in indices {
             guard let app = pending[index], !app.isOverdue else { continue }
             do {
-                try await finish(app, within: min(Self.patience, try wait.deadline() / 2), since: started)
+                try await finish(app, within: min(Self.patience, wait.deadline / 2), since: started)
                 pending[index] = nil
             } catch let error as CLIError where error.exit == .timeout {
                 pending[index]?.isOverdue = true
@@ -127,7 +143,7 @@ package struct KubeWriter: Sendable {
             // Without --timeout, wait as long as the release may take.
             let checks = app.app.services.flatMap(\.containers).compactMap(\.health)
             let slowest = Duration.milliseconds((checks.map(\.patienceMilliseconds).max() ?? 0) + 60_000)
-            let limit = try wait.timeout == nil ? max(slowest, wait.deadline()) : wait.deadline()
+            let limit = wait.timeoutMilliseconds == nil ? max(slowest, wait.deadline) : wait.deadline
             try await finish(app, within: limit, since: terminal.elapsed())
         }
         pending = [:]
@@ -136,14 +152,12 @@ package struct KubeWriter: Sendable {
     private func apply(_ manifests: [ResourceManifest]) async throws {
         for manifest in manifests {
             let applied: ResourceApplier.Applied = try await ResourceApplier(client: client).apply(manifest)
-            tell("\(applied.name) \(applied.outcome)")
+            output.tell("\(applied.name) \(applied.outcome)")
         }
     }
 
-    private func tell(_ text: String) { if !output.format.isForPrograms { terminal.print(text.printable) } }
-
     /// All that could stop it half-way and can be known before.
-    private func check(_ plan: KubePlan, yes: Bool) async throws {
+    package func check(_ plan: KubePlan) async throws {
         for need in plan.needs {
             do {
                 _ = try await client(need.namespace).call(SecretAPI.get, need.name)
@@ -156,27 +170,13 @@ package struct KubeWriter: Sendable {
             }
         }
         try await ResourceApplier(client: client).check(plan.definitions + plan.resources)
-        try await ways.check(plan, yes: yes)
-        var strangers: [String] = []
-        for app in plan.apps {
-            let current = try await CurrentApp.find(app.name, client(app.namespace))
-            if let current, current.services.allSatisfy({ $0.labels[OriginLabel.kubernetes] == nil }) {
-                strangers.append("`\(app.name)`")
-            }
-        }
-        guard !strangers.isEmpty else { return }
-        try terminal.confirm(
-            "replace \(strangers.joined(separator: ", ")), which \(strangers.count == 1 ? "was" : "were") not imported",
-            yes: yes)
     }
 
-    private func put(_ app: KubePlan.App, of plan: KubePlan, _ uploads: KubeUploads) async throws -> Answer<AppView> {
-        let client = client(app.namespace), timeout = try wait.deadline()
+    private func put(_ app: KubePlan.App, _ uploads: KubeUploads) async throws -> Answer<AppView> {
+        let client = client(app.namespace)
         let request = try await uploads.request(for: app, client)
         do {
-            return try await plan.login(client, terminal).retrying {
-                try await client.call(AppAPI.put, app.name, body: request, timeout: timeout)
-            }
+            return try await client.call(AppAPI.put, app.name, body: request, timeout: wait.deadline)
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: app.name, client: client)
         }
@@ -186,46 +186,39 @@ package struct KubeWriter: Sendable {
         let (name, answer) = (pending.app.name, pending.answer)
         // A new version of a file it mounts is a release, too.
         let operation = answer.operation ?? answer.value.rollout.flatMap { $0.state == .running ? $0.id : nil }
-        guard let operation else { return tell("app `\(name)` is up to date") }
-        guard !wait.isNotWaiting else { return tell("app `\(name)` is being deployed") }
+        guard let operation else { return output.tell("app `\(name)` is up to date") }
+        guard !wait.isNotWaiting else { return output.tell("app `\(name)` is being deployed") }
         let client = client(pending.app.namespace)
         let watch = RolloutWatch(
             client: client, app: name, terminal: terminal, timeout: limit, started: started)
-        guard let ended = try await terminal.untilInterrupted({ try await watch.follow(operation) }) else {
-            throw CLIError(
-                .interrupted, "stopped waiting; the deploy of `\(name)` continues",
-                hint: "run the import again to create the remaining objects; nothing is created twice")
-        }
-        let outcome = RolloutVerdict(client: client, output: output.status, app: name, verb: "deploy")
+        let ended = try await watch.follow(operation)
+        let outcome = RolloutVerdict(client: client, output: output, app: name, verb: "deploy")
         try await outcome.check(ended.rollout)
         try outcome.report(ended, isStrict: true)
-        tell("app `\(name)` is running")
+        output.tell("app `\(name)` is running")
     }
 
-    private func put(_ cron: KubePlan.Cron, of plan: KubePlan) async throws {
+    private func put(_ cron: KubePlan.Cron) async throws {
         let client = client(cron.namespace)
-        let there: Answer<CronView> = try await plan.login(client, terminal).retrying {
-            try await client.call(CronAPI.put, cron.name, body: cron.request, timeout: .seconds(300))
-        }
+        let there = try await client.call(CronAPI.put, cron.name, body: cron.request, timeout: .seconds(300))
         if cron.isPaused != there.value.paused {
             _ = try await client.send(cron.isPaused ? CronAPI.pause : CronAPI.resume, cron.name)
         }
-        tell("schedule `\(cron.name)` is \(cron.isPaused ? "saved and paused" : "saved")")
+        output.tell("schedule `\(cron.name)` is \(cron.isPaused ? "saved and paused" : "saved")")
     }
 
-    private func runJobs(of plan: KubePlan) async throws {
-        for job in plan.jobs where job.hook == nil {
-            let client = client(job.namespace)
-            if let done = try await known(job, client) {
-                tell("job `\(done)` is unchanged and is not run again")
-                continue
-            }
-            let body = JobRequest(name: job.name, spec: job.spec)
-            let made: Answer<JobView> = try await plan.login(client, terminal).retrying {
-                try await client.call(JobAPI.create, body: body, timeout: .seconds(300))
-            }
-            tell("job `\(made.value.id)` started")
+    private func run(_ job: KubePlan.Job) async throws {
+        if let done = try await known(job, client(job.namespace)) {
+            return output.tell("job `\(done)` is unchanged and is not run again")
         }
+        let id = try await start(job)
+        output.tell("job `\(id)` started")
+    }
+
+    /// - Returns: the job's ID.
+    private func start(_ job: KubePlan.Job) async throws -> String {
+        let body = JobRequest(name: job.name, spec: job.spec)
+        return try await client(job.namespace).call(JobAPI.create, body: body, timeout: .seconds(300)).value.id
     }
 
     /// As with kubectl, the same job runs once; one that has failed runs again.

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
+package import APIClient
 internal import APIModel
-internal import Console
 internal import Model
-internal import Projects
+package import Projects
 
 extension ProjectPlan.GivenFile {
     /// Writes it; a config that says the same already stays as it is.
-    func put(_ client: Client) async throws {
+    package func put(_ client: Client) async throws {
         do throws(Problem) {
             switch kind {
             case .secret: try Validation.secretData(content)
@@ -23,8 +22,19 @@ extension ProjectPlan.GivenFile {
         _ = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data))
     }
 
+    /// Whether the cluster has it, with whatever content.
+    package func isThere(_ client: Client) async throws -> Bool {
+        do {
+            let endpoint = kind == .secret ? SecretAPI.get.description : ConfigAPI.get.description
+            _ = try await client.send(client.request(endpoint, [name]))
+            return true
+        } catch let error as CLIError where error.exit == .notFound {
+            return false
+        }
+    }
+
     /// Whether it is to be written: the cluster has another content, or none. Of secrets nobody can tell.
-    func isNew(_ client: Client) async throws -> Bool {
+    package func isNew(_ client: Client) async throws -> Bool {
         guard kind == .config else { return true }
         do {
             let known = try await client.call(ConfigAPI.get, name)

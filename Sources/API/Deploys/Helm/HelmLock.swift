@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-internal import Console
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
@@ -9,11 +8,15 @@ internal import Synchronization
 /// The lock that keeps two commands from changing one release at the same time.
 final class HelmLock: Sendable {
     let id: String = UUID().uuidString
-    private let cluster: HelmCluster
+    private let cluster: ReleaseObjects
+    private let host: ManifestHost
     /// From then on, a renewal that is rejected does not mean that the lock was lost.
     private let isEnding: Mutex<Bool> = Mutex(false)
 
-    init(cluster: HelmCluster) { self.cluster = cluster }
+    init(cluster: ReleaseObjects, _ host: ManifestHost) {
+        self.cluster = cluster
+        self.host = host
+    }
 
     @discardableResult
     func begin(_ request: HelmBegin) async throws -> HelmRelease {
@@ -30,9 +33,10 @@ final class HelmLock: Sendable {
             group.addTask { [self] in
                 while true {
                     try await cluster.terminal.sleep(.milliseconds(HelmRelease.lockMilliseconds / 5))
+                    let renewal = HelmRenew(id: id, detached: host.isDetached() ? true : nil)
                     do {
                         _ = try await cluster.client(nil).send(
-                            HelmAPI.renew, cluster.key.name, body: HelmRenew(id: id), timeout: .seconds(10))
+                            HelmAPI.renew, cluster.key.name, body: renewal, timeout: .seconds(10))
                     } catch let error as CLIError where error.exit != .conflict || isEnding.withLock({ $0 }) {
                         // The cluster may be electing a leader. The work reports an outage that lasts.
                     }

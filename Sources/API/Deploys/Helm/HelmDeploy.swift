@@ -1,89 +1,92 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
+package import APIClient
 internal import APIModel
-internal import AppCommands
-internal import ArgumentParser
-internal import CommandSupport
-internal import Console
-internal import FeatureAPI
+package import FeatureAPI
 internal import Kubernetes
 internal import Model
 internal import Synchronization
 
-/// The flags that install, upgrade and rollback share.
-struct DeployOptions: ParsableArguments {
-    @Flag(help: "Show what would be created and deleted, without changing anything.")
-    var dryRun: Bool = false
-    @Flag(help: "Do not run hooks.")
-    var noHooks: Bool = false
-    @Flag(help: "After a failure, leave the objects as they are, for debugging.")
-    var noRollback: Bool = false
-    @Flag(help: "Also wait for the chart's jobs to complete.")
-    var waitForJobs: Bool = false
-    @Flag(help: "Replace and manage objects that exist outside the release.")
-    var takeOwnership: Bool = false
-    @Option(help: ArgumentHelp("Number of revisions to keep, at most 25; 0 means 25.", valueName: "n"))
-    var historyMax: UInt8 = 10
-    @Option(help: ArgumentHelp("Description of the revision in the history.", valueName: "text"))
-    var description: String?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before using a revision that a limited token stored.")
-    var yes: Bool = false
-    /// Flags of Helm that ask for what happens anyway.
-    @Flag(
-        name: [
-            .customLong("wait"), .customLong("atomic"), .customLong("rollback-on-failure"),
-            .customLong("cleanup-on-fail"), .customLong("create-namespace"), .customLong("replace"),
-        ], help: .hidden)
-    var implied: Int
+/// An install, upgrade or rollback.
+package struct HelmChange: Codable, Sendable {
+    /// Without a history for a new release.
+    let release: HelmRelease
+    let action: HelmRelease.Action
+    let target: HelmManifest
+    let summary: String
+    /// The deployed revision, to which a failure returns.
+    package var current: HelmManifest?
+    /// A failed revision whose hooks may still run.
+    package var abandoned: HelmManifest?
+    package var runsHooks: Bool = true
+    package var undoesFailure: Bool = true
+    package var waitsForJobs: Bool = false
+    package var takesOwnership: Bool = false
+    package var historyMax: Int?
+
+    package init(release: HelmRelease, action: HelmRelease.Action, target: HelmManifest, summary: String) {
+        self.release = release
+        self.action = action
+        self.target = target
+        self.summary = summary
+    }
 }
 
 /// Applies a revision under the release's lock, prunes what it no longer has, and undoes it if it fails.
-struct HelmDeploy: Sendable {
+package struct HelmDeploy: Sendable {
     private final class Progress: Sendable {
         /// The pre hooks have passed, and the release's objects may have changed.
         let hasChanged: Mutex<Bool> = Mutex(false)
     }
 
-    let cluster: HelmCluster
-    /// Without a history for a new release.
-    let release: HelmRelease
-    let action: HelmRelease.Action
-    let target: HelmManifest
-    /// The deployed revision, to which a failure returns.
-    let current: HelmManifest?
-    let summary: String
-    let options: DeployOptions
-    var wait: WaitOptions
-    var showsAll: Bool = false
+    private let change: HelmChange
+    private let host: ManifestHost
+    private let cluster: ReleaseObjects
+    private var wait: WaitSettings
 
-    private var output: Output { cluster.output }
+    package init(_ change: HelmChange, _ host: ManifestHost, wait: WaitSettings) {
+        self.change = change
+        self.host = host
+        self.wait = wait
+        cluster = ReleaseObjects(ObjectKey(namespace: change.release.namespace, name: change.release.name), host)
+    }
+
+    private var release: HelmRelease { change.release }
+    private var action: HelmRelease.Action { change.action }
+    private var target: HelmManifest { change.target }
+    private var current: HelmManifest? { change.current }
+    /// Has the permissions of the target's author.
+    private var author: ReleaseObjects { target.limiting(cluster) }
+    private var output: StatusOutput { cluster.output }
     private var name: String { cluster.key.name }
+
+    /// Makes the checks of `run`, and changes nothing.
+    /// - Returns: the reason why an app would be rejected.
+    package func preview() async throws -> CLIError? {
+        let stale = release.objects.without(try await claim().all)
+        try await checkVolumes()
+        try await announceDeletions(stale, verb: "would delete")
+        do { try await writer(of: target, nil, stale: stale, Progress()).preview(target.plan) } catch let error
+            as CLIError
+        {
+            return error
+        }
+        return nil
+    }
 
     func run() async throws {
         let (objects, created, reclaimed): ([HelmObject], [HelmObject], [String]) = try await claim()
         try await checkVolumes()
-        try await announceDeletions(release.objects.without(objects).filter { !$0.keep })
-        if options.dryRun {
-            var refusal: CLIError?
-            do {
-                try await writer(of: target, nil, stale: release.objects.without(objects), Progress()).preview(
-                    target.plan)
-            } catch let error as CLIError { refusal = error }
-            try KubeText.show(target.plan, all: showsAll, output)
-            if let refusal { throw refusal }
-            return output.note("dry run: nothing was changed")
-        }
+        try await announceDeletions(release.objects.without(objects), verb: "will delete")
         let volumes: Set<ObjectKey> = try await cluster.volumes(of: release.objects)
-        let abandoned: HelmManifest? = try await HelmManifest.abandoned(by: release, cluster)
-        let lock: HelmLock = HelmLock(cluster: cluster), progress: Progress = Progress()
-        var first: HelmBegin = request(lock, action, target, after: release.revision, summary, objects)
-        first.reclaimed = options.takeOwnership ? nil : reclaimed
+        let lock: HelmLock = HelmLock(cluster: cluster, host), progress: Progress = Progress()
+        var first: HelmBegin = request(lock, action, target, after: release.revision, change.summary, objects)
+        first.reclaimed = change.takesOwnership ? nil : reclaimed
         try await lock.begin(first)
         try await lock.holding {
             let owned: [HelmObject]
             do {
                 let result: [HelmObject]? = try await cluster.terminal.untilInterrupted {
-                    try await abandoned?.cancelHooks()
+                    try await change.abandoned?.cancelHooks(cluster)
                     return try await apply(target, action, objects, replacing: release.objects, progress)
                 }
                 guard let result else { throw CLIError(.interrupted, "interrupted") }
@@ -97,29 +100,27 @@ struct HelmDeploy: Sendable {
             try await lock.end(HelmEnd(id: lock.id, objects: owned))
         }
         cluster.reportKept(volumes.subtracting(try await cluster.volumes(of: objects)))
-        try HelmText.show(try await cluster.release(), notes: target.content.notes, output)
-        output.next("ps", "helm history \(name)")
     }
 
     /// Checks that the revision replaces nothing of others.
     /// - Returns: its objects, those that do not exist yet, and the IDs of those that it may have left behind earlier.
     private func claim() async throws -> (all: [HelmObject], created: [HelmObject], reclaimed: [String]) {
         var all: [HelmObject] = [], created: [HelmObject] = [], reclaimed: [String] = [], foreign: [String] = []
-        let owners: [String: String] = try await target.cluster.owners(near: target.inventory.objects)
+        let owners: [String: String] = try await author.owners(near: target.inventory.objects)
         for var object in target.inventory.objects {
             if let owned: HelmObject = release.objects.first(where: { $0.id == object.id }) {
                 if object.kind == .networkDefault, owned.keep { object.keep = true }
-            } else if try await !target.cluster.exists(object) {
+            } else if try await !author.exists(object) {
                 created.append(object)
             } else if object.kind == .networkDefault {
                 // Releases share a namespace's default, and one that an admin has set stays.
                 if owners[object.id] == nil { object.keep = true }
             } else if let owner: String = owners[object.id] {
-                foreign.append("\(HelmCluster.text(object)) belongs to release `\(owner)`")
+                foreign.append("\(ReleaseObjects.text(object)) belongs to release `\(owner)`")
             } else if object.keep {
                 reclaimed.append(object.id)
             } else {
-                foreign.append("\(HelmCluster.text(object)) exists and is not part of release `\(name)`")
+                foreign.append("\(ReleaseObjects.text(object)) exists and is not part of release `\(name)`")
             }
             all.append(object)
         }
@@ -128,7 +129,7 @@ struct HelmDeploy: Sendable {
                 let object: HelmObject = HelmObject(.networkDefault, namespace ?? target.plan.namespace, direction)
                 let isOwn: Bool =
                     release.objects.contains { $0.id == object.id && !$0.keep } && owners[object.id] == nil
-                guard !isOwn, try await target.cluster.exists(object) else { continue }
+                guard !isOwn, try await author.exists(object) else { continue }
                 foreign.append("the chart allows all \(direction), which namespace `\(object.namespace)` denies")
             }
         }
@@ -137,7 +138,7 @@ struct HelmDeploy: Sendable {
     }
 
     private func refuse(_ foreign: [String]) throws {
-        guard foreign.isEmpty || options.takeOwnership else {
+        guard foreign.isEmpty || change.takesOwnership else {
             throw CLIError(
                 .conflict, "nothing was changed: \(foreign.prefix(10).joined(separator: "\n"))",
                 hint: "use another release name or namespace, or add --take-ownership to replace these objects")
@@ -149,7 +150,7 @@ struct HelmDeploy: Sendable {
         var foreign: [String] = []
         for (namespace, claims) in Dictionary(grouping: target.plan.claims, by: \.namespace) {
             let own: [String] = release.objects.filter { $0.kind == .app && $0.namespace == namespace }.map(\.name)
-            for volume in try await target.cluster.client(namespace).call(VolumeAPI.list).value.items
+            for volume in try await author.client(namespace).call(VolumeAPI.list).value.items
             where !volume.usedBy.contains(where: own.contains) {
                 let isClaimed: Bool = claims.contains {
                     $0.name == volume.name || ReplicaVolumes.stands($0.name, for: volume.name)
@@ -168,12 +169,12 @@ struct HelmDeploy: Sendable {
     }
 
     /// Names what the revision drops, before anything else happens.
-    private func announceDeletions(_ stale: [HelmObject]) async throws {
-        let verb: String = options.dryRun ? "would delete" : "will delete"
+    private func announceDeletions(_ dropped: [HelmObject], verb: String) async throws {
+        let stale = dropped.filter { !$0.keep }
         for object in stale.filter({ $0.kind == .app }) + stale.filter({ $0.kind != .app }) {
             let volumes: [String] = try await cluster.volumes(of: [object]).sorted().map { "`\($0.name)`" }
             let rest: String = volumes.isEmpty ? "" : ", and unmount \(volumes.joined(separator: ", ")); the data stays"
-            cluster.terminal.note("\(verb) \(HelmCluster.text(object))\(rest)")
+            cluster.terminal.note("\(verb) \(ReleaseObjects.text(object))\(rest)")
         }
     }
 
@@ -189,7 +190,7 @@ struct HelmDeploy: Sendable {
             ($0.namespace ?? release.namespace) != release.namespace
         }
         request.description = summary
-        request.historyMax = options.historyMax == 0 ? HelmRelease.historyMax : Int(options.historyMax)
+        request.historyMax = change.historyMax
         return request
     }
 
@@ -203,18 +204,18 @@ struct HelmDeploy: Sendable {
         try await writer(of: manifest, action, stale: stale, progress).write(manifest.plan)
         let files: [HelmObject] = stale.filter { $0.kind == .config || $0.kind == .secret }
         let temporary: [HelmObject] = manifest.limiting(manifest.inventory.temporary)
-        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: try wait.deadline()))
+        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: wait.deadline))
     }
 
     private func writer(
         of manifest: HelmManifest, _ action: HelmRelease.Action?, stale: [HelmObject], _ progress: Progress
-    ) throws -> KubeWriter {
-        let timeout: Duration = try wait.deadline()
+    ) -> KubeWriter {
+        let timeout: Duration = wait.deadline
         // A hook may still read a file, so files go last.
         let others: [HelmObject] = stale.filter { $0.kind != .config && $0.kind != .secret }
         let leaving: [HelmObject] = stale.filter { $0.kind == .app && !$0.keep }
         let steps: KubeReleaseSteps = KubeReleaseSteps(
-            action: options.noHooks || manifest.areHooksPaused
+            action: !change.runsHooks || manifest.areHooksPaused
                 ? nil : action.flatMap { KubeHook.Action(rawValue: $0.rawValue) },
             leaving: leaving.map(\.name), leavingSecrets: Set(stale.filter { $0.kind == .secret }.map(\.name)),
             beforeChanges: { (blocking: Set<String>) in
@@ -222,15 +223,19 @@ struct HelmDeploy: Sendable {
                 _ = try await cluster.remove(leaving.filter { blocking.contains($0.name) }, timeout: timeout)
             },
             beforeLastHooks: {
-                if options.waitForJobs { try await waitForJobs(manifest, timeout) }
+                if change.waitsForJobs { try await waitForJobs(manifest, timeout) }
                 _ = try await cluster.remove(others, timeout: wait.isNotWaiting ? nil : timeout)
             })
-        return KubeWriter(output: output, wait: wait, release: steps, client: manifest.cluster.client)
+        var limited = host
+        limited.client = manifest.limiting(cluster).client
+        var writer = KubeWriter(limited, wait: wait)
+        writer.release = steps
+        return writer
     }
 
     private func waitForJobs(_ manifest: HelmManifest, _ timeout: Duration) async throws {
         for job in manifest.plan.jobs where job.hook == nil {
-            let client: Client = manifest.cluster.client(job.namespace ?? manifest.plan.namespace)
+            let client: Client = manifest.limiting(cluster).client(job.namespace ?? manifest.plan.namespace)
             guard let id: String = try await KubeJobRuns(job, client).all().first?.id else {
                 continue
             }
@@ -257,11 +262,11 @@ struct HelmDeploy: Sendable {
             error.hint = cause.exit == .timeout ? "allow more time with --timeout" : nil
         }
         do {
-            if options.noRollback {
+            if !change.undoesFailure {
                 try await lock.end(HelmEnd(id: lock.id, failure: failure))
             } else {
                 output.note("the \(action.rawValue) failed; undoing its changes")
-                let patient: HelmDeploy = try withTimeToUndo()
+                let patient: HelmDeploy = withTimeToUndo()
                 let done: String? = try await cluster.terminal.untilInterrupted {
                     try await patient.undo(failure, lock, created, hasChanged)
                 }
@@ -286,9 +291,9 @@ struct HelmDeploy: Sendable {
     }
 
     /// A timeout that was too short for the change would cut its undoing short as well.
-    private func withTimeToUndo() throws -> HelmDeploy {
+    private func withTimeToUndo() -> HelmDeploy {
         var copy: HelmDeploy = self
-        if try wait.deadline() < .seconds(120) { copy.wait.timeout = "2m" }
+        if wait.deadline < .seconds(120) { copy.wait.timeoutMilliseconds = 120_000 }
         return copy
     }
 
@@ -296,8 +301,8 @@ struct HelmDeploy: Sendable {
     private func undo(
         _ failure: String, _ lock: HelmLock, _ created: [HelmObject], _ hasChanged: Bool
     ) async throws -> String {
-        let timeout: Duration = try wait.deadline()
-        try await target.cancelHooks()
+        let timeout: Duration = wait.deadline
+        try await target.cancelHooks(cluster)
         let fresh: [HelmObject] = target.limiting(created.map { HelmObject($0.kind, $0.namespace, $0.name) })
         let volumes: Set<ObjectKey> = try await cluster.volumes(of: fresh)
         guard hasChanged, let current, let number: Int = release.deployed?.revision else {
@@ -314,9 +319,10 @@ struct HelmDeploy: Sendable {
             release.objects.first { $0.id == object.id } ?? object
         }
         // `claim` has checked only the objects of the failed revision.
-        let foreign = try await current.cluster.foreign(objects, besides: release.objects + target.inventory.objects)
+        let foreign = try await current.limiting(cluster).foreign(
+            objects, besides: release.objects + target.inventory.objects)
         if let taken = foreign.first {
-            throw CLIError(.conflict, "\(HelmCluster.text(taken)) exists and is not part of release `\(name)`")
+            throw CLIError(.conflict, "\(ReleaseObjects.text(taken)) exists and is not part of release `\(name)`")
         }
         var next: HelmBegin = request(
             lock, .rollback, current, after: release.revision + 1, "Rollback to \(number)", objects)
@@ -330,7 +336,7 @@ struct HelmDeploy: Sendable {
             where error.exit != .interrupted && current.hasHooks(of: .rollback)
         {
             cluster.terminal.note("warning: \(error.message.printable); rolling back without hooks")
-            try await current.cancelHooks()
+            try await current.cancelHooks(cluster)
             owned = try await apply(current, nil, objects, replacing: old)
         }
         cluster.reportKept(volumes)

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
+internal import APIClient
 internal import APIModel
-internal import ArgumentParser
-internal import CommandSupport
-package import Console
-package import Kubernetes
+internal import Kubernetes
 internal import Model
 internal import Projects
 
 /// Runs the hooks of an import or a Helm release as Helm does: one after the other, each to its end.
 package struct KubeHookRunner: Sendable {
-    enum Choice: String, CaseIterable, ExpressibleByArgument, Sendable { case auto, install, upgrade, none }
+    package enum Choice: String, CaseIterable, Codable, Sendable { case auto, install, upgrade, none }
 
     /// Without the files that an earlier import wrote for other hooks.
     private(set) var plan: KubePlan
@@ -18,12 +15,12 @@ package struct KubeHookRunner: Sendable {
     private var action: KubeHook.Action?
     /// A release follows the hooks' delete policies, and reports the consequences of a failure itself.
     private var isRelease: Bool = false
-    private let output: Output
+    private let output: StatusOutput
     private let timeout: Duration
     private let client: @Sendable (_ namespace: String?) -> Client
 
     init(
-        _ plan: KubePlan, _ choice: Choice, output: Output, timeout: Duration,
+        _ plan: KubePlan, _ choice: Choice, output: StatusOutput, timeout: Duration,
         client: @escaping @Sendable (_ namespace: String?) -> Client
     ) async throws {
         self.plan = plan
@@ -37,8 +34,8 @@ package struct KubeHookRunner: Sendable {
     }
 
     /// - Parameter action: nil runs no hooks.
-    package init(
-        _ plan: KubePlan, release action: KubeHook.Action?, output: Output, timeout: Duration,
+    init(
+        _ plan: KubePlan, release action: KubeHook.Action?, output: StatusOutput, timeout: Duration,
         client: @escaping @Sendable (_ namespace: String?) -> Client
     ) async throws {
         self.plan = plan
@@ -99,6 +96,7 @@ package struct KubeHookRunner: Sendable {
     private var after: [KubePlan.Job] {
         plan.jobs.filter { job in action.flatMap { job.hook?.runs(after: $0) } == true }
     }
+    var hooksToRun: [KubePlan.Job] { before + after }
     var hasHooksAfter: Bool { !after.isEmpty }
 
     /// A config that exists from the first app of an install until its last hook. If the import is interrupted in between, the next
@@ -116,11 +114,11 @@ package struct KubeHookRunner: Sendable {
             ConfigAPI.put, name, body: PutConfigRequest(data: "The post-install hooks have not run yet."))
     }
 
-    package func runBefore() async throws {
+    func runBefore() async throws {
         guard let action else { return }
         for job in plan.jobs
         where job.hook.map({ !$0.runs(before: action) && !$0.runs(after: action) }) == true && !isRelease {
-            tell("hook `\(job.name)` is skipped: this is an \(action.rawValue)")
+            output.tell("hook `\(job.name)` is skipped: this is an \(action.rawValue)")
         }
         for job in before {
             try await writeFiles(of: job)
@@ -128,7 +126,7 @@ package struct KubeHookRunner: Sendable {
         }
     }
 
-    package func runAfter() async throws {
+    func runAfter() async throws {
         if let action {
             for job in after {
                 if action == .delete { try await writeFiles(of: job) }
@@ -160,27 +158,20 @@ package struct KubeHookRunner: Sendable {
         let policies: [String] = isRelease ? job.hook?.deletePolicies ?? [] : []
         let runs: KubeJobRuns = KubeJobRuns(job, self.client(job.namespace ?? plan.namespace))
         if policies.contains("before-hook-creation") { try await runs.delete(terminal) }
-        let begun: Answer<JobView> = try await plan.login(client, terminal).retrying {
-            try await client.beginJob(JobRequest(name: job.name, spec: job.spec), terminal)
-        }
+        let begun = try await client.beginJob(JobRequest(name: job.name, spec: job.spec), terminal)
         let id = begun.value.id, name = "\(event) hook `\(job.name)`"
-        tell("\(name) runs as job `\(id)`")
+        output.tell("\(name) runs as job `\(id)`")
         let watch = RolloutWatch(
             client: client, app: id, terminal: terminal, timeout: timeout, started: terminal.elapsed())
         let hint = "run `hivemind job logs \(id)` to see its output, or add --hooks none to import without hooks"
         if isRelease { return try await finish(id, name, watch, policies) }
-        let ended: JobView?
-        do {
-            ended = try await terminal.untilInterrupted { try await watch.job(id) }
-        } catch let error as CLIError where error.exit == .timeout {
+        let ended: JobView
+        do { ended = try await watch.job(id) } catch let error as CLIError where error.exit == .timeout {
             throw CLIError(
                 .timeout,
                 "\(name) did not finish within \(Format.duration(seconds: timeout.components.seconds)) and keeps "
                     + "running; \(consequence)",
                 hint: hint)
-        }
-        guard let ended else {
-            throw CLIError(.interrupted, "stopped waiting; \(name) keeps running, and \(consequence)", hint: hint)
         }
         guard ended.state == .completed else {
             throw CLIError(
@@ -209,6 +200,4 @@ package struct KubeHookRunner: Sendable {
             hint: (deletes ? "" : "run `hivemind job logs \(id)\(output.context)` to see its output; ")
                 + "--no-hooks skips all hooks")
     }
-
-    private func tell(_ text: String) { if !output.format.isForPrograms { output.terminal.print(text.printable) } }
 }

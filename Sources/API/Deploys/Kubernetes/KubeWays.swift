@@ -1,36 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
-internal import CommandSupport
-internal import Console
 internal import FeatureAPI
-internal import Kubernetes
+package import Kubernetes
 internal import Model
-internal import NetworkCommands
 internal import Projects
 
 /// Who comes to apps, whom they call, and how many replicas that takes. What is there already is left alone.
-struct KubeWays: Sendable {
-    let output: Output
+package struct KubeWays: Sendable {
+    let output: StatusOutput
     let client: @Sendable (_ namespace: String?) -> Client
 
     private static let othersMax = 10
 
-    private func tell(_ text: String) { if !output.format.isForPrograms { output.terminal.print(text.printable) } }
-
-    /// Asks before a network policy is replaced.
-    func check(_ plan: KubePlan, yes: Bool) async throws {
+    /// The names of the network policies that the plan gives other rules.
+    package func replacedPolicies(_ plan: KubePlan) async throws -> [String] {
         var others: [String] = []
         for namespace in Set(plan.policies.map(\.namespace)) {
             let known = try await policies(namespace, plan)
             others += plan.policies.filter { policy in
                 policy.namespace == namespace && known.contains { $0.name == policy.name && !Self.isSame($0, policy) }
-            }.map { "`\($0.name)`" }
+            }.map(\.name)
         }
-        guard !others.isEmpty else { return }
-        try output.terminal.confirm(
-            "replace network \(others.count == 1 ? "policy" : "policies") \(others.joined(separator: ", ")), which "
-                + "\(others.count == 1 ? "has" : "have") different rules", yes: yes)
+        return others
     }
 
     // MARK: - Routes
@@ -44,7 +36,7 @@ struct KubeWays: Sendable {
                 error.message = "cannot route `\(route.address)` to `\(route.spec.app)`: \(error.message)"
                 throw error
             }
-            tell("\(answer.value.url) routes to \(RouteText.goal(answer.value))")
+            output.tell("\(answer.value.url) routes to \(answer.value.spec.targetText)")
             if let reason = answer.value.reason { output.note("note: \(reason.message)") }
         }
     }
@@ -54,13 +46,13 @@ struct KubeWays: Sendable {
     func putAutoscalers(_ plan: KubePlan) async throws {
         for scaler in plan.autoscalers {
             let answer = try await client(scaler.namespace).call(AppAPI.putAutoscale, scaler.app, body: scaler.rule)
-            tell(
+            output.tell(
                 "`\(scaler.app)` autoscales between \(answer.value.min) and "
                     + "\(plural(answer.value.max, "replica"))")
         }
         for sizer in plan.autosizers {
             _ = try await client(sizer.namespace).call(SizingAPI.put, sizer.app, body: sizer.rule)
-            tell("`\(sizer.app)` is sized automatically: \(sizer.rule.summary)")
+            output.tell("`\(sizer.app)` is sized automatically: \(sizer.rule.summary)")
         }
     }
 
@@ -82,11 +74,11 @@ struct KubeWays: Sendable {
             for policy in wanted {
                 guard let old = known.first(where: { $0.name == policy.name }) else {
                     try await put(policy, as: policy.name)
-                    tell("network policy `\(policy.name)` created")
+                    output.tell("network policy `\(policy.name)` created")
                     continue
                 }
                 guard !Self.isSame(old, policy) else {
-                    tell("network policy `\(policy.name)` is up to date")
+                    output.tell("network policy `\(policy.name)` is up to date")
                     continue
                 }
                 // Its name is free only once it is gone: another one keeps the app guarded meanwhile.
@@ -95,7 +87,7 @@ struct KubeWays: Sendable {
                 try await remove(policy.name, namespace)
                 try await put(policy, as: policy.name)
                 try await remove(keeper, namespace)
-                tell("network policy `\(policy.name)` updated")
+                output.tell("network policy `\(policy.name)` updated")
             }
             let apps = Set(wanted.map(\.spec.to.app))
             for other in known.filter({ other in
@@ -110,7 +102,7 @@ struct KubeWays: Sendable {
         for namespace in plan.closed {
             _ = try await client(namespace).call(
                 NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny))
-            tell(
+            output.tell(
                 "namespace `\(namespace ?? plan.namespace)` denies incoming connections unless a policy allows "
                     + "them")
         }
@@ -126,11 +118,11 @@ struct KubeWays: Sendable {
             for limit in wanted {
                 guard let old = known.first(where: { $0.name == limit.name }) else {
                     try await put(limit, as: limit.name)
-                    tell("network policy `\(limit.name)` created")
+                    output.tell("network policy `\(limit.name)` created")
                     continue
                 }
                 guard old.from != limit.spec.from.description || old.to != limit.spec.to.map(\.description) else {
-                    tell("network policy `\(limit.name)` is up to date")
+                    output.tell("network policy `\(limit.name)` is up to date")
                     continue
                 }
                 // As with those for callers.
@@ -139,13 +131,13 @@ struct KubeWays: Sendable {
                 try await remove(limit.name, namespace)
                 try await put(limit, as: limit.name)
                 try await remove(keeper, namespace)
-                tell("network policy `\(limit.name)` updated")
+                output.tell("network policy `\(limit.name)` updated")
             }
         }
         for namespace in plan.egressClosed {
             _ = try await client(namespace).call(
                 NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny, egress: true))
-            tell(
+            output.tell(
                 "namespace `\(namespace ?? plan.namespace)` denies outgoing connections unless a policy allows "
                     + "them")
         }
@@ -163,7 +155,7 @@ struct KubeWays: Sendable {
                 _ = try await client(namespace).call(
                     NetworkPolicyAPI.putDefault,
                     body: NetworkDefaultRequest(default: .allow, egress: isEgress ? true : nil))
-                tell("namespace `\(name)` allows \(isEgress ? "egress" : "ingress") by default")
+                output.tell("namespace `\(name)` allows \(isEgress ? "egress" : "ingress") by default")
             }
         }
     }
@@ -175,18 +167,18 @@ struct KubeWays: Sendable {
             let answer = try await client(external.namespace).call(
                 ExternalServiceAPI.put, external.name,
                 body: ExternalServiceRequest(external: external.place.description))
-            tell("`\(external.name)` points to \(answer.value.external)")
+            output.tell("`\(external.name)` points to \(answer.value.external)")
         }
     }
 
     private func put(_ policy: KubePlan.Policy, as name: String) async throws {
-        _ = try await client(policy.namespace).call(
+        _ = try await client(policy.namespace).send(
             NetworkPolicyAPI.put, name,
             body: NetworkPolicyRequest(to: policy.spec.to.description, from: policy.spec.from.map(\.description)))
     }
 
     private func put(_ policy: KubePlan.Limit, as name: String) async throws {
-        _ = try await client(policy.namespace).call(
+        _ = try await client(policy.namespace).send(
             NetworkPolicyAPI.putEgress, name,
             body: EgressPolicyRequest(from: policy.spec.from.description, to: policy.spec.to.map(\.description)))
     }

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
-package import APIModel
-internal import CommandSupport
-package import Console
-package import Kubernetes
+internal import APIClient
+internal import APIModel
+internal import Kubernetes
 internal import Model
 
 /// What a Helm release adds to the steps of an import.
-package struct KubeReleaseSteps: Sendable {
+struct KubeReleaseSteps: Sendable {
     /// Nil runs no hooks.
     let action: KubeHook.Action?
     /// Apps that the release is about to delete. They may still hold a port or name that a new app needs.
@@ -18,39 +16,27 @@ package struct KubeReleaseSteps: Sendable {
     let beforeChanges: @Sendable (_ blocking: Set<String>) async throws -> Void
     /// Runs when all objects are applied, before the post hooks.
     let beforeLastHooks: @Sendable () async throws -> Void
-
-    package init(
-        action: KubeHook.Action?, leaving: [String], leavingSecrets: Set<String>,
-        beforeChanges: @escaping @Sendable (_ blocking: Set<String>) async throws -> Void,
-        beforeLastHooks: @escaping @Sendable () async throws -> Void
-    ) {
-        self.action = action
-        self.leaving = leaving
-        self.leavingSecrets = leavingSecrets
-        self.beforeChanges = beforeChanges
-        self.beforeLastHooks = beforeLastHooks
-    }
 }
 
 /// The jobs that a Kubernetes Job of one name has become.
-package struct KubeJobRuns: Sendable {
+struct KubeJobRuns: Sendable {
     private let name: String
     private let release: String?
     private let client: Client
 
     /// - Parameter release: leaves out the jobs that this Helm release did not start.
-    package init(name: String, release: String?, client: Client) {
+    init(name: String, release: String?, client: Client) {
         self.name = name
         self.release = release
         self.client = client
     }
 
-    package init(_ job: KubePlan.Job, _ client: Client) {
+    init(_ job: KubePlan.Job, _ client: Client) {
         self.init(name: job.name, release: job.spec.service.labels[KubePlan.Job.releaseLabel], client: client)
     }
 
     /// The newest first.
-    package func all() async throws -> [JobView] {
+    func all() async throws -> [JobView] {
         let query: Client.Query = [("name", name), ("consistency", "linearizable")]
         return try await client.call(JobAPI.list, query: query).value.items.filter { job in
             guard release == nil || job.spec.service.labels[KubePlan.Job.releaseLabel] == release else { return false }
@@ -59,7 +45,7 @@ package struct KubeJobRuns: Sendable {
     }
 
     /// Cancels those that have not ended, and waits until they have.
-    func cancel(_ terminal: Terminal) async throws {
+    func cancel(_ terminal: any Reporter) async throws {
         for job in try await all() where !job.state.isEnded {
             do { _ = try await client.call(JobAPI.cancel, job.id) } catch let error as CLIError
                 where error.exit == .conflict
@@ -73,7 +59,7 @@ package struct KubeJobRuns: Sendable {
         }
     }
 
-    package func delete(_ terminal: Terminal) async throws {
+    func delete(_ terminal: any Reporter) async throws {
         try await cancel(terminal)
         for job in try await all() {
             do { _ = try await client.send(JobAPI.delete, job.id) } catch let error as CLIError
@@ -86,8 +72,8 @@ package struct KubeJobRuns: Sendable {
     }
 
     /// A hook must not continue on a release that has been rolled back.
-    package static func cancelHooks(
-        of plan: KubePlan, _ client: (String?) -> Client, _ terminal: Terminal
+    static func cancelHooks(
+        of plan: KubePlan, _ client: (String?) -> Client, _ terminal: any Reporter
     ) async throws {
         for job in plan.jobs where job.hook != nil {
             try await KubeJobRuns(job, client(job.namespace ?? plan.namespace)).cancel(terminal)
@@ -95,7 +81,7 @@ package struct KubeJobRuns: Sendable {
     }
 
     /// Prints the end of a failed job's log.
-    package static func showLog(of id: String, _ client: Client, _ terminal: any Reporter) async {
+    static func showLog(of id: String, _ client: Client, _ terminal: any Reporter) async {
         var lines: [String] = []
         do {
             try await client.logs(app: id, [("tail", "20")], timeout: .seconds(10)) { line, _ in

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
-internal import APIModel
-internal import Console
+package import APIClient
+package import APIModel
 internal import Model
-internal import Projects
+package import Projects
 
 /// Sends the secrets and configs of an app with its deploy, so that they are one release.
-struct FileUploads: Sendable {
-    let files: [ProjectPlan.GivenFile]
+package struct FileUploads: Sendable {
+    private let files: [ProjectPlan.GivenFile]
+
+    package init(files: [ProjectPlan.GivenFile]) { self.files = files }
 
     /// Adds the files to a request for a plan. Those that do not fit are described by a mark.
-    func describe(in request: inout PutAppRequest, _ client: Client) async throws {
+    package func describe(in request: inout PutAppRequest, _ client: Client) async throws {
         guard !files.isEmpty else { return }
         var given = request.given ?? [:]
         for file in files {
@@ -23,7 +24,7 @@ struct FileUploads: Sendable {
 
     /// Adds the files to a deploy request, and uploads those that do not fit.
     /// - Parameter plan: of that deploy. If the cluster is too old to accept files in a deploy, they are written now.
-    func send(with request: inout PutAppRequest, to app: String, after plan: AppPlanView?, _ client: Client)
+    package func send(with request: inout PutAppRequest, to app: String, after plan: AppPlanView?, _ client: Client)
         async throws
     {
         request.files = nil

@@ -8,7 +8,7 @@ internal import Projects
 internal import ResourceAPI
 
 /// The objects that a manifest creates in the cluster.
-package struct HelmInventory: Sendable {
+package struct HelmInventory: Codable, Sendable {
     package private(set) var objects: [HelmObject] = []
     /// Configs and secrets that exist only while the hooks run.
     package private(set) var temporary: [HelmObject] = []
