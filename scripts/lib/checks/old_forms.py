@@ -72,6 +72,22 @@ FORMS: list[OldForm] = [
     ),
     #
     # Verbs.
+    OldForm(
+        r"\bTask\.sleep\(|\bContinuousClock\b",
+        "wait with Terminal.pause, sleep and elapsed, so that tests can replace the clock",
+        "try await Task.sleep(for: .seconds(1))",
+        folder="Sources/CLI/Commands/",
+        exceptions={
+            "Helm/HelmProgram.swift": "blocks on the output of a child process",
+            "Storage/Secret/SecretSource.swift": "blocks on the exit of a child process",
+        },
+    ),
+    OldForm(
+        r": (?:Bool|Void)\? = try await [\w.]*untilInterrupted",
+        "use Terminal.wait(interrupted:hint:) if Ctrl-C is an error",
+        "let isDone: Bool? = try await terminal.untilInterrupted {",
+        folder="Sources/CLI/",
+    ),
     #
     # Loops and queues.
     OldForm(

@@ -45,7 +45,7 @@ package struct WaitCommand: AsyncParsableCommand {
         var begun: [(target: TaskTarget, tasks: [TaskView])] = []
         for target in targets { begun.append((target, try await Self.tasks(of: target, client, terminal))) }
         let waited = begun
-        let items = try await terminal.untilInterrupted {
+        let items = try await terminal.wait(interrupted: "stopped waiting; nothing was changed") {
             var items: [Result.Item] = []
             for (target, tasks) in waited {
                 var ended: [TaskView] = []
@@ -56,7 +56,6 @@ package struct WaitCommand: AsyncParsableCommand {
             }
             return items
         }
-        guard let items else { throw CLIError(.interrupted, "stopped waiting; nothing was changed") }
         if output.format.isForPrograms {
             try output.show(json: Array(try JSON.encode(Result(items: items))), names: items.map(\.target)) { _ in "" }
         }

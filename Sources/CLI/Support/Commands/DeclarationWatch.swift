@@ -45,12 +45,9 @@ package enum DeclarationWatch {
             else {
                 return all.filter { $0.app == app.name }
             }
-            guard terminal.elapsed() < end else {
-                throw CLIError(
-                    .timeout, "timed out waiting for \(open.id); the cluster continues",
-                    hint: "run `hivemind why app \(app.name)` later to see failures")
-            }
-            try await terminal.sleep(.milliseconds(150))
+            try await terminal.pause(
+                .milliseconds(150), until: end, timeout: "timed out waiting for \(open.id); the cluster continues",
+                hint: "run `hivemind why app \(app.name)` later to see failures")
         }
     }
 }

@@ -57,7 +57,10 @@ package struct RolloutOutcome: Sendable {
         // Without a new release, declarations may still be retried or resumed. The last operation reports them.
         let declares: Bool = answer.value.services.contains { $0.spec.automation != nil || $0.spec.routes != nil }
         let last: String? = answer.value.rollout.flatMap { declares && $0.state == .succeeded ? $0.id : nil }
-        let followed: OperationView?? = try await terminal.untilInterrupted {
+        let ended = try await terminal.wait(
+            interrupted: "stopped waiting; the \(verb) of `\(app)` continues",
+            hint: "run `hivemind app info \(app)\(output.context)` to see its progress"
+        ) { () -> OperationView? in
             do {
                 if let operation { return try await watch.follow(operation) { await announce($0, remaining: $1) } }
                 if !isUnchanged { _ = try await watch.settled() }
@@ -66,11 +69,6 @@ package struct RolloutOutcome: Sendable {
             }
             guard let last, DryRun.current == nil else { return nil }
             return try await watch.follow(last, listsTasks: false)
-        }
-        guard let ended = followed else {
-            throw CLIError(
-                .interrupted, "stopped waiting; the \(verb) of `\(app)` continues",
-                hint: "run `hivemind app info \(app)\(output.context)` to see its progress")
         }
         if let ended { try await verdict.check(ended.rollout) }
         let view: Answer<AppView> = try await watch.current()

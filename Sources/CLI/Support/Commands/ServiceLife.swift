@@ -89,16 +89,13 @@ package struct ServiceLife: Sendable {
             if !wait.isNotWaiting {
                 let watch = RolloutWatch(
                     client: client, app: part.app, terminal: output.terminal, timeout: timeout, started: started)
-                let result = try await output.terminal.untilInterrupted {
+                ended = try await output.terminal.wait(
+                    interrupted: "stopped waiting; the tasks of `\(part.text)` are still stopping",
+                    hint: "run `hivemind ps \(part.text)\(output.context)` to see their progress"
+                ) {
                     if let service = part.service { return try await watch.stopped(service: service) }
                     return try await watch.stopped(answer)
                 }
-                guard let result else {
-                    throw CLIError(
-                        .interrupted, "stopped waiting; the tasks of `\(part.text)` are still stopping",
-                        hint: "run `hivemind ps \(part.text)\(output.context)` to see their progress")
-                }
-                ended = result
             }
             try output.show(json: ended.body, names: [part.text]) { _ in
                 "`\(part.text)` is \(wait.isNotWaiting ? "being stopped" : "stopped")\n"

@@ -58,7 +58,7 @@ package struct TaskPause: Sendable {
     }
 
     private func finished(_ task: TaskView, _ client: Client, _ terminal: Terminal) async throws -> TaskView {
-        let begun = terminal.elapsed()
+        let end = terminal.elapsed() + Self.limit
         while true {
             let now = try await client.call(TaskAPI.get, task.id.raw, query: [("consistency", "local")])
             if now.value.state == (isPausing ? "paused" : "running") { return now.value }
@@ -67,15 +67,12 @@ package struct TaskPause: Sendable {
                     .conflict, "task `\(task.id)` of app `\(task.app)` is now \(now.value.state)",
                     hint: "run `hivemind why task \(task.id)` to see why")
             }
-            guard terminal.elapsed() - begun < Self.limit else {
-                let reason = now.value.reason.map { ": \($0.message.printable)" } ?? ""
-                throw CLIError(
-                    .timeout,
-                    "task `\(task.id)` of app `\(task.app)` is not \(isPausing ? "paused" : "running") "
-                        + "yet\(reason)",
-                    hint: "the node keeps trying; run `hivemind ps` to check")
-            }
-            try await terminal.sleep(Self.interval)
+            let reason = now.value.reason.map { ": \($0.message.printable)" } ?? ""
+            try await terminal.pause(
+                Self.interval, until: end,
+                timeout: "task `\(task.id)` of app `\(task.app)` is not \(isPausing ? "paused" : "running") "
+                    + "yet\(reason)",
+                hint: "the node keeps trying; run `hivemind ps` to check")
         }
     }
 }

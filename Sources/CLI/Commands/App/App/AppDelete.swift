@@ -91,14 +91,11 @@ package struct AppDelete: AsyncParsableCommand {
         if !wait.isNotWaiting {
             let watch = RolloutWatch(
                 client: client, app: name, terminal: terminal, timeout: try wait.deadline(), started: started)
-            let isGone: Bool? = try await terminal.untilInterrupted {
+            try await terminal.wait(
+                interrupted: "stopped waiting; the deletion of `\(name)` continues",
+                hint: "run `hivemind app ls\(output.context)` to see its progress"
+            ) {
                 try await watch.gone()
-                return true
-            }
-            guard isGone == true else {
-                throw CLIError(
-                    .interrupted, "stopped waiting; the deletion of `\(name)` continues",
-                    hint: "run `hivemind app ls\(output.context)` to see its progress")
             }
         }
         let result = wait.isNotWaiting ? "is being deleted" : "deleted"

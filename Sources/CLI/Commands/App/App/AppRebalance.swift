@@ -30,7 +30,7 @@ struct AppRebalance: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let query = [("app", app.name ?? app.nameOption)]
-        let end = ContinuousClock.now + (try wait.deadline())
+        let end = output.terminal.elapsed() + (try wait.deadline())
         let plan: Answer<RebalanceView> =
             dryRun
             ? try await client.call(NodeAPI.planRebalance, query: query)
@@ -43,12 +43,9 @@ struct AppRebalance: AsyncParsableCommand {
                 said = left
                 output.terminal.note("\(left) \(left == 1 ? "task" : "tasks") to move")
             }
-            guard ContinuousClock.now < end else {
-                throw CLIError(
-                    .timeout, "\(plural(left, "task has", "tasks have")) not moved yet",
-                    hint: "the moves continue; run `hivemind why app NAME` to see what a task is waiting for")
-            }
-            try await Task.sleep(for: .milliseconds(300))
+            try await output.terminal.pause(
+                .milliseconds(300), until: end, timeout: "\(plural(left, "task has", "tasks have")) not moved yet",
+                hint: "the moves continue; run `hivemind why app NAME` to see what a task is waiting for")
             let now = try await client.call(NodeAPI.planRebalance, query: query)
             left = now.value.underWay
         }

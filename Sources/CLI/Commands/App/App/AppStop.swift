@@ -50,12 +50,12 @@ package struct AppStop: AsyncParsableCommand {
         for (index, name) in names.enumerated() where !wait.isNotWaiting {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
             let told = answers[index]
-            guard let answer = try await terminal.untilInterrupted({ try await watch.stopped(told) }) else {
-                throw CLIError(
-                    .interrupted, "stopped waiting; the tasks of `\(name)` are still stopping",
-                    hint: "run `hivemind ps \(name)\(output.context)` to see their progress")
+            answers[index] = try await terminal.wait(
+                interrupted: "stopped waiting; the tasks of `\(name)` are still stopping",
+                hint: "run `hivemind ps \(name)\(output.context)` to see their progress"
+            ) {
+                try await watch.stopped(told)
             }
-            answers[index] = answer
         }
         for (name, answer) in zip(names, answers) {
             let result =

@@ -82,7 +82,10 @@ package struct DownCommand: AsyncParsableCommand {
             }
         }
         if !wait.isNotWaiting || volumes || plan?.files.isEmpty == false {
-            let isGone: Bool? = try await terminal.untilInterrupted {
+            try await terminal.wait(
+                interrupted: "stopped waiting; the deletion of `\(app)` continues",
+                hint: "run `hivemind app ls\(output.context)` to see its progress"
+            ) {
                 for name in [app] + runs + jobs {
                     let watch = RolloutWatch(
                         client: client, app: name, terminal: terminal, timeout: timeout, started: started)
@@ -91,12 +94,6 @@ package struct DownCommand: AsyncParsableCommand {
                 if hasDeclarations, DryRun.current == nil {
                     try await DeclarationWatch.wait(for: key, isStrict: false, client, output)
                 }
-                return true
-            }
-            guard isGone == true else {
-                throw CLIError(
-                    .interrupted, "stopped waiting; the deletion of `\(app)` continues",
-                    hint: "run `hivemind app ls\(output.context)` to see its progress")
             }
         }
         let there = try await client.call(VolumeAPI.list)

@@ -53,8 +53,8 @@ struct RolloutStatus: AsyncParsableCommand {
         var app: Answer<AppView> = try await client.call(AppAPI.get, name)
         // A newer deploy may supersede the rollout during the wait.
         while !wait.isNotWaiting, let rollout = app.value.rollout, rollout.state == .running, rollout.rest == nil {
-            guard try await output.terminal.untilInterrupted({ try await watch.operation(rollout.id) }) != nil else {
-                throw CLIError(.interrupted, "stopped waiting; the rollout of `\(name)` continues")
+            _ = try await output.terminal.wait(interrupted: "stopped waiting; the rollout of `\(name)` continues") {
+                try await watch.operation(rollout.id)
             }
             app = try await client.call(AppAPI.get, name)
         }

@@ -50,12 +50,10 @@ struct SourceWatch: Sendable {
             let answer: Answer<SourceView> = try await client.call(
                 SourceAPI.get, name, query: [("consistency", "local")])
             if isDone(answer.value) { return answer }
-            guard output.terminal.elapsed() < end else {
-                throw CLIError(
-                    .timeout, "stopped waiting; the source of `\(name)` is still \(answer.value.state.rawValue)",
-                    hint: "run `hivemind app source info \(name)\(output.context)` to see its progress")
-            }
-            try await output.terminal.sleep(.milliseconds(400))
+            try await output.terminal.pause(
+                .milliseconds(400), until: end,
+                timeout: "stopped waiting; the source of `\(name)` is still \(answer.value.state.rawValue)",
+                hint: "run `hivemind app source info \(name)\(output.context)` to see its progress")
         }
     }
 }

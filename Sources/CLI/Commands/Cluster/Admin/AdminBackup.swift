@@ -69,8 +69,8 @@ struct StateExport: ParsableArguments {
             throw CLIError(
                 .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
         }
-        guard let report = try await terminal.untilInterrupted({ try await save(to: path) }) else {
-            throw CLIError(.interrupted, "the backup was interrupted", hint: "run the command again")
+        let report = try await terminal.wait(interrupted: "the backup was interrupted", hint: "run the command again") {
+            try await save(to: path)
         }
         try report.show(output)
         // `admin restore` takes no --socket and no --context.

@@ -61,16 +61,16 @@ struct ClusterBackupReport {
     }
 
     private func wait(for started: ClusterBackupRun) async throws -> ClusterBackupView {
-        var heardAt: ContinuousClock.Instant = .now
+        var heardAt = output.terminal.elapsed()
         while true {
             try await output.terminal.sleep(.milliseconds(500))
             let view: ClusterBackupView
             do { view = try await client.call(ClusterBackupAPI.get).value } catch is CLIError
-                where .now - heardAt < Self.patience
+                where output.terminal.elapsed() - heardAt < Self.patience
             {
                 continue
             }
-            heardAt = .now
+            heardAt = output.terminal.elapsed()
             // A later backup has all that this one was to have.
             guard let run = view.run, run.isTest == started.isTest, run.startedAt >= started.startedAt else {
                 throw CLIError(

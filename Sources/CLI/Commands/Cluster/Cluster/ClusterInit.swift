@@ -42,13 +42,15 @@ struct ClusterInit: AsyncParsableCommand {
                 encrypt: encrypt))
         // A node with --listen already has a certificate authority, so it can seem open before it has restarted.
         func firstToken() async throws -> Answer<JoinTokenView> {
-            let deadline: ContinuousClock.Instant = .now + .seconds(Membership.limitSeconds)
+            let end = output.terminal.elapsed() + .seconds(Membership.limitSeconds)
             while true {
                 try await Membership.wait(client) { $0.id == made.value.id && $0.isOpen }
                 do {
                     return try await client.call(JoinTokenAPI.create, body: JoinTokenRequest())
-                } catch let error as CLIError where [.conflict, .connection].contains(error.exit) && .now < deadline {
-                    try await Task.sleep(for: .milliseconds(100))
+                } catch let error as CLIError
+                    where [.conflict, .connection].contains(error.exit) && output.terminal.elapsed() < end
+                {
+                    try await output.terminal.sleep(.milliseconds(100))
                 }
             }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
+internal import Console
 internal import Model
 
 /// Waits for a node that founds, joins or leaves a cluster: its daemon starts anew and does not answer for a moment.
@@ -22,12 +23,13 @@ enum Membership {
         _ client: Client, seconds: Int = limitSeconds, isLeaving: Bool = false,
         until: (Standing) -> Bool
     ) async throws {
-        let begun = ContinuousClock.now
+        let terminal = Terminal.current
+        let begun = terminal.elapsed()
         let end = begun + .seconds(seconds)
         let client = client.silent
         let consistency = isLeaving ? "local" : "linearizable"
         var last: (any Error)?
-        while ContinuousClock.now < end {
+        while terminal.elapsed() < end {
             do {
                 let cluster = try await client.call(ClusterAPI.get, query: [("consistency", consistency)])
                 let status = try await client.call(SystemAPI.status)
@@ -44,8 +46,8 @@ enum Membership {
                 last = error
             }
             // A slow machine needs its processor for the node.
-            let isSlow: Bool = ContinuousClock.now - begun > .seconds(5)
-            try await Task.sleep(for: .milliseconds(isSlow ? 250 : 20))
+            let isSlow: Bool = terminal.elapsed() - begun > .seconds(5)
+            try await terminal.sleep(.milliseconds(isSlow ? 250 : 20))
         }
         throw CLIError(
             .timeout, "the node did not become ready within \(seconds) s\(last.map { ": \($0)" } ?? "")",

@@ -18,10 +18,9 @@ struct RestoreWatch {
     func follow(_ first: Answer<ClusterRestoreView>) async throws -> Answer<ClusterRestoreView> {
         guard first.value.state == .running else { return first }
         output.note("restored the state of \(first.value.backup.at)")
-        guard let last = try await output.terminal.untilInterrupted({ try await poll(first) }) else {
-            throw CLIError(.interrupted, "stopped waiting for the restore", hint: Self.hint)
+        return try await output.terminal.wait(interrupted: "stopped waiting for the restore", hint: Self.hint) {
+            try await poll(first)
         }
-        return last
     }
 
     private func poll(_ first: Answer<ClusterRestoreView>) async throws -> Answer<ClusterRestoreView> {

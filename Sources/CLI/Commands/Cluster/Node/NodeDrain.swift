@@ -47,7 +47,7 @@ struct NodeDrain: AsyncParsableCommand {
         }
         let output = try global.result()
         let client = global.client()
-        var end = ContinuousClock.now + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
+        var end = output.terminal.elapsed() + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
         // All of them first: what leaves one is not to come to the next.
         var answers: [String: Result<Answer<NodeView>, any Error>] = [:]
         for name in names {
@@ -67,7 +67,7 @@ struct NodeDrain: AsyncParsableCommand {
 
     /// - Throws: `CLIError` when only tasks are left that stay, or the time is over.
     private func waitUntilEmpty(
-        _ node: String, until end: inout ContinuousClock.Instant, _ client: Client, _ output: Output
+        _ node: String, until end: inout Duration, _ client: Client, _ output: Output
     ) async throws {
         var left = Int.max
         var hasMoved = false
@@ -90,24 +90,21 @@ struct NodeDrain: AsyncParsableCommand {
                     continue
                 }
                 refusal.hint = volumes.hint
-                let begun = ContinuousClock.now
+                let begun = output.terminal.elapsed()
                 guard !hasMoved, let question = volumes.question else { throw refusal }
                 do { try output.terminal.confirm(question, yes: moveVolumes) } catch { throw refusal }
                 try await volumes.move(global)
                 // Copying takes as long as there is data.
-                end = end.advanced(by: ContinuousClock.now - begun)
+                end += output.terminal.elapsed() - begun
                 (hasMoved, staying) = (true, Staying())
                 continue
             }
             for line in staying.notes where told.insert(line).inserted { output.terminal.note(line) }
-            guard ContinuousClock.now < end else {
-                throw CLIError(
-                    .timeout,
-                    "timed out with \(plural(left, "task")) still on node `\(node)`, including task "
-                        + "\(first.id) of app `\(first.app)`",
-                    hint: "run `hivemind why node \(node)` to see why each task is waiting")
-            }
-            try await Task.sleep(for: .milliseconds(200))
+            try await output.terminal.pause(
+                .milliseconds(200), until: end,
+                timeout: "timed out with \(plural(left, "task")) still on node `\(node)`, including task "
+                    + "\(first.id) of app `\(first.app)`",
+                hint: "run `hivemind why node \(node)` to see why each task is waiting")
         }
     }
 
@@ -124,7 +121,7 @@ struct NodeDrain: AsyncParsableCommand {
     /// The tasks that cannot move, and since when only such are left.
     private struct Staying {
         var items: [WhyView.Item] = []
-        var since: ContinuousClock.Instant?
+        var since: Duration?
         /// Beside them some go on to their end.
         var isWithEnding = false
         /// See `DrainRest.notes`.
@@ -146,7 +143,7 @@ struct NodeDrain: AsyncParsableCommand {
             staying = Staying(notes: rest.notes)
             return false
         }
-        let now = ContinuousClock.now
+        let now = Terminal.current.elapsed()
         let since = staying.since ?? now
         staying.since = since
         guard kept.allSatisfy({ $0.reason?.code == .volumeElsewhere }) || now - since >= stayingFor else {

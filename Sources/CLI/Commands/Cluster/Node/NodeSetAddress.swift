@@ -72,10 +72,11 @@ struct NodeSetAddress: AsyncParsableCommand {
 
     /// The node restarts inside the daemon, so its socket does not respond for a moment.
     private func wait(for address: String, isRegistered: Bool, _ client: Client) async throws -> NodeAddressView {
-        let end: ContinuousClock.Instant = .now + .seconds(Membership.limitSeconds)
+        let terminal = Terminal.current
+        let end = terminal.elapsed() + .seconds(Membership.limitSeconds)
         var reason: String = "the cluster has not recorded it"
-        while ContinuousClock.now < end {
-            try await Task.sleep(for: .milliseconds(100))
+        while terminal.elapsed() < end {
+            try await terminal.sleep(.milliseconds(100))
             do {
                 let view: NodeAddressView = try await client.call(ClusterAPI.address).value
                 if view.address == address, view.isRegistered || !isRegistered { return view }

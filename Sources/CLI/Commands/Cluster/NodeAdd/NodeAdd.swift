@@ -104,10 +104,9 @@ struct NodeAdd: AsyncParsableCommand {
                 token: token.token ?? "", advertise: address.advertise, role: role, peerPort: address.peerPort,
                 apiPort: address.apiPort)
             do {
-                let done: Void? = try await output.terminal.untilInterrupted {
+                try await output.terminal.wait(interrupted: "interrupted", hint: "run the command again") {
                     try await joining.run(request, sshAddress: facts.address)
                 }
-                guard done != nil else { throw CLIError(.interrupted, "interrupted", hint: "run the command again") }
             } catch {
                 _ = try? await cluster.send(JoinTokenAPI.delete, token.id, timeout: .seconds(10))
                 throw error

@@ -81,7 +81,10 @@ package struct ClusterUpgrade: AsyncParsableCommand {
         let lock = UpgradeLock(
             id: String(UInt64.random(in: 0...UInt64.max), radix: 36), timeoutMilliseconds: milliseconds)
         let (client, sources, checksums, dryRun) = (global.client().silent, packages, checksums, dryRun)
-        let result: UpgradeResult? = try await output.terminal.untilInterrupted {
+        let result = try await output.terminal.wait(
+            interrupted: "the upgrade was interrupted; a node that is restarting still finishes or rolls back",
+            hint: "run the command again to continue"
+        ) {
             var files: [PackageFile] = []
             defer { for file in files { file.deleteDownload() } }
             if let folder, let key {
@@ -99,11 +102,6 @@ package struct ClusterUpgrade: AsyncParsableCommand {
             }
             return try await UpgradeRun(client: client, output: output, lock: lock, files: files)
                 .perform(isDryRun: dryRun)
-        }
-        guard let result else {
-            throw CLIError(
-                .interrupted, "the upgrade was interrupted; a node that is restarting still finishes or rolls back",
-                hint: "run the command again to continue")
         }
         try output.show(json: Array(try JSON.encode(result)), names: result.nodes.map(\.name)) { _ in result.text }
         if dryRun { output.note("dry run: nothing was changed") } else { output.next("node ls") }

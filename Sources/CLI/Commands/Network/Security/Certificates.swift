@@ -10,8 +10,8 @@ struct CertificateWaiting: ParsableArguments {
     @Flag(help: "Do not wait for the nodes to get their new certificates.") var noWait = false
     @Option(help: ArgumentHelp("Maximum time to wait for the new certificates.", valueName: "time")) var timeout = "2m"
 
-    var end: ContinuousClock.Instant {
-        get throws { ContinuousClock.now + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout")) }
+    func end(on terminal: Terminal) throws -> Duration {
+        terminal.elapsed() + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
     }
 }
 

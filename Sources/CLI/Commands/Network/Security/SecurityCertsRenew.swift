@@ -27,7 +27,7 @@ struct SecurityCertsRenew: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.client()
-        let end = try waiting.end
+        let end = try waiting.end(on: output.terminal)
         var view = try await client.call(
             SecurityAPI.renewCertificates,
             body: CertificateRenewRequest(nodes: nodes.isEmpty ? nil : nodes))
@@ -35,15 +35,12 @@ struct SecurityCertsRenew: AsyncParsableCommand {
         while !waiting.noWait {
             let left = view.value.items.filter { $0.isRenewing == true && asked.contains($0.node) }
             if left.isEmpty { break }
-            guard ContinuousClock.now < end else {
-                throw CLIError(
-                    .timeout,
-                    "timed out waiting for \(plural(left.count, "node")) to renew, including "
-                        + "`\(left[0].node)`",
-                    hint: "a node that is down renews its certificate when it comes back; check with: hivemind "
-                        + "security certs status")
-            }
-            try await Task.sleep(for: .milliseconds(200))
+            try await output.terminal.pause(
+                .milliseconds(200), until: end,
+                timeout: "timed out waiting for \(plural(left.count, "node")) to renew, including "
+                    + "`\(left[0].node)`",
+                hint: "a node that is down renews its certificate when it comes back; check with: hivemind "
+                    + "security certs status")
             view = try await client.call(SecurityAPI.certificates)
         }
         try Certificates.show(view, output)

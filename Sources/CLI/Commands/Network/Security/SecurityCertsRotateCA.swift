@@ -26,7 +26,7 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.client()
-        let end = try waiting.end
+        let end = try waiting.end(on: output.terminal)
         try output.terminal.confirm("replace the cluster's CA and invalidate all existing join tokens", yes: yes)
         var view = try await client.call(SecurityAPI.rotateAuthority)
         var said: AuthorityExchangeView?
@@ -35,13 +35,11 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
                 output.note(Certificates.text(of: exchange))
                 said = exchange
             }
-            guard ContinuousClock.now < end else {
-                throw CLIError(
-                    .timeout, "the CA rotation has not finished: \(Certificates.text(of: exchange))",
-                    hint: "the rotation continues; start or remove these nodes, then check with: hivemind security "
-                        + "certs status")
-            }
-            try await Task.sleep(for: .milliseconds(200))
+            try await output.terminal.pause(
+                .milliseconds(200), until: end,
+                timeout: "the CA rotation has not finished: \(Certificates.text(of: exchange))",
+                hint: "the rotation continues; start or remove these nodes, then check with: hivemind security "
+                    + "certs status")
             view = try await client.call(SecurityAPI.certificates, query: [("consistency", "linearizable")])
         }
         try Certificates.show(view, output)

@@ -68,7 +68,7 @@ struct ModelExport: AsyncParsableCommand {
             _ = try await VolumeBackup.copy(volume, path, client, terminal)
             return
         }
-        let isDone: Bool? = try await terminal.untilInterrupted {
+        try await terminal.wait(interrupted: "the export was interrupted", hint: "run it again") {
             if let host {
                 try await Self.unpack(volume, on: host, into: path.dropFirst(host.count + 1), client)
             } else if unpack {
@@ -76,9 +76,7 @@ struct ModelExport: AsyncParsableCommand {
             } else {
                 _ = try await VolumeBackup.copy(volume, path, client, terminal)
             }
-            return true
         }
-        guard isDone != nil else { throw CLIError(.interrupted, "the export was interrupted", hint: "run it again") }
         try output.show(json: Array(try JSON.encode(Exported(name: name, path: absolute))), names: [name]) { _ in
             "model `\(name)` exported to `\(path)`\n"
         }

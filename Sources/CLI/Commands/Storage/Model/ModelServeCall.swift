@@ -60,7 +60,7 @@ struct ModelServeCall: AsyncParsableCommand {
             guard reply.isSuccess else { throw ModelServeAnswer.error(reply.body, status: reply.status) }
             return try output.show(json: reply.body, names: [name]) { _ in "" }
         }
-        let ended: Bool? = try await terminal.untilInterrupted {
+        try await terminal.wait(interrupted: "the response was interrupted") {
             var answer = ModelServeAnswer(isSafe: terminal.isOutputTTY)
             // Also before an error.
             defer { if answer.isLineOpen { terminal.write([UInt8(ascii: "\n")]) } }
@@ -72,9 +72,7 @@ struct ModelServeCall: AsyncParsableCommand {
             } catch let refused as RefusedReply {
                 throw ModelServeAnswer.error(refused.reply.body, status: refused.reply.status)
             }
-            return true
         }
-        if ended == nil { throw CLIError(.interrupted, "the response was interrupted") }
     }
 
     private static func request(_ endpoint: Endpoint<RawBody, RawBody>, _ body: some Sequence<UInt8>, _ client: Client)

@@ -32,12 +32,12 @@ struct ModelServeDeactivate: AsyncParsableCommand {
         var answer = try await client.call(AppAPI.stop, name)
         if !wait.isNotWaiting {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
-            guard let ended = try await terminal.untilInterrupted({ try await watch.stopped() }) else {
-                throw CLIError(
-                    .interrupted, "stopped waiting; the replicas of `\(name)` are still stopping",
-                    hint: "watch them with `hivemind ps \(name)\(output.context)`")
+            answer = try await terminal.wait(
+                interrupted: "stopped waiting; the replicas of `\(name)` are still stopping",
+                hint: "watch them with `hivemind ps \(name)\(output.context)`"
+            ) {
+                try await watch.stopped()
             }
-            answer = ended
         }
         let result = wait.isNotWaiting ? "is being deactivated" : "deactivated"
         try output.show(json: answer.body, names: [name]) { _ in "model `\(name)` \(result)\n" }

@@ -35,14 +35,11 @@ struct ModelServeDelete: AsyncParsableCommand {
         let reply = try await client.send(AppAPI.delete, name)
         if !wait.isNotWaiting {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
-            let isGone: Bool? = try await terminal.untilInterrupted {
+            try await terminal.wait(
+                interrupted: "stopped waiting; the deletion of `\(name)` continues",
+                hint: "watch it with `hivemind model status\(output.context)`"
+            ) {
                 try await watch.gone()
-                return true
-            }
-            guard isGone == true else {
-                throw CLIError(
-                    .interrupted, "stopped waiting; the deletion of `\(name)` continues",
-                    hint: "watch it with `hivemind model status\(output.context)`")
             }
         }
         let result = wait.isNotWaiting ? "is being deleted" : "deleted"

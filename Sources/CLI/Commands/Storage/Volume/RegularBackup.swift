@@ -149,7 +149,9 @@ struct RegularBackup: ParsableArguments {
         for due: Timestamp, volume name: String, to place: String, _ client: Client, _ output: Output
     ) async throws {
         output.note("creating the first backup")
-        let last: (BackupScheduleView, VolumeBackupFile?)? = try await output.terminal.untilInterrupted {
+        let (schedule, file): (BackupScheduleView, VolumeBackupFile?) = try await output.terminal.wait(
+            interrupted: "stopped waiting; the backup continues", hint: "hivemind volume backup ls \(name)"
+        ) {
             while true {
                 let view = try await client.call(VolumeAPI.backups, name).value
                 let schedule = schedules(of: view).first { $0.rule.directory == place }
@@ -165,10 +167,6 @@ struct RegularBackup: ParsableArguments {
                 }
                 try await output.terminal.sleep(.milliseconds(200))
             }
-        }
-        guard let (schedule, file) = last else {
-            throw CLIError(
-                .interrupted, "stopped waiting; the backup continues", hint: "hivemind volume backup ls \(name)")
         }
         if let reason = schedule.reason {
             throw CLIError(.general, "the backup failed: \(reason.message)", hint: reason.hint)

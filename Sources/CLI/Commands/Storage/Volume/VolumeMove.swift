@@ -60,15 +60,12 @@ package struct VolumeMove: AsyncParsableCommand {
         }
         if !noWait {
             let first = view
-            let last: Answer<VolumeMoveView>? = try await output.terminal.untilInterrupted {
+            view = try await output.terminal.wait(
+                interrupted: "stopped waiting; the move of volume `\(name)` continues",
+                hint: "run `hivemind volume move \(name)` to follow the move, or add --cancel to cancel it"
+            ) {
                 try await Self.follow(first, name, client, output)
             }
-            guard let last else {
-                throw CLIError(
-                    .interrupted, "stopped waiting; the move of volume `\(name)` continues",
-                    hint: "run `hivemind volume move \(name)` to follow the move, or add --cancel to cancel it")
-            }
-            view = last
         }
         let move = view.value
         if move.phase == .failed, !cancel, let reason = move.reason {
@@ -91,13 +88,13 @@ package struct VolumeMove: AsyncParsableCommand {
             let text = progress(of: view.value)
             if text != said { output.note(text) }
             said = text
-            try await Task.sleep(for: .milliseconds(500))
+            try await output.terminal.sleep(.milliseconds(500))
             do { view = try await client.call(VolumeAPI.getMove, name) } catch let error as CLIError
                 where error.mayPass
             {
                 // The node that answers may be one of the two, and start again.
                 output.note("the daemon is not responding: \(error.message.printable)")
-                try await Task.sleep(for: .seconds(2))
+                try await output.terminal.sleep(.seconds(2))
                 view = try await client.call(VolumeAPI.getMove, name)
             }
         }

@@ -271,8 +271,7 @@ struct VolumeRestore: AsyncParsableCommand {
                     && volumes.contains(name) && !volumes.contains(where: missing.contains)
             }
             guard isWaiting else { return }
-            guard terminal.elapsed() < end else { throw CLIError(.timeout, "app `\(app)` is not ready yet") }
-            try await terminal.sleep(.milliseconds(250))
+            try await terminal.pause(.milliseconds(250), until: end, timeout: "app `\(app)` is not ready yet")
         }
     }
 

@@ -121,7 +121,9 @@ struct VolumeStandby: AsyncParsableCommand {
         while isBusy: @escaping @Sendable (StandbyView) -> Bool
     ) async throws -> Answer<StandbyView> {
         let name: String = first.value.volume
-        let last: Answer<StandbyView>? = try await output.terminal.untilInterrupted {
+        return try await output.terminal.wait(
+            interrupted: "stopped waiting; the cluster continues", hint: "hivemind volume standby \(name)"
+        ) {
             var answer: Answer<StandbyView> = first
             var failures: Int = 0
             var hasWarned: Bool = false
@@ -130,7 +132,7 @@ struct VolumeStandby: AsyncParsableCommand {
                     output.note("warning: \(reason.message)")
                     hasWarned = true
                 }
-                try await Task.sleep(for: .milliseconds(failures == 0 ? 200 : 2000))
+                try await output.terminal.sleep(.milliseconds(failures == 0 ? 200 : 2000))
                 do {
                     answer = try await client.call(StandbyAPI.get, name)
                     failures = 0
@@ -138,11 +140,6 @@ struct VolumeStandby: AsyncParsableCommand {
             }
             return answer
         }
-        guard let last else {
-            throw CLIError(
-                .interrupted, "stopped waiting; the cluster continues", hint: "hivemind volume standby \(name)")
-        }
-        return last
     }
 
     private static func block(_ view: StandbyView) -> Block {

@@ -18,7 +18,7 @@ package enum ExportFile {
         guard lstat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
             throw CLIError.usage("`\(path)` is not a regular file", hint: "specify a file, or - for standard output")
         }
-        let isComplete: Bool? = try await terminal.untilInterrupted { () async throws -> Bool in
+        try await terminal.wait(interrupted: "`\(path)` was not written", hint: "run the command again") {
             let target = try NewFile(path) { _, _, number in
                 CLIError(
                     .general, "cannot write `\(path)`: \(String(cString: strerror(number)))", hint: "check the path")
@@ -26,10 +26,6 @@ package enum ExportFile {
             defer { target.discard() }
             try await produce { try target.write($0) }
             try target.finish()
-            return true
-        }
-        guard isComplete == true else {
-            throw CLIError(.interrupted, "`\(path)` was not written", hint: "run the command again")
         }
     }
 }

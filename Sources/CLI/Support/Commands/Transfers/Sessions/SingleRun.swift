@@ -149,16 +149,13 @@ package struct SingleRun: Sendable {
     }
 
     private func exitCode(of id: TaskID) async throws -> Int {
-        let begun = terminal.elapsed()
+        let end = terminal.elapsed() + Self.endLimit
         while true {
             let task = try await client.call(TaskAPI.get, id.raw, query: [("consistency", "local")])
             if let code = task.value.exitCode { return code }
-            guard terminal.elapsed() - begun < Self.endLimit else {
-                throw CLIError(
-                    .timeout, "the exit code of `\(app)` is not available yet",
-                    hint: "run `hivemind ps \(app) --all` to check its state")
-            }
-            try await terminal.sleep(Self.pause)
+            try await terminal.pause(
+                Self.pause, until: end, timeout: "the exit code of `\(app)` is not available yet",
+                hint: "run `hivemind ps \(app) --all` to check its state")
         }
     }
 
