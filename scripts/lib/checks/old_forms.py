@@ -88,6 +88,12 @@ FORMS: list[OldForm] = [
         "let isDone: Bool? = try await terminal.untilInterrupted {",
         folder="Sources/CLI/",
     ),
+    OldForm(
+        r"show\(json: (\w+)\.body, names: \1\.value\.items\.map\(\\\.name\)\) \{ table\.rendered\(\$0\) \}",
+        "show a list with Output.show(_:name:as:)",
+        "try output.show(json: list.body, names: list.value.items.map(\\.name)) { table.rendered($0) }",
+        folder="Sources/CLI/",
+    ),
     #
     # Loops and queues.
     OldForm(

@@ -7,7 +7,7 @@ package import Console
 internal import Model
 internal import Parse
 
-package struct PsCommand: AsyncParsableCommand {
+package struct PsCommand: WatchableVerb {
     package static let configuration = CommandConfiguration(
         commandName: "ps", abstract: "List tasks (running replicas).",
         discussion: """
@@ -38,9 +38,7 @@ package struct PsCommand: AsyncParsableCommand {
 
     package init() {}
 
-    package func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    package func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let named = try LocalProject.meant(targets + [self.name].compactMap(\.self), output.terminal)

@@ -6,7 +6,7 @@ internal import Console
 internal import FeatureAPI
 internal import Model
 
-struct HelmList: AsyncParsableCommand {
+struct HelmList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "list", abstract: "List releases.", discussion: "Example:\n  hivemind helm list", aliases: ["ls"])
 
@@ -19,9 +19,7 @@ struct HelmList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         var client: Client = global.client(namespace: scope.namespace)
         if allNamespaces { client = Terminal.client(transport: client.transport, namespace: nil) }

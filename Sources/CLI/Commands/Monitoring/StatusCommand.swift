@@ -5,7 +5,7 @@ package import ArgumentParser
 package import Console
 package import Model
 
-package struct StatusCommand: AsyncParsableCommand {
+package struct StatusCommand: WatchableVerb {
     package static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the status of this node.",
         discussion: "Example:\n  hivemind status -o json")
@@ -15,9 +15,7 @@ package struct StatusCommand: AsyncParsableCommand {
 
     package init() {}
 
-    package func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    package func show() async throws {
         let output = try global.result()
         let client = global.client()
         let view = try await client.call(SystemAPI.status)

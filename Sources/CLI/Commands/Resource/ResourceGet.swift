@@ -51,7 +51,7 @@ struct ResourceGet: AsyncParsableCommand {
     }
 }
 
-struct ResourceList: AsyncParsableCommand {
+struct ResourceList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the resources of one kind or of all kinds.",
         discussion: "Examples:\n  hivemind resource ls\n  hivemind resource ls websites -l 'tier in (web,api)'",
@@ -65,9 +65,7 @@ struct ResourceList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace),
             client: Client = selection.client(global, scope)
         let table: ResourceTable = ResourceTable(client: client, output: output, query: read.query)

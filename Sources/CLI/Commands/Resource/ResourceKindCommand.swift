@@ -12,7 +12,7 @@ struct ResourceKindCommand: ParsableCommand {
         subcommands: [ResourceDefine.self, ResourceKindList.self, ResourceUndefine.self])
 }
 
-struct ResourceKindList: AsyncParsableCommand {
+struct ResourceKindList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the defined kinds of resources.",
         discussion: "Example:\n  hivemind resource kind ls", aliases: ["list"])
@@ -21,9 +21,7 @@ struct ResourceKindList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result()
         let answer: Answer<ItemList<ResourceDefinition>> = try await global.client().call(
             ResourceAPI.definitions, query: read.query)
@@ -38,7 +36,7 @@ struct ResourceKindList: AsyncParsableCommand {
         }
         let table: Table = Table(
             ["NAME", "KIND", "API VERSION", "SCOPE", "SHORT NAMES", "STATE", .wide("WARNINGS")], rows)
-        try output.show(json: answer.body, names: kinds.map(\.name)) { table.rendered($0) }
+        try output.show(answer, name: \.name, as: table)
         output.next(
             kinds.first.map { "resource ls \($0.name)" } ?? "resource kind create KIND --schema FILE",
             afterReading: true)

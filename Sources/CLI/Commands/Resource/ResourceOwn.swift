@@ -43,6 +43,6 @@ struct ResourceOwn: AsyncParsableCommand {
         let apps: [OwnedApp] = answer.value.items
         let table: Table = Table(
             ["NAMESPACE", "APP", "OWNER"], apps.map { [Cell($0.namespace), Cell($0.name), Cell($0.owner)] })
-        try output.show(json: answer.body, names: apps.map(\.name)) { table.rendered($0) }
+        try output.show(answer, name: \.name, as: table)
     }
 }

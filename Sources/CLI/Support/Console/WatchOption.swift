@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 internal import Model
 internal import Synchronization
+
+/// A verb with `--watch`, such as every `ls`. The protocol supplies `run()`.
+package protocol WatchableVerb: AsyncParsableCommand, Sendable {
+    var watch: WatchOption { get }
+    /// Writes one result to `Terminal.current`.
+    func show() async throws
+}
+
+extension WatchableVerb {
+    package func run() async throws { try await watch.repeating { try await show() } }
+}
 
 /// Shows a list again and again: in the same place of a terminal, for files and programs one after the other.
 package struct WatchOption: ParsableArguments {
@@ -20,7 +31,7 @@ package struct WatchOption: ParsableArguments {
     private static let pause = Duration.seconds(1)
 
     /// - Parameter show: writes one table to `Terminal.current`.
-    package func repeating(_ show: @escaping @Sendable () async throws -> Void) async throws {
+    fileprivate func repeating(_ show: @escaping @Sendable () async throws -> Void) async throws {
         guard watch else { return try await show() }
         let terminal = Terminal.current
         _ = try await terminal.untilInterrupted {

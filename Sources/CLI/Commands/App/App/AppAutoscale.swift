@@ -100,7 +100,7 @@ struct AppAutoscale: AsyncParsableCommand {
                         Cell(rule.idleMilliseconds.map { DurationText.text(milliseconds: $0) }),
                     ]
                 })
-            try output.show(json: rules.body, names: rules.value.items.map(\.service)) { table.rendered($0) }
+            try output.show(rules, name: \.service, as: table)
             for rule in rules.value.items { Self.tell(rule, output) }
             if rules.value.items.isEmpty { output.next("app autoscale \(name) --min 2 --max 10 --cpu 70") }
             return

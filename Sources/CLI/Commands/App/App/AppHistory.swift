@@ -6,7 +6,7 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct AppHistory: AsyncParsableCommand {
+struct AppHistory: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "history", abstract: "List an app's recent releases and their results.",
         discussion: """
@@ -23,9 +23,7 @@ struct AppHistory: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await showOnce() } }
-
-    private func showOnce() async throws {
+    func show() async throws {
         let name = try app.required()
         let output = try global.result(namespace: scope.namespace)
         let releases = try await global.client(namespace: scope.namespace)

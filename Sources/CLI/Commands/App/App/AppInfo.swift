@@ -6,7 +6,7 @@ package import CommandSupport
 package import Console
 internal import Model
 
-package struct AppInfo: AsyncParsableCommand {
+package struct AppInfo: WatchableVerb {
     package static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show an app, its last rollout and its tasks.",
         discussion: "Example:\n  hivemind app info web", aliases: ["inspect"])
@@ -19,9 +19,7 @@ package struct AppInfo: AsyncParsableCommand {
 
     package init() {}
 
-    package func run() async throws { try await watch.repeating { try await showOnce() } }
-
-    private func showOnce() async throws {
+    package func show() async throws {
         let words = try apps.required("app")
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.show(words, output) { try await show($0, output) }

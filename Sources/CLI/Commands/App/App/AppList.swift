@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct AppList: AsyncParsableCommand {
+struct AppList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List apps.",
         discussion: "Example:\n  hivemind app ls -o wide", aliases: ["list"])
@@ -15,15 +15,11 @@ struct AppList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let apps = try await global.client(namespace: scope.namespace).call(AppAPI.list, query: read.query)
         let now = output.terminal.now()
-        try output.show(json: apps.body, names: apps.value.items.map(\.name)) {
-            AppText.apps(apps.value.items, now: now).rendered($0)
-        }
+        try output.show(apps, name: \.name, as: AppText.apps(apps.value.items, now: now))
         for line in AppText.standings(apps.value.items) { output.note(line) }
         guard let first = apps.value.items.first else {
             return output.next("app deploy NAME --image IMAGE")

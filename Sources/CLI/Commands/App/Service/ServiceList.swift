@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ServiceList: AsyncParsableCommand {
+struct ServiceList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List services.",
         discussion: """
@@ -25,18 +25,14 @@ struct ServiceList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let now = output.terminal.now()
         if external {
             let answer = try await client.call(ExternalServiceAPI.list, query: read.query)
             let items = answer.value.items
-            return try output.show(json: answer.body, names: items.map(\.name)) {
-                ExternalServiceText.table(items, now: now).rendered($0)
-            }
+            return try output.show(answer, name: \.name, as: ExternalServiceText.table(items, now: now))
         }
         let services = try await client.call(ServiceAPI.list, query: [("app", app)] + read.query)
         let outside = app == nil && !output.format.isForPrograms ? try await externals(client) : []

@@ -15,7 +15,7 @@ package struct SourceCommand: ParsableCommand {
     package init() {}
 }
 
-struct SourceList: AsyncParsableCommand {
+struct SourceList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the apps that are deployed from git.",
         discussion: "Example:\n  hivemind app source ls", aliases: ["list"])
@@ -25,14 +25,12 @@ struct SourceList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let answer: Answer<ItemList<SourceView>> = try await global.client(namespace: scope.namespace).call(
             SourceAPI.list, query: read.query)
         let items: [SourceView] = answer.value.items
-        try output.show(json: answer.body, names: items.map(\.app)) { SourceText.table(items).rendered($0) }
+        try output.show(answer, name: \.app, as: SourceText.table(items))
         output.next(
             items.first.map { "app source info \($0.app)" } ?? "app source set NAME --git URL", afterReading: true)
     }

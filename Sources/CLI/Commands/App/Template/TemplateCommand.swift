@@ -22,7 +22,7 @@ struct TemplateArgument: ParsableArguments {
     var source: String? { template.firstIndex(of: "/").map { String(template[..<$0]) } }
 }
 
-struct TemplateList: AsyncParsableCommand {
+struct TemplateList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List or search the templates.",
         discussion: "Examples:\n  hivemind template ls\n  hivemind template ls wiki", aliases: ["list", "search"])
@@ -35,9 +35,7 @@ struct TemplateList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result()
         let search: String? = words.isEmpty ? nil : words.joined(separator: " ")
         let answer: Answer<ItemList<TemplateSummary>> = try await global.client().call(
@@ -47,9 +45,7 @@ struct TemplateList: AsyncParsableCommand {
             let text: String = item.description.count > 70 ? "\(item.description.prefix(69))…" : item.description
             return [Cell(item.name), Cell(item.source), Cell(item.categories.first), Cell(text)]
         }
-        try output.show(json: answer.body, names: items.map(\.name)) {
-            Table(["NAME", "SOURCE", "CATEGORY", "DESCRIPTION"], rows).rendered($0)
-        }
+        try output.show(answer, name: \.name, as: Table(["NAME", "SOURCE", "CATEGORY", "DESCRIPTION"], rows))
         output.next(
             items.first.map { "template info \($0.name)" } ?? "template source create NAME LOCATION", afterReading: true
         )

@@ -90,7 +90,7 @@ struct TemplateSourceAdd: AsyncParsableCommand {
     }
 }
 
-struct TemplateSourceList: AsyncParsableCommand {
+struct TemplateSourceList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the sources of templates.",
         discussion: "Example:\n  hivemind template source ls", aliases: ["list"])
@@ -99,9 +99,7 @@ struct TemplateSourceList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result()
         let answer: Answer<ItemList<TemplateSourceView>> = try await global.client().call(
             TemplateAPI.sources, query: read.query)
@@ -112,9 +110,7 @@ struct TemplateSourceList: AsyncParsableCommand {
                 Cell(item.commit.map { String($0.prefix(12)) }), Cell(item.location.printable),
             ]
         }
-        try output.show(json: answer.body, names: items.map(\.name)) {
-            Table(["NAME", "KIND", "TEMPLATES", "COMMIT", "LOCATION"], rows).rendered($0)
-        }
+        try output.show(answer, name: \.name, as: Table(["NAME", "KIND", "TEMPLATES", "COMMIT", "LOCATION"], rows))
         output.next(items.isEmpty ? "template source create NAME LOCATION" : "template ls", afterReading: true)
     }
 }

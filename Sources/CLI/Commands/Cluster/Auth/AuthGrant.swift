@@ -12,7 +12,7 @@ struct AuthGrantCommand: ParsableCommand {
         subcommands: [AuthGrantList.self, AuthGrantTake.self])
 }
 
-struct AuthGrantList: AsyncParsableCommand {
+struct AuthGrantList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List stored work and whose permissions it has.",
         discussion: "Example:\n  hivemind auth grant ls", aliases: ["list"])
@@ -22,9 +22,7 @@ struct AuthGrantList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let list = try await global.client(namespace: scope.namespace).call(GrantAPI.list, query: read.query)
         let items = list.value.items

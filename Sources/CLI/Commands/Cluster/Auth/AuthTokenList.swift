@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct AuthTokenList: AsyncParsableCommand {
+struct AuthTokenList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List API tokens, without their secret values.",
         discussion: "Example:\n  hivemind auth token ls", aliases: ["list"])
@@ -13,9 +13,7 @@ struct AuthTokenList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let list = try await global.client().call(TokenAPI.list)
         let items = list.value.items
@@ -31,7 +29,7 @@ struct AuthTokenList: AsyncParsableCommand {
                 ]
             })
         table.columns[6].isWide = items.allSatisfy { $0.rotate == nil }
-        try output.show(json: list.body, names: items.map(\.id)) { table.rendered($0) }
+        try output.show(list, name: \.id, as: table)
         output.next("auth token create", afterReading: true)
     }
 }

@@ -79,7 +79,7 @@ struct AuthTrustSet: AsyncParsableCommand {
     }
 }
 
-struct AuthTrustList: AsyncParsableCommand {
+struct AuthTrustList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List trust rules.", discussion: "Example:\n  hivemind auth oidc trust ls",
         aliases: ["list"])
@@ -87,13 +87,11 @@ struct AuthTrustList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result()
         let list: Answer<ItemList<TrustRule>> = try await global.client().call(OIDCAPI.listRules)
         let rules: [TrustRule] = list.value.items
-        try output.show(json: list.body, names: rules.compactMap(\.name)) { Self.table(rules).rendered($0) }
+        try output.show(list, name: \.name, as: Self.table(rules))
     }
 
     static func table(_ rules: [TrustRule]) -> Table {

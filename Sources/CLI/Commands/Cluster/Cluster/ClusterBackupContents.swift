@@ -6,7 +6,7 @@ internal import Console
 internal import FeatureAPI
 internal import Model
 
-struct ClusterBackupList: AsyncParsableCommand {
+struct ClusterBackupList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the cluster's backups.",
         discussion: "Example:\n  hivemind cluster backup ls", aliases: ["list"])
@@ -15,11 +15,9 @@ struct ClusterBackupList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
-        try await watch.repeating {
-            let output: Output = try global.result(namespace: scope.namespace)
-            try await ClusterBackupReport(client: global.client(namespace: scope.namespace), output: output).list()
-        }
+    func show() async throws {
+        let output = try global.result(namespace: scope.namespace)
+        try await ClusterBackupReport(client: global.client(namespace: scope.namespace), output: output).list()
     }
 }
 

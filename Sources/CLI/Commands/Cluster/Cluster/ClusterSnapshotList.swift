@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ClusterSnapshotList: AsyncParsableCommand {
+struct ClusterSnapshotList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the snapshots on the connected node.",
         discussion: """
@@ -20,9 +20,7 @@ struct ClusterSnapshotList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let list = try await global.client().call(SnapshotAPI.list)
         let now = output.terminal.now()
@@ -39,7 +37,7 @@ struct ClusterSnapshotList: AsyncParsableCommand {
                     Cell(Format.age(snapshot.createdAt, now: now)), Cell(snapshot.sha256), Cell(snapshot.path),
                 ]
             })
-        try output.show(json: list.body, names: list.value.items.map(\.name)) { table.rendered($0) }
+        try output.show(list, name: \.name, as: table)
         if list.value.items.isEmpty { output.next("cluster backup snapshot create") }
     }
 }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ClusterTokenList: AsyncParsableCommand {
+struct ClusterTokenList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List valid join tokens, without their secret values.",
         discussion: "Example:\n  hivemind cluster token ls", aliases: ["list"])
@@ -13,9 +13,7 @@ struct ClusterTokenList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let list = try await global.client().call(JoinTokenAPI.list)
         let items = list.value.items
@@ -27,7 +25,7 @@ struct ClusterTokenList: AsyncParsableCommand {
                     Cell(token.expiresAt.description),
                 ]
             })
-        try output.show(json: list.body, names: items.map(\.id)) { table.rendered($0) }
+        try output.show(list, name: \.id, as: table)
         output.next("cluster token create", afterReading: true)
     }
 }

@@ -4,7 +4,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ContextList: AsyncParsableCommand {
+struct ContextList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List contexts, without their tokens.",
         discussion: "Example:\n  hivemind context ls", aliases: ["list"])
@@ -12,9 +12,7 @@ struct ContextList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var shown: ShowOptions
 
-    func run() async throws { try await watch.repeating { try show() } }
-
-    private func show() throws {
+    func show() throws {
         let output = try shown.result()
         let list = try ContextFile(output.terminal).read()
         let views = list.contexts.map { ContextView($0, list, output.terminal) }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct DevClusterList: AsyncParsableCommand {
+struct DevClusterList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the nodes of the dev cluster.",
         discussion: "Example:\n  hivemind dev cluster ls", aliases: ["list"])
@@ -14,9 +14,7 @@ struct DevClusterList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let nodes = try DevCluster.read(options.dir)?.nodes ?? []
         try output.show(json: Array(try JSON.encode(nodes)), names: nodes.map(\.name)) {

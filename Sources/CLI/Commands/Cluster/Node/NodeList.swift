@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct NodeList: AsyncParsableCommand {
+struct NodeList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List nodes.",
         discussion: "Example:\n  hivemind node ls", aliases: ["list"])
@@ -14,9 +14,7 @@ struct NodeList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let nodes = try await global.client().call(NodeAPI.list, query: read.query)
         // Most clusters have none.
@@ -42,7 +40,7 @@ struct NodeList: AsyncParsableCommand {
                 ]
                 return hasDevices ? cells + [Cell(node.deviceCounts)] : cells
             })
-        try output.show(json: nodes.body, names: nodes.value.items.map(\.name)) { table.rendered($0) }
+        try output.show(nodes, name: \.name, as: table)
         if let first = nodes.value.items.first { output.next("node info \(first.name)", afterReading: true) }
     }
 }

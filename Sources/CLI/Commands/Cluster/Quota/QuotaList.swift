@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct QuotaList: AsyncParsableCommand {
+struct QuotaList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List quotas and their usage.",
         discussion: "Example:\n  hivemind quota ls", aliases: ["list"])
@@ -15,9 +15,7 @@ struct QuotaList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let quotas = try await global.client(namespace: scope.namespace)
             .call(QuotaAPI.list, query: read.query)
@@ -28,7 +26,7 @@ struct QuotaList: AsyncParsableCommand {
             [Cell(quota.namespace)] + QuotaText.cells(quota) + kinds.map { QuotaText.cell($0, of: quota) }
         }
         let table = Table(["NAMESPACE"] + QuotaText.columns + stored, rows)
-        try output.show(json: quotas.body, names: items.map(\.namespace)) { table.rendered($0) }
+        try output.show(quotas, name: \.namespace, as: table)
         guard let first = items.first else { return output.next("quota set NAMESPACE --cpus 8 --memory 16Gi") }
         output.next("quota info \(first.namespace)", afterReading: true)
     }

@@ -26,9 +26,7 @@ struct CronHistory: AsyncParsableCommand {
             _ = try await client.call(CronAPI.get, name, query: read.query)
         }
         let now = output.terminal.now()
-        try output.show(json: jobs.body, names: jobs.value.items.map(\.id)) {
-            JobText.table(jobs.value.items, now: now).rendered($0)
-        }
+        try output.show(jobs, name: \.id, as: JobText.table(jobs.value.items, now: now))
         output.next("job logs \(jobs.value.items.first?.id ?? "ID")", afterReading: true)
     }
 }

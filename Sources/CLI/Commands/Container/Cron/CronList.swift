@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct CronList: AsyncParsableCommand {
+struct CronList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List schedules with their next run and last result.",
         discussion: "Example:\n  hivemind cron ls", aliases: ["list"])
@@ -15,17 +15,13 @@ struct CronList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let crons = try await client.call(CronAPI.list, query: read.query)
         let paused = await PausedSchedules.among(crons.value.items, client)
         let now = output.terminal.now()
-        try output.show(json: crons.body, names: crons.value.items.map(\.name)) {
-            CronText.table(crons.value.items.map(paused.marked), now: now).rendered($0)
-        }
+        try output.show(crons, name: \.name, as: CronText.table(crons.value.items.map(paused.marked), now: now))
         paused.warn(output)
         guard let first = crons.value.items.first else {
             return output.next("cron create NAME --schedule \"0 3 * * *\" --image IMAGE")

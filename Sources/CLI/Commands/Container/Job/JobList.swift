@@ -6,7 +6,7 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct JobList: AsyncParsableCommand {
+struct JobList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List jobs, newest first.",
         discussion: """
@@ -31,9 +31,7 @@ struct JobList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let query: [(String, String?)] = [
             ("name", name), ("state", state?.rawValue), ("limit", limit.map(String.init)), ("installations", "true"),
@@ -41,9 +39,7 @@ struct JobList: AsyncParsableCommand {
         let jobs = try await global.client(namespace: scope.namespace)
             .call(JobAPI.list, query: query + read.query)
         let now = output.terminal.now()
-        try output.show(json: jobs.body, names: jobs.value.items.map(\.id)) {
-            JobText.table(jobs.value.items, now: now).rendered($0)
-        }
+        try output.show(jobs, name: \.id, as: JobText.table(jobs.value.items, now: now))
         guard let first = jobs.value.items.first else { return output.next("job run NAME --image IMAGE") }
         output.next("job info \(first.id)", "job logs \(first.id)", afterReading: true)
     }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct AlertList: AsyncParsableCommand {
+struct AlertList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List alerts.",
         discussion: """
@@ -26,9 +26,7 @@ struct AlertList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let alerts = try await client.call(AlertAPI.list, query: [("all", all ? "true" : nil)] + read.query)

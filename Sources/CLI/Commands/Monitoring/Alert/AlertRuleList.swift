@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct AlertRuleList: AsyncParsableCommand {
+struct AlertRuleList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List alert rules.",
         discussion: "Example:\n  hivemind alert rule ls", aliases: ["list"])
@@ -14,9 +14,7 @@ struct AlertRuleList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let rules = try await global.client().call(AlertAPI.listRules, query: read.query)
         let items = rules.value.items
@@ -24,8 +22,6 @@ struct AlertRuleList: AsyncParsableCommand {
         for rule in items {
             rows.append([Cell(rule.name), Cell(rule.enabled ? "on" : "off"), Cell(rule.meaning)])
         }
-        try output.show(json: rules.body, names: items.map(\.name)) { style in
-            Table(["RULE", "STATE", "THERE IS AN ALERT WHEN"], rows).rendered(style)
-        }
+        try output.show(rules, name: \.name, as: Table(["RULE", "STATE", "THERE IS AN ALERT WHEN"], rows))
     }
 }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct NotifyList: AsyncParsableCommand {
+struct NotifyList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List notification targets.", discussion: "Example:\n  hivemind notify ls",
         aliases: ["list"])
@@ -14,9 +14,7 @@ struct NotifyList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let targets = try await global.client().call(NotifyAPI.list, query: read.query)
         var troubles: [AlertView] = []
@@ -33,9 +31,7 @@ struct NotifyList: AsyncParsableCommand {
                 Cell(Format.age(target.createdAt, now: now)), Cell(trouble?.message.printable),
             ]
         }
-        try output.show(json: targets.body, names: targets.value.items.map(\.name)) {
-            Table(["NAME", "KIND", "HOST", "EVENTS", "AGE", "REASON"], rows).rendered($0)
-        }
+        try output.show(targets, name: \.name, as: Table(["NAME", "KIND", "HOST", "EVENTS", "AGE", "REASON"], rows))
         if targets.value.items.isEmpty { output.next("notify create webhook URL") }
     }
 }

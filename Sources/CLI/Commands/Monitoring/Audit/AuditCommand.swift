@@ -14,7 +14,7 @@ package struct AuditCommand: ParsableCommand {
         subcommands: [AuditList.self, AuditExport.self])
 }
 
-struct AuditList: AsyncParsableCommand {
+struct AuditList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List audit log entries (admins only).",
         discussion: """
@@ -39,16 +39,12 @@ struct AuditList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let now = output.terminal.now()
         let from = try since.map { try DurationParser.since($0, now: now) }
         let items = try await global.client(namespace: scope.namespace)
             .call(EventAPI.audit, query: [("since", from?.description), ("limit", "\(limit)")] + read.query)
-        try output.show(json: items.body, names: items.value.items.map(\.name)) {
-            TimelineText.table(items.value.items.reversed(), now: now).rendered($0)
-        }
+        try output.show(items, name: \.name, as: TimelineText.table(items.value.items.reversed(), now: now))
     }
 }

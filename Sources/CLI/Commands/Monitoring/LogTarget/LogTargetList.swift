@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct LogTargetList: AsyncParsableCommand {
+struct LogTargetList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List log targets and each node's progress.",
         discussion: """
@@ -21,9 +21,7 @@ struct LogTargetList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let targets = try await global.client().call(LogTargetAPI.list, query: read.query)
         let items = targets.value.items

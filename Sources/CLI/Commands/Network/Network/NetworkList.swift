@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct NetworkList: AsyncParsableCommand {
+struct NetworkList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List networks and their address ranges.",
         discussion: "Example:\n  hivemind network ls", aliases: ["list"])
@@ -14,9 +14,7 @@ struct NetworkList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let networks = try await global.client().call(NetworkAPI.list, query: read.query)
         let table = Table(
@@ -27,7 +25,7 @@ struct NetworkList: AsyncParsableCommand {
                     network.nodes.isEmpty ? Cell(nil) : Cell(network.nodes.count), Cell(network.encryption),
                 ]
             })
-        try output.show(json: networks.body, names: networks.value.items.map(\.name)) { table.rendered($0) }
+        try output.show(networks, name: \.name, as: table)
         output.next("network info containers", "network doctor", afterReading: true)
     }
 }

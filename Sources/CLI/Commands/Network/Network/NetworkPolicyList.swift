@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct NetworkPolicyListCommand: AsyncParsableCommand {
+struct NetworkPolicyListCommand: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List network policies.",
         discussion: """
@@ -23,16 +23,14 @@ struct NetworkPolicyListCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let now = output.terminal.now()
         if egress {
             let limits = try await client.call(NetworkPolicyAPI.listEgress, query: read.query)
             let items = limits.value.items
-            try output.show(json: limits.body, names: items.map(\.name)) { Self.table(items, now: now).rendered($0) }
+            try output.show(limits, name: \.name, as: Self.table(items, now: now))
             return next(isEmpty: items.isEmpty, output)
         }
         let policies = try await client.call(NetworkPolicyAPI.list, query: read.query)

@@ -6,7 +6,7 @@ internal import Console
 internal import Model
 internal import Parse
 
-struct RouteList: AsyncParsableCommand {
+struct RouteList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List routes.",
         discussion: """
@@ -23,9 +23,7 @@ struct RouteList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let routes = try await client.call(RouteAPI.list, query: read.query)
@@ -50,7 +48,7 @@ struct RouteList: AsyncParsableCommand {
                 Self.certificate(route, now: now), Cell(Format.age(route.createdAt, now: now)),
             ]
         }
-        try output.show(json: routes.body, names: items.map(\.address.description)) { table.rendered($0) }
+        try output.show(routes, name: \.address.description, as: table)
         let reasons = Set(items.compactMap(\.reason) + items.compactMap(\.certificateReason))
         for reason in reasons.sorted(by: { $0.message < $1.message }).prefix(3) {
             output.note("note: \(reason.message)")

@@ -17,16 +17,14 @@ package struct PluginCommand: ParsableCommand {
     package init() {}
 }
 
-struct PluginList: AsyncParsableCommand {
+struct PluginList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "ls", abstract: "List plugins.", discussion: "Example:\n  hivemind plugin ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var shown: ShowOptions
 
-    func run() async throws { try await watch.repeating { try show() } }
-
-    private func show() throws {
+    func show() throws {
         let output: Output = try shown.result()
         let plugins: [Plugins.Plugin] = Plugins(output.terminal).all()
         let rows: [[Cell]] = plugins.map { [Cell($0.name), Cell($0.path), Cell($0.warning, .bad)] }

@@ -109,7 +109,7 @@ struct PolicyApply: AsyncParsableCommand {
     }
 }
 
-struct PolicyList: AsyncParsableCommand {
+struct PolicyList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "ls", abstract: "List policies.", discussion: "Example:\n  hivemind admission ls",
         aliases: ["list"])
@@ -119,18 +119,14 @@ struct PolicyList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let list: Answer<ItemList<AdmissionPolicy>> = try await global.client(namespace: scope.namespace)
             .call(AdmissionAPI.list, query: read.query)
         let rows: [[Cell]] = list.value.items.map {
             [Cell($0.name), Cell($0.scope), Cell($0.rules.map { "\($0.key) \($0.text)" }.joined(separator: "; "))]
         }
-        try output.show(json: list.body, names: list.value.items.compactMap(\.name)) {
-            Table(["NAME", "NAMESPACES", "RULES"], rows).rendered($0)
-        }
+        try output.show(list, name: \.name, as: Table(["NAME", "NAMESPACES", "RULES"], rows))
         if rows.isEmpty { output.next("admission apply -f policy.yaml", afterReading: true) }
     }
 }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ConfigList: AsyncParsableCommand {
+struct ConfigList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List configs.",
         discussion: "Example:\n  hivemind config ls --prefix nginx/", aliases: ["list"])
@@ -17,9 +17,7 @@ struct ConfigList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let configs = try await global.client(namespace: scope.namespace)
             .call(ConfigAPI.list, query: [("prefix", prefix)] + read.query)
@@ -31,7 +29,7 @@ struct ConfigList: AsyncParsableCommand {
                 Cell(Format.bytes(Int64(config.data.utf8.count))),
             ]
         }
-        try output.show(json: configs.body, names: configs.value.items.map(\.name)) { table.rendered($0) }
+        try output.show(configs, name: \.name, as: table)
         guard let first = configs.value.items.first else { return output.next("config set NAME VALUE") }
         VersionNote.show(output)
         output.next("config get \(first.name)", afterReading: true)

@@ -7,7 +7,7 @@ internal import Console
 internal import FeatureAPI
 internal import Model
 
-struct DatabaseList: AsyncParsableCommand {
+struct DatabaseList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List databases.", discussion: "Example:\n  hivemind database ls",
         aliases: ["list"])
@@ -16,9 +16,7 @@ struct DatabaseList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let list: Answer<ItemList<DatabaseView>> = try await global.client(namespace: scope.namespace).call(
             DatabaseAPI.list)
@@ -32,7 +30,7 @@ struct DatabaseList: AsyncParsableCommand {
         }
         let table: Table = Table(
             ["NAME", "NAMESPACE", "ENGINE", "STATUS", "READY", "PRIMARY", "NODE", "BACKUP", .wide("IMAGE")], rows)
-        try output.show(json: list.body, names: list.value.items.map(\.name)) { table.rendered($0) }
+        try output.show(list, name: \.name, as: table)
         output.next(
             list.value.items.first.map { "database info \($0.name)" } ?? "database create NAME", afterReading: true)
     }

@@ -6,7 +6,7 @@ package import CommandSupport
 package import Console
 package import Model
 
-package struct ImageList: AsyncParsableCommand {
+package struct ImageList: WatchableVerb {
     package static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the images on this node.",
         discussion: "Example:\n  hivemind image ls", aliases: ["list"])
@@ -19,9 +19,7 @@ package struct ImageList: AsyncParsableCommand {
 
     package init() {}
 
-    package func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    package func show() async throws {
         let output = try global.result()
         let client = global.client()
         let use = try await part.use(client, output.terminal)

@@ -70,7 +70,7 @@ package struct ImageScanCommand: AsyncParsableCommand {
     }
 }
 
-struct ImageScanList: AsyncParsableCommand {
+struct ImageScanList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "ls", abstract: "List the results of image scans.",
         discussion: """
@@ -88,9 +88,7 @@ struct ImageScanList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let client: Client = global.client(namespace: scope.namespace)
         let list: Answer<ItemList<ImageScan>> = try await client.call(ScanAPI.list, query: read.query)
@@ -106,9 +104,8 @@ struct ImageScanList: AsyncParsableCommand {
                 Cell(scan.usedBy.isEmpty ? nil : scan.usedBy.joined(separator: ", ")),
             ]
         }
-        try output.show(json: list.body, names: list.value.items.map(\.image)) {
-            Table(["IMAGE", "DIGEST", "STATUS", "FINDINGS", "AGE", "USED BY"], rows).rendered($0)
-        }
+        try output.show(
+            list, name: \.image, as: Table(["IMAGE", "DIGEST", "STATUS", "FINDINGS", "AGE", "USED BY"], rows))
         output.next("image scan IMAGE", afterReading: true)
     }
 

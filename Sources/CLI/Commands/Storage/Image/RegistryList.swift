@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct RegistryList: AsyncParsableCommand {
+struct RegistryList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List registry logins, without their passwords.",
         discussion: "Example:\n  hivemind registry ls", aliases: ["list"])
@@ -14,9 +14,7 @@ struct RegistryList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result()
         let list = try await owner.client(global).call(RegistryAPI.list)
         let items = list.value.items
@@ -24,7 +22,7 @@ struct RegistryList: AsyncParsableCommand {
         let table = Table(
             ["REGISTRY", "USER"] + (hasOwners ? ["NAMESPACE"] : []),
             items.map { [Cell($0.registry), Cell($0.username)] + (hasOwners ? [Cell($0.namespace)] : []) })
-        try output.show(json: list.body, names: items.map(\.registry)) { table.rendered($0) }
+        try output.show(list, name: \.registry, as: table)
         output.next("registry login REGISTRY -u USER", afterReading: true)
     }
 }

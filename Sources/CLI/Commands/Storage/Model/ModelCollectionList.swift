@@ -11,7 +11,7 @@ struct ModelCollectionCommand: ParsableCommand {
         subcommands: [ModelCollectionList.self])
 }
 
-struct ModelCollectionList: AsyncParsableCommand {
+struct ModelCollectionList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "ls", abstract: "List curated collections of hub models.",
         discussion: "Example:\n  hivemind model collection ls", aliases: ["list"])
@@ -19,9 +19,7 @@ struct ModelCollectionList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output: Output = try global.result()
         let found: Answer<ItemList<HubCollectionView>> = try await global.client().call(HubAPI.collections)
         var table: Table = Table(["COLLECTION", "MODEL", "TASK", "RUNTIMES"])

@@ -6,7 +6,7 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct ModelInfo: AsyncParsableCommand {
+struct ModelInfo: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show details of an installed model or a hub model.",
         discussion: """
@@ -30,9 +30,7 @@ struct ModelInfo: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await showOnce() } }
-
-    private func showOnce() async throws {
+    func show() async throws {
         guard let model, !model.isEmpty else {
             throw CLIError.usage("no model specified", hint: "run `hivemind model info OWNER/NAME`")
         }

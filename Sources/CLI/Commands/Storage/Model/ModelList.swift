@@ -6,7 +6,7 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct ModelList: AsyncParsableCommand {
+struct ModelList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List installed models.",
         discussion: "Example:\n  hivemind model ls", aliases: ["list"])
@@ -16,9 +16,7 @@ struct ModelList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let found = try await global.client(namespace: scope.namespace)
             .call(WeightsAPI.list, query: read.query)

@@ -8,7 +8,7 @@ internal import Console
 internal import Model
 internal import Projects
 
-struct ModelServeStatus: AsyncParsableCommand {
+struct ModelServeStatus: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the status of served models.",
         discussion: """
@@ -28,9 +28,7 @@ struct ModelServeStatus: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         guard definition || model.name != nil || model.nameOption != nil else { return try await list(client, output) }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ModelUsage: AsyncParsableCommand {
+struct ModelUsage: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "usage", abstract: "Show the disk usage of installed models on each node.",
         discussion: """
@@ -16,9 +16,7 @@ struct ModelUsage: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await showOnce() } }
-
-    private func showOnce() async throws {
+    func show() async throws {
         let output = try global.result()
         let found = try await global.client().call(WeightsAPI.diskUsage)
         let rooms = found.value.items
@@ -35,7 +33,7 @@ struct ModelUsage: AsyncParsableCommand {
                     Cell(Format.bytes(room.freeBytes)), Cell(Format.bytes(room.totalBytes)),
                 ]
             })
-        try output.show(json: found.body, names: rooms.map(\.node)) { table.rendered($0) }
+        try output.show(found, name: \.node, as: table)
         output.next(rooms.contains { $0.unusedBytes > 0 } ? "model prune" : "model ls", afterReading: true)
     }
 }

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct SecretList: AsyncParsableCommand {
+struct SecretList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List secrets, without their values.",
         discussion: "Example:\n  hivemind secret ls", aliases: ["list"])
@@ -15,9 +15,7 @@ struct SecretList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let secrets = try await global.client(namespace: scope.namespace)
             .call(SecretAPI.list, query: read.query)
@@ -33,7 +31,7 @@ struct SecretList: AsyncParsableCommand {
                 Cell(secret.source.map { $0.error == nil ? $0.kind : "\($0.kind) (failing)" }),
             ]
         }
-        try output.show(json: secrets.body, names: items.map(\.name)) { table.rendered($0) }
+        try output.show(secrets, name: \.name, as: table)
         guard let first = items.first else { return output.next("secret set NAME") }
         VersionNote.show(output)
         output.next("secret info \(first.name)", afterReading: true)

@@ -7,7 +7,7 @@ internal import Console
 internal import FoundationEssentials
 internal import Model
 
-struct VolumeList: AsyncParsableCommand {
+struct VolumeList: WatchableVerb {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List volumes.",
         discussion: """
@@ -24,9 +24,7 @@ struct VolumeList: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
-
-    private func show() async throws {
+    func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         // Names are those of services in the words of `docker compose`, else of volumes.
@@ -58,7 +56,7 @@ struct VolumeList: AsyncParsableCommand {
             if hasStandbys { cells.append(Cell(volume.standby?.summary)) }
             return size ? cells + [Cell(volume.usedBytes.map { Format.bytes($0) })] : cells
         }
-        try output.show(json: volumes.body, names: volumes.value.items.map(\.name)) { table.rendered($0) }
+        try output.show(volumes, name: \.name, as: table)
         for volume in items where !output.format.isForPrograms {
             if let reason = volume.standby?.reason {
                 output.note("warning: standby of `\(volume.name)`: \(reason.message.printable)")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
+package import APIModel
 internal import ArgumentParser
 
 package enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
@@ -109,6 +110,13 @@ package struct Output: Sendable {
             terminal.write(text)
         case .rows(let template): terminal.write(try template.filled(withJSON: json, now: terminal.now()))
         }
+    }
+
+    /// Shows a list from the API. `-o name` prints the `name` of each item.
+    package func show<Item>(_ list: Answer<ItemList<Item>>, name: (Item) -> String?, as table: @autoclosure () -> Table)
+        throws
+    {
+        try show(json: list.body, names: list.value.items.compactMap(name)) { table().rendered($0) }
     }
 
     /// Line ends are white space in JSON: none stands in a text.
