@@ -94,6 +94,13 @@ FORMS: list[OldForm] = [
         "try output.show(json: list.body, names: list.value.items.map(\\.name)) { table.rendered($0) }",
         folder="Sources/CLI/",
     ),
+    OldForm(
+        r"\.(?:result|client)\(namespace: scope\.namespace\)"
+        r"|let output = try global\.result\((\w*)\)\s+let client = global\.client\(\1\)\n",
+        "use global.connect(scope), or global.client(scope) or global.result(scope) for one of the two",
+        "let client = global.client(namespace: scope.namespace)",
+        folder="Sources/CLI/Commands/",
+    ),
     #
     # Loops and queues.
     OldForm(

@@ -33,8 +33,7 @@ package struct KillCommand: AsyncParsableCommand {
         guard let name = SignalName.normalised(signal) else {
             throw CLIError.usage("invalid signal `\(signal)`", hint: "use a name such as TERM or HUP, or a number")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         var tasks: [TaskView] = []
         // All are looked up before the first is touched.
         for target in try targets.map({ try TaskTarget.named($0) }) {

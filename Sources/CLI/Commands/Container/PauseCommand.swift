@@ -28,6 +28,6 @@ package struct PauseCommand: AsyncParsableCommand {
 
     package func run() async throws {
         try await TaskPause(isPausing: true, waits: !noWait).run(
-            targets, global.client(namespace: scope.namespace), try global.result(namespace: scope.namespace))
+            targets, global.client(scope), try global.result(scope))
     }
 }

@@ -31,8 +31,7 @@ package struct PortCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let wanted = try wanted()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let word = try LocalProject.meant([target], output.terminal).first ?? target
         let (name, ports) = try await ports(of: word, client)
         let found = ports.filter { port in

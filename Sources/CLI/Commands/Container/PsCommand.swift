@@ -39,8 +39,7 @@ package struct PsCommand: WatchableVerb {
     package init() {}
 
     package func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let named = try LocalProject.meant(targets + [self.name].compactMap(\.self), output.terminal)
         let filter = try TaskFilter(self.filter)
         let isApp = (named.first ?? "").allSatisfy { $0.isLowercase || $0.isNumber || $0 == "-" }

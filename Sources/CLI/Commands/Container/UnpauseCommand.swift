@@ -23,6 +23,6 @@ package struct UnpauseCommand: AsyncParsableCommand {
 
     package func run() async throws {
         try await TaskPause(isPausing: false, waits: !noWait).run(
-            targets, global.client(namespace: scope.namespace), try global.result(namespace: scope.namespace))
+            targets, global.client(scope), try global.result(scope))
     }
 }

@@ -39,8 +39,7 @@ package struct WaitCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let terminal = Terminal.current
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let targets = try await KindName.meant(targets, client).map { try TaskTarget.named($0) }
         var begun: [(target: TaskTarget, tasks: [TaskView])] = []
         for target in targets { begun.append((target, try await Self.tasks(of: target, client, terminal))) }

@@ -24,7 +24,7 @@ package struct ClusterRecover: DaemonVerb {
 
     @Flag(help: "Show this node's last log entry and members without changing anything.")
     package var dryRun = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
+    @Flag(name: .yes, help: .skipPrompt)
     package var yes = false
     @Option(
         help: ArgumentHelp(

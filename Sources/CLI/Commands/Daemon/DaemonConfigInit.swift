@@ -26,7 +26,7 @@ package struct DaemonConfigInit: DaemonVerb {
 
     @OptionGroup package var daemon: DaemonCommand
     @Flag(help: "Replace the file if it exists.") package var force = false
-    @Flag(name: [.customShort("y"), .long], help: "Use the defaults instead of prompting.") package var yes = false
+    @Flag(name: .yes, help: "Use the defaults instead of prompting.") package var yes = false
     @Flag(help: "Print the file instead of writing it.") package var dryRun = false
     @OptionGroup(title: "Common") package var shown: ShowOptions
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+internal import Console
 
 /// Asks, then runs the installed script, which also works by itself where this program no longer runs.
 package struct UninstallCommand: DaemonVerb {
@@ -18,7 +19,7 @@ package struct UninstallCommand: DaemonVerb {
 
     @Flag(help: "Keep state, volumes, logs and images for a later installation.")
     package var keepData = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
+    @Flag(name: .yes, help: .skipPrompt)
     package var yes = false
     @Option(
         help: ArgumentHelp("Data directory (default: from the daemon's configuration).", valueName: "dir"),

@@ -23,7 +23,7 @@ struct DeployOptions: ParsableArguments {
     var historyMax: UInt8 = 10
     @Option(help: ArgumentHelp("Description of the revision in the history.", valueName: "text"))
     var description: String?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before using a revision that a limited token stored.")
+    @Flag(name: .yes, help: "Do not ask before using a revision that a limited token stored.")
     var yes: Bool = false
     /// Flags of Helm that ask for what happens anyway.
     @Flag(

@@ -15,9 +15,9 @@ struct HelmCluster: Sendable {
     let client: @Sendable (_ namespace: String?) -> Client
 
     init(_ name: String, _ global: GlobalOptions, _ scope: NamespaceOption) throws {
-        let standard: String = global.client(namespace: scope.namespace).namespace ?? ObjectKey.defaultNamespace
+        let standard: String = global.client(scope).namespace ?? ObjectKey.defaultNamespace
         key = ObjectKey(namespace: standard, name: name)
-        output = try global.result(namespace: scope.namespace)
+        output = try global.result(scope)
         client = global.clients(standard: scope.namespace)
         do throws(Problem) { try Validation.key(key, kind: "release") } catch { throw CLIError(error) }
     }

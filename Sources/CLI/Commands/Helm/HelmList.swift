@@ -20,8 +20,8 @@ struct HelmList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        var client: Client = global.client(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
+        var client: Client = global.client(scope)
         if allNamespaces { client = Terminal.client(transport: client.transport, namespace: nil) }
         var list: ItemList<HelmRelease> = try await client.call(HelmAPI.list, query: read.query).value
         list.items.removeAll { !all && $0.status == .uninstalled }

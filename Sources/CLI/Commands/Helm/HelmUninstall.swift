@@ -30,8 +30,7 @@ struct HelmUninstall: AsyncParsableCommand {
     var ignoreNotFound: Bool = false
     @Flag(help: "Show what would be deleted, without deleting it.")
     var dryRun: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     /// Helm's flag for what happens anyway.
     @Flag(name: .customLong("wait"), help: .hidden) var isWaiting: Bool = false
     @Option(help: ArgumentHelp("Time that each hook and each app may take.", valueName: "duration"))

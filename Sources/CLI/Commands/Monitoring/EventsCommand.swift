@@ -52,7 +52,7 @@ package struct EventsCommand: AsyncParsableCommand {
     private static let pastMax = 5_000
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let terminal = output.terminal
         let now = terminal.now()
         let choice = try EventChoice(kinds: kind, filters: filter)
@@ -63,7 +63,7 @@ package struct EventsCommand: AsyncParsableCommand {
             throw CLIError.usage(
                 "--after cannot be combined with --since or --until", hint: "use either an index or a time")
         }
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let use = try await part.use(client, terminal)
         guard !isOver else {
             _ = try await tellPast(from, end, choice, client, output)

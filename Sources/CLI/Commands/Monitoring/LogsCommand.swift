@@ -60,8 +60,7 @@ package struct LogsCommand: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         // In a directory with a Compose file its app is meant, elsewhere every app.
         var meant = try LocalProject.meant(targets, output.terminal)
         if meant.isEmpty, !all { meant = [LocalProject.app(output.terminal)].compactMap(\.self) }

@@ -52,13 +52,13 @@ package struct MetricsCommand: AsyncParsableCommand {
     private static let usualOfNodes = ["cpu_percent", "memory_bytes", "memory_max_bytes", "disk_used_bytes", "tasks"]
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let from = try since.map { try DurationParser.since($0, now: output.terminal.now()) }
         // A short name stands for tasks and nodes: the target says which of them are there.
         let names =
             name
             ?? (target == nil ? Self.usualOfNodes.map { "hivemind_node_\($0)" } : Self.usual).joined(separator: ",")
-        let answer = try await global.client(namespace: scope.namespace).call(
+        let answer = try await global.client(scope).call(
             MetricsAPI.range, query: [("name", names), ("target", target), ("from", from?.description)])
         let shown = all ? answer.value : answer.value.present
         let text = MetricsText(shown)

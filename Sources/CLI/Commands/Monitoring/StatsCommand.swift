@@ -42,8 +42,7 @@ package struct StatsCommand: AsyncParsableCommand {
     private static let interval = Duration.seconds(1)
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let targets = try StatsTargets(LocalProject.meant(targets, output.terminal))
         let first = try await client.call(TaskAPI.stats, query: try await targets.query(client))
         if isOnce {

@@ -16,8 +16,7 @@ package struct StatusCommand: WatchableVerb {
     package init() {}
 
     package func show() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let view = try await client.call(SystemAPI.status)
         let status = view.value
         var block = Block()

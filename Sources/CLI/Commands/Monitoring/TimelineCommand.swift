@@ -43,7 +43,7 @@ package struct TimelineCommand: AsyncParsableCommand {
     private static let aroundMilliseconds: Int64 = 300_000
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let now = output.terminal.now()
         var from = try since.map { try DurationParser.since($0, now: now) }
         var until: Timestamp?
@@ -51,7 +51,7 @@ package struct TimelineCommand: AsyncParsableCommand {
             let moment = try Self.moment(at, now: now)
             (from, until) = (moment + -Self.aroundMilliseconds, moment + Self.aroundMilliseconds)
         }
-        let items = try await global.client(namespace: scope.namespace).call(
+        let items = try await global.client(scope).call(
             EventAPI.timeline,
             query: [("app", app), ("since", from?.description), ("until", until?.description), ("limit", "\(limit)")]
                 + read.query)

@@ -33,10 +33,10 @@ package struct TopCommand: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         guard let target, output.terminal.project == nil else { return try await showProject(output) }
         let chosen = try ProcessColumn.parse(columns)
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let task = try await TaskTarget.named(target).one(client, output.terminal)
         try show(try await processes(of: task, client), chosen, output)
     }
@@ -75,7 +75,7 @@ package struct TopCommand: AsyncParsableCommand {
         let terminal = output.terminal
         let (names, columns) = words(terminal)
         let chosen = try ProcessColumn.parse(columns)
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         var tasks: [TaskView] = []
         var meant = try LocalProject.meant(names, terminal)
         if meant.isEmpty { meant = [try appHere(terminal)] }

@@ -27,8 +27,7 @@ package struct UICommand: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let link = try await client.call(TokenAPI.createPageLink)
         try output.show(json: link.body, names: [link.value.url]) { _ in "\(link.value.url)\n" }
         guard let forward = try UIForward(link: link.value.url, global) else { return open(link.value.url, output) }

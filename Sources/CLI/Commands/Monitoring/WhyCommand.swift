@@ -59,8 +59,7 @@ package struct WhyCommand: AsyncParsableCommand {
                 hint: "specify a name, as in `hivemind why web`, or a kind and a name; the kinds are "
                     + (Self.kinds + Self.otherKinds).joined(separator: ", "))
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let (kind, name) = try await Self.subject(given, self.name ?? self.kind, client)
         let (view, json): (WhyView, [UInt8]) = try await ask(kind, name, client)
         let flag: String = scope.namespace.map { " --namespace \($0)" } ?? ""

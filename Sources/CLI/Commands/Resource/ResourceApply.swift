@@ -33,7 +33,7 @@ struct ResourceApply: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let manifests: [ResourceManifest] = try ManifestFiles(terminal: output.terminal).manifests(
             filename + files, namespace: scope.namespace)
         let applier: ResourceApplier = ResourceApplier { [global, scope] in

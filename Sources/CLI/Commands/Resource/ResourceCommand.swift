@@ -63,7 +63,7 @@ struct SelectionOptions: ParsableArguments {
     var allNamespaces: Bool = false
 
     func client(_ global: GlobalOptions, _ scope: NamespaceOption) -> Client {
-        let client: Client = global.client(namespace: scope.namespace)
+        let client: Client = global.client(scope)
         return allNamespaces ? Client(transport: client.transport, namespace: nil) : client
     }
 }

@@ -48,8 +48,7 @@ struct ResourceDelete: AsyncParsableCommand {
     var resourceVersion: UInt64?
     @Flag(help: "Succeed if a resource does not exist.")
     var ignoreNotFound: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     /// `--wait=false`, as people type it for kubectl.
     @Option(name: .customLong("wait"), help: .hidden) var waits: Bool = true
     @OptionGroup(title: "Waiting") var wait: WaitOptions
@@ -58,7 +57,7 @@ struct ResourceDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace), limit: Duration = try wait.deadline()
+        let output: Output = try global.result(scope), limit: Duration = try wait.deadline()
         guard Cascade(rawValue: cascade) != nil else {
             throw CLIError.usage(
                 "invalid --cascade \(Validation.shown(cascade))", hint: "use background, foreground or orphan")
@@ -114,7 +113,7 @@ struct ResourceDelete: AsyncParsableCommand {
         let isSelected: Bool = selector?.contains { $0 != " " } ?? false
         guard [!given.names.isEmpty, isSelected, all].count(where: { $0 }) == 1 else { throw usage }
         guard given.names.isEmpty else { return given.names.map { Target(kind: given.kind, name: $0) } }
-        let client: Client = global.client(namespace: scope.namespace)
+        let client: Client = global.client(scope)
         // Without a namespace a list has all of them. The daemon knows the namespace of a bound token.
         let own: String? =
             try await client.namespace == nil

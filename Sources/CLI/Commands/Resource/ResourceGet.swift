@@ -30,7 +30,7 @@ struct ResourceGet: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace),
+        let output: Output = try global.result(scope),
             client: Client = selection.client(global, scope)
         let given: ResourceWords = try ResourceWords(words)
         if watch {
@@ -66,7 +66,7 @@ struct ResourceList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output: Output = try global.result(namespace: scope.namespace),
+        let output: Output = try global.result(scope),
             client: Client = selection.client(global, scope)
         let table: ResourceTable = ResourceTable(client: client, output: output, query: read.query)
         if let kind { return try await table.list([kind], selector: selection.selector) }

@@ -77,8 +77,7 @@ struct ResourceUndefine: AsyncParsableCommand {
     var kind: String
     @Flag(help: "Also delete its resources in all namespaces, and their dependents. Finalizers still apply.")
     var cascade: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

@@ -30,8 +30,8 @@ struct ResourceOwn: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace),
-            client: Client = global.client(namespace: scope.namespace)
+        let output: Output = try global.result(scope),
+            client: Client = global.client(scope)
         let given: ResourceWords = try ResourceWords(words), name: String = try given.single()
         if let app {
             let endpoint: EndpointDescription = remove ? ResourceAPI.disown.description : ResourceAPI.own.description

@@ -33,14 +33,14 @@ struct ResourcePatch: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let document: JSONValue = try ManifestFiles.one(try ManifestFiles.parse(Array(patch.utf8), name: "--patch"))
         if subresource == nil, document["status"] != nil {
             output.note("note: `status` is ignored without --subresource status")
         }
         try await target.send(
             document, to: subresource == nil ? ResourceAPI.patch : ResourceAPI.patchStatus,
-            global.client(namespace: scope.namespace), output)
+            global.client(scope), output)
     }
 }
 
@@ -68,7 +68,7 @@ struct ResourceSetStatus: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         guard (status == nil) != (filename == nil) else {
             throw CLIError.usage(
                 "specify the new status once",
@@ -80,7 +80,7 @@ struct ResourceSetStatus: AsyncParsableCommand {
         let isDocument: Bool = given["status"] != nil && (given["metadata"] != nil || given.elements.count == 1)
         try await target.send(
             isDocument ? given : ["status": given], to: ResourceAPI.putStatus,
-            global.client(namespace: scope.namespace), output)
+            global.client(scope), output)
     }
 }
 

@@ -37,7 +37,7 @@ struct ResourceWatchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let printer: ChangePrinter = ChangePrinter(
-            client: selection.client(global, scope), output: try global.result(namespace: scope.namespace))
+            client: selection.client(global, scope), output: try global.result(scope))
         try await printer.follow(try ResourceWords(words), selector: selection.selector, after: after)
     }
 }

@@ -55,8 +55,7 @@ struct InspectCommand: AsyncParsableCommand {
     }
 
     private func showTask(_ name: String) async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         var id = name
         if !name.contains(":"), name.contains("."), name.split(separator: ".").last.flatMap({ Int($0) }) != nil {
             // `web.2`

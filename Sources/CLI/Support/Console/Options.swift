@@ -36,6 +36,14 @@ package struct GlobalOptions: ParsableArguments {
         return Terminal.client(transport: transport, namespace: namespace)
     }
 
+    package func client(_ scope: NamespaceOption) -> Client { client(namespace: scope.namespace) }
+
+    /// The client and the output of a verb.
+    package func connect(_ scope: NamespaceOption? = nil) throws -> (Client, Output) {
+        let output = try result(scope)
+        return (client(namespace: scope?.namespace), output)
+    }
+
     /// The daemon of this machine is asked, not a node elsewhere.
     package func isSocket(_ terminal: Terminal) throws(CLIError) -> Bool {
         if case .socket = try Target.chosen(socket: socket, context: context, terminal) { return true }
@@ -61,12 +69,12 @@ package struct GlobalOptions: ParsableArguments {
         return Terminal.client(transport: terminal.connect(path), namespace: nil)
     }
 
-    /// - Parameter namespace: as given by flag; one from the environment need not be repeated in suggestions.
-    package func result(namespace: String? = nil) throws -> Output {
+    /// - Parameter scope: suggested commands repeat its flag, but not a namespace from the environment.
+    package func result(_ scope: NamespaceOption? = nil) throws -> Output {
         let terminal = Terminal.current
         let format = try OutputFormat.chosen(output, terminal)
         var suffix = ""
-        if let namespace { suffix += " --namespace \(namespace)" }
+        if let namespace = scope?.namespace { suffix += " --namespace \(namespace)" }
         if let socket { suffix += " --socket \(socket)" } else if let context { suffix += " --context \(context)" }
         return Output(format: format, terminal: terminal, context: suffix)
     }
@@ -137,4 +145,13 @@ package struct NamespaceOption: ParsableArguments {
     package var namespace: String?
 
     package init() {}
+}
+
+extension NameSpecification {
+    /// `-y` and `--yes`.
+    package static var yes: Self { [.customShort("y"), .long] }
+}
+
+extension ArgumentHelp {
+    package static var skipPrompt: Self { "Do not ask for confirmation." }
 }

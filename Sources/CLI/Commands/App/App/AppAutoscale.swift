@@ -79,8 +79,7 @@ struct AppAutoscale: AsyncParsableCommand {
 
     func run() async throws {
         let name = try app.required()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         if off {
             let reply = try await client.send(AppAPI.deleteAutoscale, name, query: [("service", service)])
             try output.show(json: reply.body, names: [name]) { _ in

@@ -51,8 +51,7 @@ struct AppAutosize: AsyncParsableCommand {
 
     func run() async throws {
         let name: String = try app.required()
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let given: AutosizeRule = try flags()
         let isChange: Bool = given != AutosizeRule()
         if off {

@@ -12,8 +12,7 @@ package struct AppDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind app rm web --yes", aliases: ["delete"])
 
     @OptionGroup package var apps: AppNamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @Flag(
         name: [.customShort("v"), .customLong("volumes")],
         help: "Also delete the volumes that the app's images declare, with all their data.")
@@ -57,8 +56,7 @@ package struct AppDelete: AsyncParsableCommand {
     package func run() async throws {
         let terminal = Terminal.current
         let words = try apps.required()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         _ = try wait.deadline()
         guard !deletesVolumes || !wait.isNotWaiting else {
             throw CLIError.usage(

@@ -51,7 +51,7 @@ package struct AppDeploy: AsyncParsableCommand {
             valueName: "domain[/path]"))
     var domain: [String] = []
     @Flag(
-        name: [.customShort("y"), .long],
+        name: .yes,
         help: "Do not ask for confirmation before removing settings or putting data at risk.")
     var yes = false
     @Flag(help: "Show the changes without applying them, like `hivemind app plan`.")
@@ -87,8 +87,8 @@ package struct AppDeploy: AsyncParsableCommand {
             (service.image, app.name) = (app.name, nil)
         }
         let name = try app.required()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
+        let output = try global.result(scope)
+        let client = global.client(scope).confirmingSharedWrites(yes: yes)
         let timeout = try wait.deadline()
         let domains: [String]? = try Self.domains(domain)
         let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)

@@ -39,9 +39,8 @@ struct AppDiff: AsyncParsableCommand {
 
     func run() async throws {
         let name = try app.required()
-        let output = try global.result(namespace: scope.namespace)
-        let list = try await global.client(namespace: scope.namespace)
-            .call(AppAPI.releases, name, query: [("specs", "true")])
+        let output = try global.result(scope)
+        let list = try await global.client(scope).call(AppAPI.releases, name, query: [("specs", "true")])
         let (old, new) = try pair(of: list.value.items, name)
         var changes = try SpecChange.between(old.services ?? [], new.services ?? [])
         for index in changes.indices where changes[index].isOfEnvironment && !showEnv {

@@ -25,9 +25,8 @@ struct AppHistory: WatchableVerb {
 
     func show() async throws {
         let name = try app.required()
-        let output = try global.result(namespace: scope.namespace)
-        let releases = try await global.client(namespace: scope.namespace)
-            .call(AppAPI.releases, name, query: read.query)
+        let output = try global.result(scope)
+        let releases = try await global.client(scope).call(AppAPI.releases, name, query: read.query)
         let now = output.terminal.now()
         try output.show(json: releases.body, names: releases.value.items.map { String($0.release) }) {
             Self.table(releases.value.items, now: now).rendered($0) + Self.logs(releases.value.items)

@@ -21,12 +21,12 @@ package struct AppInfo: WatchableVerb {
 
     package func show() async throws {
         let words = try apps.required("app")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.show(words, output) { try await show($0, output) }
     }
 
     private func show(_ word: String, _ output: Output) async throws {
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let name = try await KindName.meant([word], client).first ?? word
         let view = try await client.call(AppAPI.get, name, query: read.query)
         var tasks: [TaskView] = []

@@ -16,8 +16,8 @@ struct AppList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let apps = try await global.client(namespace: scope.namespace).call(AppAPI.list, query: read.query)
+        let output = try global.result(scope)
+        let apps = try await global.client(scope).call(AppAPI.list, query: read.query)
         let now = output.terminal.now()
         try output.show(apps, name: \.name, as: AppText.apps(apps.value.items, now: now))
         for line in AppText.standings(apps.value.items) { output.note(line) }

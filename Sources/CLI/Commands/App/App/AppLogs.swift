@@ -59,8 +59,7 @@ struct AppLogs: AsyncParsableCommand {
             (logs.until, logs.previous, logs.grep, logs.global, logs.scope) = (until, previous, grep, global, scope)
             return try await logs.run()
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let terminal = output.terminal
         let tail = try tail?.query()
         let from = try since.map { try DurationParser.since($0, now: terminal.now()) }

@@ -58,8 +58,7 @@ struct AppPlan: AsyncParsableCommand {
 
     func run() async throws {
         let terminal = Terminal.current
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         try update.refuseShare()
         var app = app
         var service = ServiceFlags(

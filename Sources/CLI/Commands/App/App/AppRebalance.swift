@@ -27,8 +27,7 @@ struct AppRebalance: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let query = [("app", app.name ?? app.nameOption)]
         let end = output.terminal.elapsed() + (try wait.deadline())
         let plan: Answer<RebalanceView> =

@@ -36,9 +36,9 @@ struct AppRecommend: AsyncParsableCommand {
 
     func run() async throws {
         let name: String = try app.required()
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let seconds: Int64? = try window.map(AppAutosize.windowSeconds)
-        let answer: Answer<RecommendationView> = try await global.client(namespace: scope.namespace).call(
+        let answer: Answer<RecommendationView> = try await global.client(scope).call(
             SizingAPI.recommend, name, query: [("service", service), ("window", seconds.map { "\($0)s" })])
         let services: [ServiceRecommendation] = answer.value.services
         try output.show(json: answer.body, names: services.map(\.service)) { style in

@@ -29,8 +29,7 @@ package struct AppRename: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let name = try await AppWords.app(name, client)
         let answer = try await client.call(AppAPI.rename, name, body: RenameRequest(name: newName))
         try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` renamed to `\(newName)`\n" }

@@ -24,8 +24,7 @@ package struct AppRestart: AsyncParsableCommand {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let words = try apps.requiredOrLocal(terminal)
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let given = try await AppWords.resolve(words, .restart, client, terminal)
         if let parts = try part.parts(given) {
             let life = ServiceLife(client: client, output: output, action: .restart)

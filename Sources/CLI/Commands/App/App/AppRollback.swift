@@ -26,7 +26,7 @@ package struct AppRollback: AsyncParsableCommand {
     @OptionGroup package var apps: AppNamesArgument
     @Option(help: ArgumentHelp("Release number to roll back to; see `hivemind app history`.", valueName: "release"))
     var to: Int?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before putting data at risk.")
+    @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
@@ -43,14 +43,14 @@ package struct AppRollback: AsyncParsableCommand {
                 "--to works with one app only, but \(words.count) apps were specified",
                 hint: "remove --to, or specify one app")
         }
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.run(words) { try await goBack($0, output) }
     }
 
     private func goBack(_ word: String, _ output: Output) async throws {
         let terminal = output.terminal
         let started = terminal.elapsed()
-        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
+        let client = global.client(scope).confirmingSharedWrites(yes: yes)
         let name = try await AppWords.app(word, client)
         let answer = try await client.call(AppAPI.rollback, name, body: RollbackRequest(to: to))
         terminal.warn(of: (answer.value.losses ?? []).filter(\.isGrave))

@@ -28,7 +28,7 @@ struct AppScale: AsyncParsableCommand {
             valueName: "name"
         ))
     var service: String?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before putting data at risk.")
+    @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -39,8 +39,8 @@ struct AppScale: AsyncParsableCommand {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let (word, replicas) = try target()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
+        let output = try global.result(scope)
+        let client = global.client(scope).confirmingSharedWrites(yes: yes)
         let (name, service) = try part(of: try await KindName.meant([word], client).first ?? word)
         if replicas > 1, let app = try await CurrentApp.find(name, client), let index = app.service(service) {
             var scaled = app.services[index]

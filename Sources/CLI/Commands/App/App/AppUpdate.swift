@@ -36,7 +36,7 @@ struct AppUpdate: AsyncParsableCommand {
     @OptionGroup(title: "Rollout options") var update: UpdateOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @OptionGroup(title: "Removal options") var removals: RemovalOptions
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before putting data at risk.")
+    @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes = false
     @Flag(help: "Show the changes without applying them, like `hivemind app plan`.")
     var dryRun = false
@@ -56,8 +56,8 @@ struct AppUpdate: AsyncParsableCommand {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let word = try app.required()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
+        let output = try global.result(scope)
+        let client = global.client(scope).confirmingSharedWrites(yes: yes)
         let name = try await AppWords.app(word, client)
         let change = try await ServiceChange(
             ServiceFlags(

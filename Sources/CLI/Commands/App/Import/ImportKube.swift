@@ -47,7 +47,7 @@ struct ImportKube: AsyncParsableCommand {
     )
     var hooks = KubeHookRunner.Choice.auto
     @Flag(
-        name: [.customShort("y"), .long],
+        name: .yes,
         help: "Do not ask for confirmation before replacing apps that were not imported.")
     var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
@@ -56,9 +56,9 @@ struct ImportKube: AsyncParsableCommand {
 
     func run() async throws {
         let terminal = Terminal.current
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let settings = try wait.settings()
-        let standard: String = global.client(namespace: scope.namespace).namespace ?? ObjectKey.defaultNamespace
+        let standard: String = global.client(scope).namespace ?? ObjectKey.defaultNamespace
         let documents: [Value] = try KubeReader(terminal: terminal).read(filename + files)
         let client: @Sendable (_ namespace: String?) -> Client = global.clients(standard: scope.namespace)
         let writer = KubeWriter(ManifestHost(output: output.status, client: client), wait: settings)

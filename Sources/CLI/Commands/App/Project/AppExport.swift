@@ -49,12 +49,12 @@ struct AppExport: AsyncParsableCommand {
 
     func run() async throws {
         let (name, form) = try chosen()
-        let output = try global.result(namespace: scope.namespace)
-        let view = try await global.client(namespace: scope.namespace).call(AppAPI.get, name)
+        let output = try global.result(scope)
+        let view = try await global.client(scope).call(AppAPI.get, name)
         let services = CurrentApp.specs(of: view.value)
         switch form {
         case .compose:
-            let client = global.client(namespace: scope.namespace)
+            let client = global.client(scope)
             let routes = try await Self.routes(of: view.value, client)
             let configs = try await Self.configs(of: services, client)
             let manual: ManualAutomation = try await ManualAutomation(of: view.value, services: services, client)
@@ -71,7 +71,7 @@ struct AppExport: AsyncParsableCommand {
             let yaml = try JSONText.yaml(export.file)
             try output.show(json: Array(export.file.plainText.utf8), names: [name]) { _ in yaml }
         case .kube:
-            let routes = try await Self.routes(of: view.value, global.client(namespace: scope.namespace))
+            let routes = try await Self.routes(of: view.value, global.client(scope))
             let export = KubeExport(app: name, services, routes: routes)
             for loss in export.losses { output.terminal.note("note: \(loss.printable)") }
             let yaml = try export.objects.map { try JSONText.yaml($0) }.joined(separator: "---\n")

@@ -113,7 +113,7 @@ struct AppRun: AsyncParsableCommand {
         (source.file, source.envFile, source.profile) = (file, envFile, profile)
         (source.projectName, source.projectDirectory) = (projectName, projectDirectory)
         let project = try source.load(terminal, naming: [service])
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
         let ground = try await ProjectPlan.Ground.find(
             for: project, client, isSocket: try global.isSocket(terminal), present: current)

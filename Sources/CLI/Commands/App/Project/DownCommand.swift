@@ -28,7 +28,7 @@ package struct DownCommand: AsyncParsableCommand {
         help: "Also delete the volumes that the Compose file declares, with all their data.")
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -39,8 +39,7 @@ package struct DownCommand: AsyncParsableCommand {
     package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let timeout = try wait.deadline()
         var chosen = self.project
         // Volumes of every profile go with it.

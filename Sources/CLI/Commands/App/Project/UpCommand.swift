@@ -37,7 +37,7 @@ package struct UpCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id"))
     var plan: String?
     @Flag(
-        name: [.customShort("y"), .long],
+        name: .yes,
         help: "Do not ask for confirmation before replacing an app that was not deployed from this file.")
     var yes = false
     @Flag(help: "Rebuild all images that have a `build` key, not only the missing ones.")
@@ -74,9 +74,9 @@ package struct UpCommand: AsyncParsableCommand {
     package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         // Scripts pass --yes to replace an app, so it covers only the replicas that the command itself names.
-        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: scale.isEmpty ? nil : yes)
+        let client = global.client(scope).confirmingSharedWrites(yes: scale.isEmpty ? nil : yes)
         let timeout = try wait.deadline()
         let (source, names) = project.parted(from: self.services, terminal)
         let chosen = try ChosenServices(names, takesDependencies: !noDeps, scale: scale)

@@ -25,7 +25,7 @@ struct RolloutSteps {
     /// - Parameter wait: nil for a step that is done at once.
     func take(_ step: RolloutRequest.Step, verb: String, _ wait: WaitOptions? = nil) async throws {
         let names = try apps.required("app")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.run(names) { try await take(step, of: $0, verb: verb, wait, output) }
     }
 
@@ -33,7 +33,7 @@ struct RolloutSteps {
         _ step: RolloutRequest.Step, of name: String, verb: String, _ wait: WaitOptions?, _ output: Output
     ) async throws {
         let started = Terminal.current.elapsed()
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let answer = try await client.call(AppAPI.rollout, name, body: RolloutRequest(step))
         let outcome = RolloutOutcome(
             client: client, output: output, app: name, verb: verb, isWayBack: step == .abort)

@@ -26,15 +26,15 @@ struct RolloutStatus: AsyncParsableCommand {
 
     func run() async throws {
         let started: Duration = Terminal.current.elapsed()
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         // kubectl has the kind first: `deployment/web` or `deployment web`.
         if let name = names.last?.split(separator: "/").last {
             guard names.count == 1 || names.count == 2 && Self.kinds.contains(names[0]) else {
                 throw CLIError.usage("more than one app specified", hint: "specify one app, or none for all")
             }
-            return try await follow(String(name), global.client(namespace: scope.namespace), output, started)
+            return try await follow(String(name), global.client(scope), output, started)
         }
-        let all: ItemList<AppView> = try await global.client(namespace: scope.namespace).call(AppAPI.list).value
+        let all: ItemList<AppView> = try await global.client(scope).call(AppAPI.list).value
         let running: [AppView] = all.items.filter { $0.rollout?.state == .running }
         if running.isEmpty {
             let json: [UInt8] = Array(try JSON.encode(ItemList(items: running, index: all.index)))

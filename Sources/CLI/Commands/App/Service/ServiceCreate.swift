@@ -35,8 +35,8 @@ struct ServiceCreate: AsyncParsableCommand {
 
     func run() async throws {
         let name = try service.required("service")
-        let output = try global.result(namespace: scope.namespace)
-        let answer = try await global.client(namespace: scope.namespace).call(
+        let output = try global.result(scope)
+        let answer = try await global.client(scope).call(
             ExternalServiceAPI.put, name,
             body: ExternalServiceRequest(external: external))
         let view = answer.value

@@ -21,12 +21,12 @@ struct ServiceInfo: AsyncParsableCommand {
 
     func run() async throws {
         let names = try services.required("service")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.show(names, output) { try await show($0, output) }
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let view = try await client.call(ServiceAPI.get, name, query: [("app", app)] + read.query)
         var tasks: [TaskView] = []
         if !output.format.isForPrograms {

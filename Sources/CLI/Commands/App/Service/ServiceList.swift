@@ -26,8 +26,7 @@ struct ServiceList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let now = output.terminal.now()
         if external {
             let answer = try await client.call(ExternalServiceAPI.list, query: read.query)

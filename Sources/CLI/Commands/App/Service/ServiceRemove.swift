@@ -17,16 +17,14 @@ struct ServiceRemove: AsyncParsableCommand {
             """, aliases: ["delete"])
 
     @OptionGroup var services: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let names = try services.required("service")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let kind = names.count == 1 ? "external service" : "external services"
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in

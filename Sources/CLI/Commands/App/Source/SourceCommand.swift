@@ -26,8 +26,8 @@ struct SourceList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let answer: Answer<ItemList<SourceView>> = try await global.client(namespace: scope.namespace).call(
+        let output: Output = try global.result(scope)
+        let answer: Answer<ItemList<SourceView>> = try await global.client(scope).call(
             SourceAPI.list, query: read.query)
         let items: [SourceView] = answer.value.items
         try output.show(answer, name: \.app, as: SourceText.table(items))
@@ -48,9 +48,8 @@ struct SourceInfo: AsyncParsableCommand {
 
     func run() async throws {
         let name: String = try app.required()
-        let output: Output = try global.result(namespace: scope.namespace)
-        let answer: Answer<SourceView> = try await global.client(namespace: scope.namespace).call(
-            SourceAPI.get, name, query: read.query)
+        let output: Output = try global.result(scope)
+        let answer: Answer<SourceView> = try await global.client(scope).call(SourceAPI.get, name, query: read.query)
         try output.show(json: answer.body, names: [name]) { SourceText.details(answer.value, $0) }
         output.next("app history \(name)", "app source sync \(name)", afterReading: true)
     }
@@ -90,7 +89,7 @@ struct SourceDelete: AsyncParsableCommand {
             """, aliases: ["delete"])
 
     @OptionGroup var app: AppNameArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before deleting previews.")
+    @Flag(name: .yes, help: "Do not ask for confirmation before deleting previews.")
     var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -16,8 +16,7 @@ struct SourceWatch: Sendable {
 
     init(_ app: AppNameArgument, _ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions) throws {
         name = try app.required()
-        output = try global.result(namespace: scope.namespace)
-        client = global.client(namespace: scope.namespace)
+        (client, output) = try global.connect(scope)
         isWaiting = !wait.isNotWaiting
         end = output.terminal.elapsed() + (try wait.deadline())
     }

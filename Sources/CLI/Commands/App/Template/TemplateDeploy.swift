@@ -36,15 +36,15 @@ struct TemplateDeploy: AsyncParsableCommand {
     var dryRun: Bool = false
     @Option(help: ArgumentHelp("Deploy only if this plan still holds.", valueName: "id"))
     var plan: String?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before granting privileges or removing something.")
+    @Flag(name: .yes, help: "Do not ask before granting privileges or removing something.")
     var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let (client, terminal): (Client, Terminal) = (global.client(namespace: scope.namespace), output.terminal)
+        let output: Output = try global.result(scope)
+        let (client, terminal): (Client, Terminal) = (global.client(scope), output.terminal)
         let (started, timeout): (Duration, Duration) = (terminal.elapsed(), try wait.deadline())
         var body: TemplateDeployRequest = TemplateDeployRequest(template: template.name, source: template.source)
         let pairs: [(String, String)] = try env.map {

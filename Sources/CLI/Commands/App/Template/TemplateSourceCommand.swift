@@ -73,7 +73,7 @@ struct TemplateSourceAdd: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let local: String = PathText.clean(output.terminal.absolutePath(location))
         let isURL: Bool = LocalFiles.real.kind(local) == .missing && location.prefix { $0 != "/" }.contains(":")
         // A bare repository has no files to send. The node reads it, as for `app source set`.
@@ -83,7 +83,7 @@ struct TemplateSourceAdd: AsyncParsableCommand {
             try isURL || isBare
             ? TemplateSourceRequest(location: isURL ? location : local) : TemplateSourceCommand.request(forLocal: local)
         (body.branch, body.path, body.credentials) = (branch, path, credentials)
-        let answer: Answer<TemplateSourceView> = try await global.client(namespace: scope.namespace).call(
+        let answer: Answer<TemplateSourceView> = try await global.client(scope).call(
             TemplateAPI.putSource, name, body: body, timeout: TemplateSourceCommand.timeout)
         try TemplateSourceCommand.show(answer, output)
         output.next("template ls")
@@ -131,7 +131,7 @@ struct TemplateSourceUpdate: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let (output, client): (Output, Client) = (try global.result(), global.client())
+        let (client, output) = try global.connect()
         let source: TemplateSourceView = try await client.call(TemplateAPI.source, name).value
         let answer: Answer<TemplateSourceView>
         if source.kind == .folder {
@@ -155,8 +155,7 @@ struct TemplateSourceDelete: AsyncParsableCommand {
 
     @Argument(help: "Name of the source.")
     var name: String
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 

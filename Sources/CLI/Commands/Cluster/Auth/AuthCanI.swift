@@ -23,9 +23,8 @@ struct AuthCanI: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let answer = try await global.client(namespace: scope.namespace).call(
-            TokenAPI.canI, query: [("verb", verb), ("kind", kind)])
+        let output = try global.result(scope)
+        let answer = try await global.client(scope).call(TokenAPI.canI, query: [("verb", verb), ("kind", kind)])
         let text = answer.value.allowed ? "yes" : "no"
         try output.show(json: answer.body, names: [text]) { _ in "\(text)\n" }
         guard answer.value.allowed else {

@@ -23,8 +23,8 @@ struct AuthGrantList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let list = try await global.client(namespace: scope.namespace).call(GrantAPI.list, query: read.query)
+        let output = try global.result(scope)
+        let list = try await global.client(scope).call(GrantAPI.list, query: read.query)
         let items = list.value.items
         let rows: [[Cell]] = items.map { item in
             [
@@ -58,8 +58,7 @@ struct AuthGrantTake: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         try await EachOf.run(work) { text in
             let words = text.split(separator: "/", maxSplits: 1).map(String.init)
             guard words.count == 2 else {

@@ -19,8 +19,7 @@ struct AuthLogout: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
+        let (client, output) = try global.connect()
         let who: Answer<IdentityView> = try await client.call(TokenAPI.whoAmI)
         _ = try await client.send(OIDCAPI.logOut)
         try output.show(json: who.body, names: [who.value.name]) { _ in "logged out `\(who.value.name)`\n" }

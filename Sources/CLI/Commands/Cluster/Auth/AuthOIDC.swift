@@ -90,7 +90,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Lifetime of a session, at most 24h (default 8h).", valueName: "duration"))
     var ttl: String?
     @Flag(help: "Remove the provider and end its sessions. API tokens and trust rules stay.") var off: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "With --off, do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: "With --off, do not ask for confirmation.") var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     mutating func validate() throws {

@@ -17,8 +17,7 @@ struct AuthTokenRevoke: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(ids) { id in
             // The whole token is accepted, too: its id is a part of it.
             let name = id.hasPrefix(APIToken.prefix) ? APIToken(id)?.id ?? id : id

@@ -113,12 +113,11 @@ struct AuthTrustRemove: AsyncParsableCommand {
         discussion: "Example:\n  hivemind auth oidc trust rm shop", aliases: ["delete"])
 
     @Argument(help: "Names of the rules.") var names: [String]
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(names) { name in
             try output.terminal.confirm("delete trust rule `\(name)`", yes: yes || !output.terminal.canAsk)
             let reply: APIReply = try await client.send(OIDCAPI.deleteRule, name)

@@ -99,8 +99,7 @@ package struct ClusterBackup: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     package func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let report: ClusterBackupReport = ClusterBackupReport(client: client, output: output)
         let schedule = try options.period.expression()
         let hasOptions: Bool = options.hasDetails || options.to != nil || schedule != nil

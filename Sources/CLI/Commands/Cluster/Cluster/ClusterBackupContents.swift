@@ -16,8 +16,8 @@ struct ClusterBackupList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        try await ClusterBackupReport(client: global.client(namespace: scope.namespace), output: output).list()
+        let output = try global.result(scope)
+        try await ClusterBackupReport(client: global.client(scope), output: output).list()
     }
 }
 
@@ -47,8 +47,7 @@ struct BackupExclusion: ParsableArguments {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func set(isExcluded: Bool) async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let isPath: Bool = volume.hasPrefix("/") || volume.hasPrefix(".")
         let name: String = isPath ? AbsolutePath.normalized(output.terminal.absolutePath(volume)) : volume
         let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, name)

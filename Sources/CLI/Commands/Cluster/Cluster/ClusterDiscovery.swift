@@ -46,8 +46,7 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
+        let (client, output) = try global.connect()
         var answer: Answer<DiscoveryView> = try await client.call(NodeDiscoveryAPI.patch, body: try patch())
         let end: Duration = output.terminal.elapsed() + Duration.seconds(noWait ? 0 : 20)
         while !answer.value.nodes.allSatisfy(\.isCurrent), output.terminal.elapsed() < end {

@@ -16,8 +16,7 @@ struct ClusterLeave: AsyncParsableCommand {
               hivemind cluster leave --yes
             """)
 
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {

@@ -58,8 +58,7 @@ struct ClusterRestore: AsyncParsableCommand {
     var force: Bool = false
     @Flag(help: "Check the backup and show what would be restored, without changing anything.")
     var dryRun: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Buckets") var bucket: Bucket
     @OptionGroup(title: "Waiting") var wait: Wait
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -102,7 +101,7 @@ struct ClusterRestore: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let terminal: Terminal = output.terminal
         let limit: Int64? = try wait.timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") }
         let request: ClusterRestoreRequest = try request(terminal)
@@ -115,7 +114,7 @@ struct ClusterRestore: AsyncParsableCommand {
             try terminal.confirm(question, yes: yes)
         }
         output.note("reading the backup in `\(from.printable)`")
-        let client: Client = global.client(namespace: scope.namespace)
+        let client: Client = global.client(scope)
         var answer: Answer<ClusterRestoreView> = try await client.call(
             ClusterRestoreAPI.start, body: request, timeout: .seconds(1_800))
         if let end = answer.value.finishedAt {

@@ -24,8 +24,8 @@ struct ClusterRisks: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let answer: Answer<RiskReport> = try await global.client(namespace: scope.namespace).call(
+        let output: Output = try global.result(scope)
+        let answer: Answer<RiskReport> = try await global.client(scope).call(
             RiskAPI.list, query: node.map { [("node", $0)] } ?? [])
         let risks: [DataRisk] = answer.value.items + [answer.value.state].compactMap(\.self)
         try output.show(json: answer.body, names: answer.value.items.map(\.name)) { style in

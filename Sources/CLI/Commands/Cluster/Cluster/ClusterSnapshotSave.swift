@@ -21,8 +21,7 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let reply = try await client.send(SnapshotAPI.create, timeout: .seconds(1800))
         let answer: Answer<SnapshotView> = try client.decode(reply)
         let snapshot = answer.value

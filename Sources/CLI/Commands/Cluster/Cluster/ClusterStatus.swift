@@ -21,8 +21,7 @@ struct ClusterStatus: AsyncParsableCommand {
     @OptionGroup(title: "Common") var read: ReadOption
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let cluster = try await client.call(ClusterAPI.get, query: read.query)
         let view = cluster.value
         guard !output.format.isForPrograms else {

@@ -19,8 +19,7 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(ids) { id in
             let reply = try await client.send(JoinTokenAPI.delete, id)
             try output.show(json: reply.body, names: [id]) { _ in "join token \(id) revoked\n" }

@@ -24,8 +24,7 @@ struct ClusterTokenRotate: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let made =
             if let id { try await client.call(JoinTokenAPI.rotate, id) } else {
                 try await client.call(JoinTokenAPI.rotateOnly)

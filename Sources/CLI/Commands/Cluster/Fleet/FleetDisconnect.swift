@@ -17,12 +17,11 @@ struct FleetDisconnect: AsyncParsableCommand {
               hivemind fleet disconnect
             """)
 
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
+        let (client, output) = try global.connect()
         let before: FleetView = try await client.call(FleetAPI.get).value
         if let url = before.url {
             try output.terminal.confirm("disconnect from \(url)", yes: yes || !output.terminal.canAsk)

@@ -9,8 +9,7 @@ internal import Model
 enum NodeAvailability {
     static func set(_ availability: String, of nodes: NamesArgument, _ global: GlobalOptions) async throws {
         let names = try nodes.required("node")
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(names) { name in
             let view = try await client.call(NodeAPI.patch, name, body: NodePatch(availability: availability))
             try output.show(json: view.body, names: [view.value.name]) { _ in

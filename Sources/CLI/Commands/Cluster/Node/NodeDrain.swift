@@ -45,8 +45,7 @@ struct NodeDrain: AsyncParsableCommand {
         guard !moveVolumes || !noWait else {
             throw CLIError.usage("cannot use --move-volumes with --no-wait", hint: "remove one of the two flags")
         }
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         var end = output.terminal.elapsed() + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
         // All of them first: what leaves one is not to come to the next.
         var answers: [String: Result<Answer<NodeView>, any Error>] = [:]

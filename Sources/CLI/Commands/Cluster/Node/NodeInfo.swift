@@ -19,8 +19,7 @@ package struct NodeInfo: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         guard nodes.names.isEmpty, nodes.nameOption == nil else {
             let names = try nodes.required("node")
             return try await EachOf.show(names, output) { try await show($0, client, output) }

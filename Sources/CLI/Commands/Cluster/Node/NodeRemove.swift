@@ -24,15 +24,13 @@ struct NodeRemove: AsyncParsableCommand {
             """, aliases: ["delete"])
 
     @OptionGroup var nodes: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let names = try nodes.required("node")
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let kind = names.count == 1 ? "node" : "nodes"
         for line in try await Self.warnings(for: names, client, now: output.terminal.now()) {
             output.terminal.note(line.printable)

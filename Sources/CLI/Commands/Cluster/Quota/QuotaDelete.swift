@@ -12,8 +12,7 @@ struct QuotaDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind quota rm team --yes", aliases: ["delete"])
 
     @OptionGroup var quota: QuotaArguments
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 

@@ -16,9 +16,8 @@ struct QuotaList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let quotas = try await global.client(namespace: scope.namespace)
-            .call(QuotaAPI.list, query: read.query)
+        let output = try global.result(scope)
+        let quotas = try await global.client(scope).call(QuotaAPI.list, query: read.query)
         let items = quotas.value.items
         let kinds = QuotaText.listedKinds(items)
         let stored = kinds.map { Table.Column(stringLiteral: QuotaText.name($0).uppercased()) }

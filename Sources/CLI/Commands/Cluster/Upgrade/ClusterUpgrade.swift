@@ -45,8 +45,7 @@ package struct ClusterUpgrade: AsyncParsableCommand {
     var timeout: String = "30s"
     @Flag(help: "Test the package on every node, without upgrading.")
     var dryRun: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     package init() {}

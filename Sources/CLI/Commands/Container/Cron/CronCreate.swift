@@ -56,8 +56,7 @@ struct CronCreate: AsyncParsableCommand {
     func run() async throws {
         let terminal = Terminal.current
         let name = try cron.required("schedule")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let flags = try await ServiceFlags(options: service, docker: docker, health: health, container: container)
             .checkingNetworks(client)
         var spec: ServiceSpec = try await options.service(flags, name: name, command: command, client)

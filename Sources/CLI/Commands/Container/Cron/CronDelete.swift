@@ -12,16 +12,14 @@ struct CronDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind cron rm backup --yes", aliases: ["delete"])
 
     @OptionGroup var crons: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let names = try crons.required("schedule")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         if !yes, output.terminal.canAsk, names.count == 1 {
             _ = try await client.call(CronAPI.get, names[0])
         }

@@ -18,8 +18,7 @@ struct CronHistory: AsyncParsableCommand {
 
     func run() async throws {
         let name = try cron.required("schedule")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let jobs = try await client.call(JobAPI.list, query: [("name", name)] + read.query)
         // Nothing of a schedule that does not exist is an error, of one that has not been due a short list.
         if jobs.value.items.isEmpty {

@@ -18,9 +18,9 @@ struct CronInfo: AsyncParsableCommand {
 
     func run() async throws {
         let names = try crons.required("schedule")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.show(names, output) { name in
-            let client = global.client(namespace: scope.namespace)
+            let client = global.client(scope)
             let view = try await client.call(CronAPI.get, name, query: read.query)
             let paused = await PausedSchedules.among([view.value], client)
             let now = output.terminal.now()

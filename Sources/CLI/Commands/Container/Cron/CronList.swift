@@ -16,8 +16,7 @@ struct CronList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let crons = try await client.call(CronAPI.list, query: read.query)
         let paused = await PausedSchedules.among(crons.value.items, client)
         let now = output.terminal.now()

@@ -24,8 +24,7 @@ struct CronPause: AsyncParsableCommand {
 
     func run() async throws {
         let names = try crons.required("schedule")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         try await EachOf.run(names) { name in
             let view = try await client.call(CronAPI.pause, name)
             try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` paused\n" }

@@ -25,8 +25,7 @@ struct CronTrigger: AsyncParsableCommand {
 
     func run() async throws {
         let names = try crons.required("schedule")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let body = try parameters.body(output.terminal)
         try await JobWatch(client: client, output: output).begin(
             names, isWaiting: !isNotWaiting, body: body, at: CronAPI.trigger)

@@ -23,10 +23,9 @@ struct JobCancel: AsyncParsableCommand {
 
     func run() async throws {
         let names = try jobs.required("job")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.run(names) { name in
-            let reply = try await global.client(namespace: scope.namespace)
-                .send(JobAPI.cancel, name)
+            let reply = try await global.client(scope).send(JobAPI.cancel, name)
             let view: Answer<JobView> = try global.client().decode(reply)
             try output.show(json: view.body, names: [view.value.id]) { _ in
                 "job `\(view.value.id)` is \(view.value.state.rawValue)\n"

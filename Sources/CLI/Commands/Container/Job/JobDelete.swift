@@ -12,16 +12,14 @@ struct JobDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind job rm import-512 --yes", aliases: ["delete"])
 
     @OptionGroup var jobs: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let names = try jobs.required("job")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         // A name stands for its newest job, which is another once that is deleted.
         let found = try await EachOf.tried(names) { name in
             try await client.call(JobAPI.get, name).value.id

@@ -24,10 +24,9 @@ struct JobInfo: AsyncParsableCommand {
 
     func run() async throws {
         let names = try jobs.required("job")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.show(names, output) { name in
-            let view = try await global.client(namespace: scope.namespace)
-                .call(JobAPI.get, name, query: read.query)
+            let view = try await global.client(scope).call(JobAPI.get, name, query: read.query)
             let results = try await self.results(of: view.value, output)
             let now = output.terminal.now()
             try output.show(json: view.body, names: [view.value.id]) {
@@ -41,7 +40,7 @@ struct JobInfo: AsyncParsableCommand {
     private func results(of job: JobView, _ output: Output) async throws -> JobResults? {
         guard job.startedAt != nil, !output.format.isForPrograms else { return nil }
         do {
-            return try await global.client(namespace: scope.namespace).silent
+            return try await global.client(scope).silent
                 .call(JobAPI.results, job.id, query: [("consistency", "local")])
                 .value
         } catch let error as CLIError {

@@ -32,12 +32,11 @@ struct JobList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let query: [(String, String?)] = [
             ("name", name), ("state", state?.rawValue), ("limit", limit.map(String.init)), ("installations", "true"),
         ]
-        let jobs = try await global.client(namespace: scope.namespace)
-            .call(JobAPI.list, query: query + read.query)
+        let jobs = try await global.client(scope).call(JobAPI.list, query: query + read.query)
         let now = output.terminal.now()
         try output.show(jobs, name: \.id, as: JobText.table(jobs.value.items, now: now))
         guard let first = jobs.value.items.first else { return output.next("job run NAME --image IMAGE") }

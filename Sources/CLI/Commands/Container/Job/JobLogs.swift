@@ -32,8 +32,7 @@ struct JobLogs: AsyncParsableCommand {
 
     func run() async throws {
         let name = try job.required("job")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let view = try await client.call(JobAPI.get, name)
         let tailQuery: String? = try tail?.query()
         let logs = JobWatch.Logs(tail: tail?.lines, isTimed: timestamps)

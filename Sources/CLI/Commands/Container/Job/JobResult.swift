@@ -25,9 +25,8 @@ struct JobResult: AsyncParsableCommand {
 
     func run() async throws {
         let name = try job.required("job")
-        let output = try global.result(namespace: scope.namespace)
-        let answer = try await global.client(namespace: scope.namespace)
-            .call(JobAPI.results, name)
+        let output = try global.result(scope)
+        let answer = try await global.client(scope).call(JobAPI.results, name)
         let results = answer.value
         try output.show(json: answer.body, names: [results.job]) { _ in
             var text = ""

@@ -52,8 +52,7 @@ struct JobRun: AsyncParsableCommand {
     func run() async throws {
         let terminal = Terminal.current
         let name = try job.required("job")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let flags = try await ServiceFlags(options: service, docker: docker, health: health, container: container)
             .checkingNetworks(client)
         let spec = try options.spec(

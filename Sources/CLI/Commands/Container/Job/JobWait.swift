@@ -27,8 +27,7 @@ struct JobWait: AsyncParsableCommand {
 
     func run() async throws {
         let names = try jobs.required("job")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let limit = try timeout.map { Duration.milliseconds(try DurationParser.milliseconds($0, flag: "--timeout")) }
         let found = try await EachOf.tried(names) { name in
             try await client.call(JobAPI.get, name).value.id

@@ -37,7 +37,7 @@ package struct AttachCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let terminal = Terminal.current
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let task = try await TaskTarget.named(target).one(client, terminal)
         let whom = AppLogLine.name(app: task.app, service: task.service, replica: task.replica, task: task.id)
         let app = try await client.call(AppAPI.get, task.app)

@@ -57,8 +57,7 @@ package struct CopyCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let terminal = Terminal.current
-        let client = global.client(namespace: scope.namespace)
-        let output = try global.result(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         func tell(_ task: TaskView) throws {
             // There the files themselves are the output.
             guard output.format.isForPrograms, destination != "-" else { return }

@@ -67,7 +67,7 @@ package struct ExecCommand: AsyncParsableCommand {
                 "no command specified",
                 hint: "add a command, such as `hivemind exec \(target) -- ls`, or run `hivemind shell \(target)`")
         }
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let task = try await TaskTarget.named(target).container(client, terminal)
         let isOfCompose = terminal.project != nil
         let hasInput = !detach && (interactive || isOfCompose || noTerminal)

@@ -63,14 +63,14 @@ package struct PortForwardCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let terminal = Terminal.current
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         guard let address = IPv4Address(address == "localhost" ? "127.0.0.1" : address) else {
             throw CLIError.usage(
                 "invalid --address `\(address)`: expected an IPv4 address",
                 hint: "use 127.0.0.1, or 0.0.0.0 for all interfaces")
         }
         let pairs = try ports.map { (text) throws(CLIError) in try Pair(text) }
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let destination = try await Destination(TaskTarget.named(target), client, terminal)
         let task = await destination.task
         try await Self.requirePermission(client)
@@ -98,7 +98,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
                                     // A transport of its own each: they share no limit on requests.
                                     await Self.forward(
                                         connection, to: port, of: destination,
-                                        global.client(namespace: scope.namespace), terminal)
+                                        global.client(scope), terminal)
                                 }
                             }
                         }

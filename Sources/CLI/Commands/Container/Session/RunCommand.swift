@@ -76,7 +76,7 @@ package struct RunCommand: AsyncParsableCommand {
         service.image = image
         let isDetached = docker.detach
         let name = name ?? SingleRun.name(like: image)
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         var spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
         spec.restart = service.restart ?? .no
         guard !isRemoved || spec.restart != .always else {
@@ -88,7 +88,7 @@ package struct RunCommand: AsyncParsableCommand {
         if isDetached {
             // Without -t as well: what is logged has an input by a terminal alone.
             if interactive || tty { spec.attach = .console }
-            let output = try global.result(namespace: scope.namespace)
+            let output = try global.result(scope)
             try await run.begin(spec)
             let made = ["name": name, "namespace": run.client.namespace ?? ObjectKey.defaultNamespace]
             try output.show(json: Array(try JSON.encode(made)), names: [name]) { _ in "\(name)\n" }

@@ -28,7 +28,7 @@ package struct ShellCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let terminal = Terminal.current
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let task = try await TaskTarget.named(target).container(client, terminal)
         let run = ProgramRun(
             client: client, terminal: terminal, isInteractive: true, wantsTerminal: terminal.isInputTTY)

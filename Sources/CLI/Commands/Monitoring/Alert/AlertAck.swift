@@ -17,8 +17,7 @@ struct AlertAck: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id)
             let alert = try await client.call(AlertAPI.answer, body: request)

@@ -27,8 +27,7 @@ struct AlertList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let alerts = try await client.call(AlertAPI.list, query: [("all", all ? "true" : nil)] + read.query)
         let now = output.terminal.now()
         let shown = alerts.value.items

@@ -40,8 +40,7 @@ struct AlertRuleSet: AsyncParsableCommand {
 
     func run() async throws {
         let enabled: Bool = state == .on
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(names) { name in
             let request = AlertRuleRequest(enabled: enabled)
             let rule = try await client.call(AlertAPI.putRule, name, body: request)

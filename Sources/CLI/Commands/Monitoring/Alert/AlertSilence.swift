@@ -22,8 +22,7 @@ struct AlertSilence: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let time = try DurationParser.milliseconds(duration, flag: "--for")
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id, silenceMilliseconds: time)

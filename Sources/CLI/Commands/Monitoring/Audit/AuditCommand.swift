@@ -40,10 +40,10 @@ struct AuditList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let now = output.terminal.now()
         let from = try since.map { try DurationParser.since($0, now: now) }
-        let items = try await global.client(namespace: scope.namespace)
+        let items = try await global.client(scope)
             .call(EventAPI.audit, query: [("since", from?.description), ("limit", "\(limit)")] + read.query)
         try output.show(items, name: \.name, as: TimelineText.table(items.value.items.reversed(), now: now))
     }

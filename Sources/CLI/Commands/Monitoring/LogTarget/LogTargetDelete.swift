@@ -13,15 +13,14 @@ struct LogTargetDelete: AsyncParsableCommand {
 
     @OptionGroup var targets: NamesArgument
     /// Nothing is asked; scripts say it to every verb that deletes.
-    @Flag(name: [.customShort("y"), .long], help: .hidden)
+    @Flag(name: .yes, help: .hidden)
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let names = try targets.required("log target")
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         try await EachOf.run(names) { name in
             let reply = try await client.send(LogTargetAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "log target `\(name)` deleted\n" }

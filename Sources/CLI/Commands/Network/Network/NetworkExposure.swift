@@ -77,8 +77,7 @@ struct NetworkExposure: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let apps = try await client.call(AppAPI.list)
         let guarded = try await Self.guarded(client)
         let entries = apps.value.items.flatMap(Self.entries).map { Self.restricted($0, guarded) }.sorted {

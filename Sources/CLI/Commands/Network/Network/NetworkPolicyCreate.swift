@@ -58,7 +58,7 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
 
     func run() async throws {
         let name = try policy.required("policy")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         if egress { try await limit(name, output) } else { try await guardApp(name, output) }
         output.next("network policy matrix")
     }
@@ -70,7 +70,7 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
                 hint: "create one policy per app, or add --egress to list the destinations that an app may connect "
                     + "to")
         }
-        let answer = try await global.client(namespace: scope.namespace).call(
+        let answer = try await global.client(scope).call(
             NetworkPolicyAPI.put, name,
             body: NetworkPolicyRequest(to: target, from: from))
         let view = answer.value
@@ -108,7 +108,7 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
                 "an egress policy restricts exactly one app, but --from has \(plural(from.count, "value"))",
                 hint: "create one policy per app")
         }
-        let answer = try await global.client(namespace: scope.namespace).call(
+        let answer = try await global.client(scope).call(
             NetworkPolicyAPI.putEgress, name,
             body: EgressPolicyRequest(from: caller, to: to))
         let view = answer.value

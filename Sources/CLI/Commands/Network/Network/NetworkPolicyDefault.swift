@@ -30,8 +30,8 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let answer = try await global.client(namespace: scope.namespace).call(
+        let output = try global.result(scope)
+        let answer = try await global.client(scope).call(
             NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: rule, egress: egress ? true : nil))
         try output.show(json: answer.body, names: [rule.rawValue]) { _ in text }
         output.next("network policy matrix")

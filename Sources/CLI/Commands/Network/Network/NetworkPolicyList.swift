@@ -24,8 +24,7 @@ struct NetworkPolicyListCommand: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let now = output.terminal.now()
         if egress {
             let limits = try await client.call(NetworkPolicyAPI.listEgress, query: read.query)

@@ -23,9 +23,8 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let matrix = try await global.client(namespace: scope.namespace)
-            .call(NetworkPolicyAPI.matrix, query: read.query)
+        let output = try global.result(scope)
+        let matrix = try await global.client(scope).call(NetworkPolicyAPI.matrix, query: read.query)
         let items = matrix.value.items
         let table = Self.table(items)
         try output.show(json: matrix.body, names: items.map { "\($0.app)/\($0.service)" }) {

@@ -116,8 +116,7 @@ package struct RouteAdd: AsyncParsableCommand {
 
     package func run() async throws {
         let address = try target.address()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let routes = try await client.call(RouteAPI.list)
         let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
         guard let name = app ?? known?.app else {

@@ -69,8 +69,7 @@ struct RouteAuthority: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         guard !off || !isChange else {
             throw CLIError.usage("cannot use --off with other settings", hint: "remove --off or the other flags")
         }

@@ -22,7 +22,7 @@ struct RouteCheck: AsyncParsableCommand {
 
     func run() async throws {
         let (names, addresses) = try targets.addresses()
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.judge(names) { name in
             guard let address = addresses[name] else { return }
             if names.count > 1, !output.format.isForPrograms {
@@ -33,7 +33,7 @@ struct RouteCheck: AsyncParsableCommand {
     }
 
     private func show(_ address: WebAddress, _ output: Output) async throws {
-        let check = try await global.client(namespace: scope.namespace).call(RouteAPI.check, address)
+        let check = try await global.client(scope).call(RouteAPI.check, address)
         let steps = check.value.steps
         try output.show(json: check.body, names: [address.description]) { style in
             Table(

@@ -12,16 +12,14 @@ struct RouteDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind route rm shop.example.com/api --yes", aliases: ["delete"])
 
     @OptionGroup var targets: RoutesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let (names, addresses) = try targets.addresses()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         if !yes, output.terminal.canAsk, names.count == 1, let address = addresses[names[0]] {
             _ = try await client.call(RouteAPI.get, address)
         }

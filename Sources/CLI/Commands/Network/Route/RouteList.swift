@@ -24,8 +24,7 @@ struct RouteList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let routes = try await client.call(RouteAPI.list, query: read.query)
         let items = routes.value.items
         let now = output.terminal.now()

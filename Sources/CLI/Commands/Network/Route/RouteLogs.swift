@@ -48,8 +48,7 @@ struct RouteLogs: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         guard !follow || until == nil else {
             throw CLIError.usage("cannot use -f with --until", hint: "remove one of the two flags")
         }

@@ -25,8 +25,7 @@ struct SecurityCertsRenew: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let end = try waiting.end(on: output.terminal)
         var view = try await client.call(
             SecurityAPI.renewCertificates,

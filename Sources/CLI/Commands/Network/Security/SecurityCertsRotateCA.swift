@@ -18,14 +18,12 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
               hivemind security certs rotate-ca --yes
             """)
 
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup var waiting: CertificateWaiting
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let end = try waiting.end(on: output.terminal)
         try output.terminal.confirm("replace the cluster's CA and invalidate all existing join tokens", yes: yes)
         var view = try await client.call(SecurityAPI.rotateAuthority)

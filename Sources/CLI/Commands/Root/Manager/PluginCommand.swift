@@ -41,7 +41,7 @@ struct PluginRemove: AsyncParsableCommand {
 
     @Argument(help: "Name of the plugin.") var name: String
     /// Accepted because other verbs that remove something require it in scripts.
-    @Flag(name: [.customShort("y"), .long], help: .hidden) var yes: Bool = false
+    @Flag(name: .yes, help: .hidden) var yes: Bool = false
     @OptionGroup(title: "Common") var shown: ShowOptions
 
     func run() async throws {

@@ -69,8 +69,7 @@ struct PolicyApply: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
+        let (client, output) = try global.connect()
         let policies: [AdmissionPolicy] = try read(output.terminal)
         // All are checked before the first one is stored.
         var changes: [AdmissionChange] = []
@@ -120,8 +119,8 @@ struct PolicyList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let list: Answer<ItemList<AdmissionPolicy>> = try await global.client(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
+        let list: Answer<ItemList<AdmissionPolicy>> = try await global.client(scope)
             .call(AdmissionAPI.list, query: read.query)
         let rows: [[Cell]] = list.value.items.map {
             [Cell($0.name), Cell($0.scope), Cell($0.rules.map { "\($0.key) \($0.text)" }.joined(separator: "; "))]
@@ -142,13 +141,12 @@ struct PolicyInfo: AsyncParsableCommand {
 
     func run() async throws {
         let name: String = try policy.required("policy")
-        let found: Answer<AdmissionPolicy> = try await global.client(namespace: scope.namespace)
-            .call(AdmissionAPI.get, name)
+        let found: Answer<AdmissionPolicy> = try await global.client(scope).call(AdmissionAPI.get, name)
         var block: Block = Block()
         block.add("name", name)
         block.add("namespaces", found.value.scope)
         for rule in found.value.rules { block.add(rule.key, rule.text) }
-        try global.result(namespace: scope.namespace).show(json: found.body, names: [name]) { block.rendered($0) }
+        try global.result(scope).show(json: found.body, names: [name]) { block.rendered($0) }
     }
 }
 
@@ -158,8 +156,7 @@ struct PolicyDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind admission rm approved --yes", aliases: ["delete"])
 
     @OptionGroup var policies: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 

@@ -16,16 +16,14 @@ struct ConfigDelete: AsyncParsableCommand {
         help: ArgumentHelp(
             "Delete the config only if its version ID still has this value (see `config ls`).", valueName: "version"))
     var ifVersion: UInt64?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let names = try configs.required("config")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let kind = names.count == 1 ? "config" : "configs"
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         let headers = ifVersion.map { ["If-Match": "\"\($0)\""] } ?? [:]

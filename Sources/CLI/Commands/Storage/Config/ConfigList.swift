@@ -18,9 +18,8 @@ struct ConfigList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let configs = try await global.client(namespace: scope.namespace)
-            .call(ConfigAPI.list, query: [("prefix", prefix)] + read.query)
+        let output = try global.result(scope)
+        let configs = try await global.client(scope).call(ConfigAPI.list, query: [("prefix", prefix)] + read.query)
         var table = Table(["NAME", .wide("NAMESPACE"), "VERSION", .init("SIZE", right: true)])
         table.columns[1].isWide = !AppText.spansNamespaces(configs.value.items.map(\.namespace))
         table.rows = configs.value.items.map { config in

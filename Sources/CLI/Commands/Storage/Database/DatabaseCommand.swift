@@ -36,8 +36,7 @@ struct DatabaseWatch {
     private let end: Duration
 
     init(_ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions, patience: Duration? = nil) throws {
-        output = try global.result(namespace: scope.namespace)
-        client = global.client(namespace: scope.namespace)
+        (client, output) = try global.connect(scope)
         isWaiting = !wait.isNotWaiting
         end = output.terminal.elapsed() + (try (wait.timeout == nil ? patience : nil) ?? wait.deadline())
     }

@@ -21,15 +21,14 @@ struct DatabaseDelete: AsyncParsableCommand {
     @OptionGroup var name: NameArgument
     @Flag(name: [.customShort("v"), .long], help: "Also delete its volumes with all data, and its secrets.")
     var volumes: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let timeout: Duration = try wait.deadline()
         let name: String = try name.database()
         func waitUntilGone(_ app: String) async throws {

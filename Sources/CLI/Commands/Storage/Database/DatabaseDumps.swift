@@ -29,7 +29,7 @@ struct DatabaseImport: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let (name, terminal): (String, Terminal) = (try name.database(), output.terminal)
         guard file != "-" || !terminal.isInputTTY else {
             throw CLIError.usage("there is no dump to read", hint: "specify a file, or pipe a dump into the command")
@@ -38,7 +38,7 @@ struct DatabaseImport: AsyncParsableCommand {
         guard descriptor >= 0 else { throw Self.unreadable(file, errno) }
         defer { if descriptor != STDIN_FILENO { close(descriptor) } }
         let dump: FramedInput = FramedInput(descriptor)
-        let program: DumpProgram = try await DumpProgram(name, global.client(namespace: scope.namespace), terminal)
+        let program: DumpProgram = try await DumpProgram(name, global.client(scope), terminal)
         do {
             try await program.run("import", [database ?? ""], input: { await dump.next() }, output: { _ in })
         } catch {
@@ -99,7 +99,7 @@ struct DatabaseExport: AsyncParsableCommand {
                 .conflict, "`\(file)` already exists", hint: "specify another file, or add --force to overwrite it")
         }
         let program: DumpProgram = try await DumpProgram(
-            name, connection.global.client(namespace: scope.namespace), terminal)
+            name, connection.global.client(scope), terminal)
         let words: [String] = [format.rawValue] + (all ? [] : [database ?? ""]), count: ByteCount = ByteCount()
         try await ExportFile.write(to: file, terminal) { write in
             try await program.run("export", words, input: nil) { bytes in

@@ -17,9 +17,8 @@ struct DatabaseList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let list: Answer<ItemList<DatabaseView>> = try await global.client(namespace: scope.namespace).call(
-            DatabaseAPI.list)
+        let output: Output = try global.result(scope)
+        let list: Answer<ItemList<DatabaseView>> = try await global.client(scope).call(DatabaseAPI.list)
         let rows: [[Cell]] = list.value.items.map { view in
             let ready: Int = view.members.count { $0.role == .primary || $0.state == "streaming" }
             return [
@@ -46,9 +45,8 @@ struct DatabaseInfo: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let answer: Answer<DatabaseView> = try await global.client(namespace: scope.namespace).call(
-            DatabaseAPI.get, try name.database())
+        let output: Output = try global.result(scope)
+        let answer: Answer<DatabaseView> = try await global.client(scope).call(DatabaseAPI.get, try name.database())
         try output.show(json: answer.body, names: [answer.value.name]) { Self.text(answer.value, $0) }
     }
 

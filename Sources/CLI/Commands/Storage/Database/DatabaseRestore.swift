@@ -37,7 +37,7 @@ struct DatabaseRestore: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Choose among several databases that have had the same name.", valueName: "id"))
     var dataId: String?
     @Flag(help: "Give up the data of a lost database, and start it empty. Its backups stay.") var empty: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions

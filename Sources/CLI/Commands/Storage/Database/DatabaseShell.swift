@@ -30,7 +30,7 @@ struct DatabaseShell: AsyncParsableCommand {
 
     func run() async throws {
         let terminal: Terminal = Terminal.current
-        let client: Client = global.client(namespace: scope.namespace)
+        let client: Client = global.client(scope)
         let view: DatabaseView = try await client.call(DatabaseAPI.get, try name.database()).value
         var task: TaskID?
         if let word = replica ?? view.primary {

@@ -23,7 +23,7 @@ struct DatabaseSwitchover: AsyncParsableCommand {
             "Name, number or node of the new primary (default: the synchronous standby).", valueName: "replica"))
     var to: String?
     @Flag(help: "If there is no primary, promote the replica even if it lacks commits.") var force: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation of --force.") var yes: Bool = false
+    @Flag(name: .yes, help: "Do not ask for confirmation of --force.") var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

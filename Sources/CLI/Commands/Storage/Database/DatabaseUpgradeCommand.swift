@@ -28,7 +28,7 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
     @Flag(help: "Cancel a running upgrade, or return to the old data and lose all later writes.") var undo: Bool = false
     @Flag(help: "Delete the old data. The upgrade can then no longer be undone.") var deleteOld: Bool = false
     @Flag(help: "Run the checks, and change nothing.") var dryRun: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption

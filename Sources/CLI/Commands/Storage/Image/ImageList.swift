@@ -20,8 +20,7 @@ package struct ImageList: WatchableVerb {
     package init() {}
 
     package func show() async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let use = try await part.use(client, output.terminal)
         var images = try await client.call(ImageAPI.list, query: [("all", "true")])
         if let use {

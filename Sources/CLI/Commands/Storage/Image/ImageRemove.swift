@@ -14,7 +14,7 @@ struct ImageRemove: AsyncParsableCommand {
             + "rm nginx:1.27", aliases: ["delete"])
 
     @OptionGroup var images: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: .hidden)
+    @Flag(name: .yes, help: .hidden)
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption

@@ -31,13 +31,13 @@ struct ImageSBOM: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         // These are the names in Syft and Docker Scout.
         let name: String = ["cyclonedx-json": "cyclonedx", "spdx": "spdx-json"][format] ?? format
         guard let chosen = SBOMRequest.Format(rawValue: name) else {
             throw CLIError.usage("invalid --format `\(format)`", hint: "use cyclonedx or spdx-json")
         }
-        let client: Client = global.client(namespace: scope.namespace)
+        let client: Client = global.client(scope)
         let request: SBOMRequest = SBOMRequest(image: image, pull: pull, format: chosen)
         let reply: APIReply = try await LoginHandover(client: client, terminal: output.terminal).retrying {
             try await client.send(ScanAPI.sbom, body: request, timeout: .seconds(1_830))

@@ -38,9 +38,9 @@ package struct ImageScanCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     package func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         let lowest: ScanSeverity? = try failOn.map { try ScanSeverity(argument: $0, of: "--fail-on") }
-        let client: Client = global.client(namespace: scope.namespace)
+        let client: Client = global.client(scope)
         var progress: Progress = Progress(terminal: output.terminal)
         progress.update([("", "scanning \(image.printable)")])
         defer { progress.clear() }
@@ -89,8 +89,7 @@ struct ImageScanList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let list: Answer<ItemList<ImageScan>> = try await client.call(ScanAPI.list, query: read.query)
         if let image {
             let found: Answer<ImageScan> = try await client.call(ScanAPI.get, try digest(of: image, list.value.items))

@@ -62,12 +62,11 @@ struct ImageScannerSet: AsyncParsableCommand {
     var env: [String] = []
     @Flag(help: "Turn scanning off and delete its results. Policies then treat every image as not scanned.")
     var off: Bool = false
-    @Flag(name: [.customShort("y"), .long], help: "With --off, do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: "With --off, do not ask for confirmation.") var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
+        let (client, output) = try global.connect()
         if off { return try await turnOff(client, output) }
         var settings: ScannerSettings = ScannerSettings()
         do { settings = try await client.call(ScanAPI.scanner).value } catch let error as CLIError

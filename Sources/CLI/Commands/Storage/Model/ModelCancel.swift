@@ -17,9 +17,8 @@ struct ModelCancel: AsyncParsableCommand {
 
     func run() async throws {
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let reply = try await global.client(namespace: scope.namespace)
-            .send(WeightsAPI.delete, name, query: [("unfinished", "true")])
+        let output = try global.result(scope)
+        let reply = try await global.client(scope).send(WeightsAPI.delete, name, query: [("unfinished", "true")])
         try output.show(json: reply.body, names: [name]) { _ in
             "download of model `\(name)` cancelled and its volumes deleted\n"
         }

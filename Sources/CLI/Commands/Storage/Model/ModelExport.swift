@@ -42,8 +42,7 @@ struct ModelExport: AsyncParsableCommand {
 
     func run() async throws {
         let name: String = try model.required("model")
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let terminal: Terminal = output.terminal
         let path: String = self.path ?? (unpack ? name : "\(name).tar")
         guard path != "-" || !(unpack || terminal.isOutputTTY) else {

@@ -34,8 +34,7 @@ struct ModelInfo: WatchableVerb {
         guard let model, !model.isEmpty else {
             throw CLIError.usage("no model specified", hint: "run `hivemind model info OWNER/NAME`")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let isOfHub =
             model.contains("/") || revision != nil || hub.endpoint != nil || files.included != nil
             || files.excluded != nil

@@ -54,8 +54,7 @@ struct ModelInstall: AsyncParsableCommand {
         guard let model, !model.isEmpty else {
             throw CLIError.usage("no model specified", hint: "run `hivemind model install OWNER/NAME`")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let request = InstallWeightsRequest(
             model: model, revision: revision, include: files.included, exclude: files.excluded, name: name,
             nodes: node.isEmpty ? nil : node, endpoint: try hub.address(output.terminal),

@@ -17,9 +17,8 @@ struct ModelList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let found = try await global.client(namespace: scope.namespace)
-            .call(WeightsAPI.list, query: read.query)
+        let output = try global.result(scope)
+        let found = try await global.client(scope).call(WeightsAPI.list, query: read.query)
         let (models, now) = (found.value.items, output.terminal.now())
         var table = Table([
             "NAME", .wide("NAMESPACE"), "MODEL", .wide("COMMIT"), Table.Column("SIZE", right: true), "STATE", "NODES",

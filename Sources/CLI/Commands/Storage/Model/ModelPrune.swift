@@ -20,14 +20,12 @@ struct ModelPrune: AsyncParsableCommand {
 
     @Flag(help: "List the models that would be removed, without removing them.")
     var dryRun = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let found = try await client.call(WeightsAPI.list)
         let unused = found.value.items.filter(Self.isUnused)
         let table = Table(

@@ -18,15 +18,13 @@ struct ModelRemove: AsyncParsableCommand {
             """)
 
     @OptionGroup var model: NameArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         var size = ""
         // One that does not exist is an error before the question.
         if !yes, output.terminal.canAsk {

@@ -19,8 +19,7 @@ struct ModelServeActivate: AsyncParsableCommand {
     func run() async throws {
         let started = Terminal.current.elapsed()
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         _ = try await ModelServeApp.find(name, client)
         let answer = try await client.call(AppAPI.start, name)
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "start")

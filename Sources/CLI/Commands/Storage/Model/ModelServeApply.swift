@@ -36,8 +36,7 @@ struct ModelServeApply: AsyncParsableCommand {
     func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let timeout = try wait.deadline()
         let model = try source.definition(terminal)
         let current = try await CurrentApp.find(model.name, client)

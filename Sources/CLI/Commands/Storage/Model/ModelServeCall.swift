@@ -39,8 +39,7 @@ struct ModelServeCall: AsyncParsableCommand {
 
     func run() async throws {
         let terminal = Terminal.current
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         var question = text
         if text == "-" { question = try TextFile.text(try terminal.readFile(.standardInput), name: "standard input") }
         guard !embed || system == nil else {

@@ -25,8 +25,7 @@ struct ModelServeDeactivate: AsyncParsableCommand {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let timeout = try wait.deadline()
         _ = try await ModelServeApp.find(name, client)
         var answer = try await client.call(AppAPI.stop, name)

@@ -17,8 +17,7 @@ struct ModelServeDelete: AsyncParsableCommand {
             """)
 
     @OptionGroup var model: NameArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -26,8 +25,7 @@ struct ModelServeDelete: AsyncParsableCommand {
     func run() async throws {
         let terminal = Terminal.current
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let timeout = try wait.deadline()
         let known = try await ModelServeApp.find(name, client)
         try terminal.confirm("delete served model `\(name)`", yes: yes)

@@ -23,8 +23,7 @@ struct ModelServeDiff: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let model = try source.definition(Terminal.current)
         let plan = DeployPlan(app: model.name, request: PutAppRequest(services: [try model.service()]))
         let answer = try await plan.ask(client)

@@ -42,7 +42,7 @@ struct ModelServeInit: AsyncParsableCommand {
     static let names = ServedModelRuntime.all.map(\.name) + [ServedModelRuntime.custom]
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
+        let output: Output = try global.result(scope)
         var text: String = try await template()
         if let id {
             guard id.contains(where: { $0.isASCII && ($0.isLetter || $0.isNumber) }) else {
@@ -86,7 +86,7 @@ struct ModelServeInit: AsyncParsableCommand {
         let end = "-\(ReplicaVolumes.placeholder)"
         let name: String = weights.hasSuffix(end) ? String(weights.dropLast(end.count)) : weights
         do {
-            return .success(try await global.client(namespace: scope.namespace).call(WeightsAPI.get, name).value)
+            return .success(try await global.client(scope).call(WeightsAPI.get, name).value)
         } catch let error as CLIError { return .failure(error) }
     }
 

@@ -34,8 +34,7 @@ struct ModelServePromote: AsyncParsableCommand {
     func run() async throws {
         let started = Terminal.current.elapsed()
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let app: AppView = try await ModelServeApp.find(name, client).app
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "promotion")
         let answer: Answer<AppView>

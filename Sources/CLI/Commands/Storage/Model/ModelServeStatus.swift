@@ -29,8 +29,7 @@ struct ModelServeStatus: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         guard definition || model.name != nil || model.nameOption != nil else { return try await list(client, output) }
         let name = try model.required("model")
         let found = try await ModelServeApp.find(name, client)

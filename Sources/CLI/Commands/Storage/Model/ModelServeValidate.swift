@@ -23,10 +23,10 @@ struct ModelServeValidate: AsyncParsableCommand {
 
     func run() async throws {
         let terminal = Terminal.current
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let file = try source.read(terminal)
         let check = ModelServeCheck(
-            client: global.client(namespace: scope.namespace), isSocket: try global.isSocket(terminal))
+            client: global.client(scope), isSocket: try global.isSocket(terminal))
         let report = try await check.report(of: file)
         try output.show(json: Array(try JSON.encode(report)), names: report.items.map(\.check)) {
             report.table.rendered($0)

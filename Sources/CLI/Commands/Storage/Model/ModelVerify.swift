@@ -23,8 +23,7 @@ struct ModelVerify: AsyncParsableCommand {
 
     func run() async throws {
         let name = try model.required("model")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let first = try await client.call(WeightsAPI.verify, name)
         let watch = WeightsWatch(client: client, output: output, name: name)
         // A node that starts again forgets its check.

@@ -18,13 +18,12 @@ struct SecretInfo: AsyncParsableCommand {
 
     func run() async throws {
         let names = try secrets.required("secret")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.show(names, output) { try await show($0, output) }
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let view = try await global.client(namespace: scope.namespace)
-            .call(SecretAPI.get, name, query: read.query)
+        let view = try await global.client(scope).call(SecretAPI.get, name, query: read.query)
         let now = output.terminal.now()
         var block = Block()
         block.add("secret", view.value.name)

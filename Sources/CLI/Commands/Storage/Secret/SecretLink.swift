@@ -62,8 +62,7 @@ struct SecretLink: AsyncParsableCommand {
 
     func run() async throws {
         let names: [String] = try secrets.required("secret")
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         if off { return try await unlink(names, client, output) }
         guard names.count == 1, let name = names.first else {
             throw CLIError.usage("specify one secret", hint: "link each secret with its own command")

@@ -16,9 +16,8 @@ struct SecretList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let secrets = try await global.client(namespace: scope.namespace)
-            .call(SecretAPI.list, query: read.query)
+        let output = try global.result(scope)
+        let secrets = try await global.client(scope).call(SecretAPI.list, query: read.query)
         let items = secrets.value.items
         let now = output.terminal.now()
         var table = Table(["NAME", .wide("NAMESPACE"), "VERSION", "AGE", "USED BY", .wide("SOURCE")])

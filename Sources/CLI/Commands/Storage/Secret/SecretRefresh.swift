@@ -24,8 +24,7 @@ struct SecretRefresh: AsyncParsableCommand {
 
     func run() async throws {
         let name: String = try secret.required("secret")
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let update = try SecretUpdate(client, output, wait)
         let answer: Answer<SecretView> = try await client.call(SecretSourceAPI.refresh, name)
         try await update.follow(answer.value)

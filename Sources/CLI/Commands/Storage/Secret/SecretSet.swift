@@ -61,8 +61,7 @@ struct SecretSet: AsyncParsableCommand {
             throw CLIError.usage("cannot use --from-command with --file or `-`", hint: "use only one of them")
         }
         let name = try secret.required("secret"), timeout = try wait.deadline()
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let content = SecretBytes(try read(name, output.terminal))
         do throws(Problem) { try Validation.secretData(content) } catch { throw CLIError(error) }
         if content.bytes.isEmpty, file == nil || file == "-" { try await confirmEmpty(name, client, output) }

@@ -46,8 +46,7 @@ struct ImagePrune: AsyncParsableCommand {
 struct PruneOptions: ParsableArguments {
     @Flag(help: "List the items that would be removed, without removing them.")
     var dryRun = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     /// What Docker needs to be told, and this one does anyway.
     @Flag(name: .shortAndLong, help: .hidden) var all = false
 
@@ -55,8 +54,7 @@ struct PruneOptions: ParsableArguments {
     func run(
         _ global: GlobalOptions, withVolumes: Bool, isWanted: (LeftoverView) -> Bool = { _ in true }
     ) async throws {
-        let output = try global.result()
-        let client = global.client()
+        let (client, output) = try global.connect()
         let found = try await client.call(SystemAPI.prunable, query: [("volumes", withVolumes ? "true" : nil)])
         var list = found.value
         list.items.removeAll { !isWanted($0) }

@@ -65,7 +65,7 @@ struct VolumeBackup: AsyncParsableCommand {
     var test = false
     @Option(help: ArgumentHelp("Delete all backups of deleted or replaced data.", valueName: "id"))
     var deleteData: String?
-    @Flag(name: [.customShort("y"), .long], help: "Delete them without asking for confirmation.")
+    @Flag(name: .yes, help: "Delete them without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Targets and schedules") var regular: RegularBackup
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
@@ -74,8 +74,7 @@ struct VolumeBackup: AsyncParsableCommand {
 
     func run() async throws {
         let given = try volume.required("volume")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let name = try await VolumeName.resolve(given, client, output.terminal)
         if let deleteData { return try await delete(deleteData, of: name, client, output) }
         if test { return try await prove(name, output) }
@@ -142,7 +141,7 @@ struct VolumeBackup: AsyncParsableCommand {
         }
         let from = file ?? VolumeRestoreRequest.latest
         let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)
-        try await BackupNow(volume: name, client: global.client(namespace: scope.namespace), output: output)
+        try await BackupNow(volume: name, client: global.client(scope), output: output)
             .test(request)
     }
 

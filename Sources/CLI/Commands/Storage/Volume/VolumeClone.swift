@@ -31,13 +31,12 @@ struct VolumeClone: AsyncParsableCommand {
 
     func run() async throws {
         let name = try await VolumeName.resolve(
-            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
+            try volume.required("volume"), global.client(scope), Terminal.current)
         guard let new else {
             throw CLIError.usage(
                 "no name specified for the new volume", hint: "run `hivemind volume clone \(name) NEW`")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let pause = VolumePause(client: client, terminal: output.terminal, volume: name)
         let (users, size) = try await pause.look()
         if !stop, let app = users.first?.text {

@@ -32,8 +32,7 @@ struct VolumeCreate: AsyncParsableCommand {
                 "cannot create a volume for an NFS export; mount the export directly in the app",
                 hint: "hivemind app deploy NAME --image IMAGE --mount \(flag)")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         try await EachOf.run(names) { name in
             let reply = try await client.send(VolumeAPI.put, name)
             let view: Answer<VolumeView> = try client.decode(reply)

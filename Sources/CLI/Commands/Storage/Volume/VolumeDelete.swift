@@ -12,16 +12,14 @@ struct VolumeDelete: AsyncParsableCommand {
         discussion: "Example:\n  hivemind volume delete data --yes", aliases: ["rm"])
 
     @OptionGroup var volumes: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
-    var yes = false
+    @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let names = try volumes.required("volume")
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         // A volume that does not exist is an error before the question.
         if !yes, output.terminal.canAsk, names.count == 1 {
             _ = try await client.call(VolumeAPI.get, names[0])

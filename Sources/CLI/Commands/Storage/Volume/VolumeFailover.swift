@@ -22,7 +22,7 @@ struct VolumeFailover: AsyncParsableCommand {
             """)
 
     @OptionGroup var volume: NameArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @Flag(help: "Do not wait for the failover to finish.") var noWait: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -30,8 +30,7 @@ struct VolumeFailover: AsyncParsableCommand {
 
     func run() async throws {
         let given: String = try volume.required("volume")
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let name: String = try await VolumeName.resolve(given, client, output.terminal)
         var before: StandbyView = try await client.call(StandbyAPI.get, name).value
         let names: String = EachOf.list(before.group)

@@ -26,8 +26,7 @@ struct VolumePutFile: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let source: String = output.terminal.absolutePath(file)
         var info = stat()
         guard stat(source, &info) == 0, info.st_mode & S_IFMT == S_IFREG else {
@@ -52,13 +51,12 @@ struct VolumeDeleteFile: AsyncParsableCommand {
 
     @Argument(help: "Name of the volume.") var name: String
     @Argument(help: "Path of the file, relative to the volume's root.") var path: String
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
+    @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let volume: String = try await VolumeName.resolve(name, client, output.terminal)
         try output.terminal.confirm("delete `\(path.printable)` in volume `\(volume)`", yes: yes)
         let reply: APIReply = try await client.send(VolumeAPI.deleteFile, volume, query: [("path", path)])

@@ -30,7 +30,7 @@ struct VolumeImport: AsyncParsableCommand {
     var node: String?
     @Flag(help: "Stop the volume's apps during the import, then start them again.")
     var stop = false
-    @Flag(name: [.customShort("y"), .long], help: "Replace the files without asking for confirmation.")
+    @Flag(name: .yes, help: "Replace the files without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -43,13 +43,13 @@ struct VolumeImport: AsyncParsableCommand {
             throw CLIError.usage(
                 "no directory or tar file specified", hint: "run `hivemind volume import \(given) DIRECTORY`")
         }
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let terminal = output.terminal
         let path = source == "-" ? nil : terminal.absolutePath(source)
         var info = stat()
         let isDirectory = path.map { stat($0, &info) == 0 && info.st_mode & S_IFMT == S_IFDIR } ?? false
         if let path, !isDirectory { try TarFile.check(path, as: source) }
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let name = try await VolumeName.resolve(given, client, terminal)
         let level = await client.featureLevel() ?? .newest
         let before = try await VolumeName.view(name, client)?.value

@@ -21,12 +21,12 @@ package struct VolumeInfo: AsyncParsableCommand {
 
     package func run() async throws {
         let names = try volumes.required("volume")
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         try await EachOf.show(names, output) { try await show($0, output) }
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let name = try await VolumeName.resolve(name, client, output.terminal)
         let view = try await client.call(VolumeAPI.get, name, query: read.query)
         let volume = view.value

@@ -25,8 +25,7 @@ struct VolumeList: WatchableVerb {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func show() async throws {
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         // Names are those of services in the words of `docker compose`, else of volumes.
         let named = output.terminal.project == nil ? part.services : []
         let use = named.isEmpty ? try await part.use(client, output.terminal) : nil

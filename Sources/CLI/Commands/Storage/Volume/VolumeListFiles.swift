@@ -27,10 +27,9 @@ struct VolumeListFiles: AsyncParsableCommand {
 
     func run() async throws {
         let name = try await VolumeName.resolve(
-            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
-        let output = try global.result(namespace: scope.namespace)
-        let answer = try await global.client(namespace: scope.namespace).call(
-            VolumeAPI.files, name, query: [("path", path)])
+            try volume.required("volume"), global.client(scope), Terminal.current)
+        let output = try global.result(scope)
+        let answer = try await global.client(scope).call(VolumeAPI.files, name, query: [("path", path)])
         let view = answer.value
         var table = Table(["NAME", "KIND", Table.Column("SIZE", right: true), "CHANGED"])
         table.rows = view.items.map { file in

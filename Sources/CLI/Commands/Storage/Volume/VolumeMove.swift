@@ -38,12 +38,11 @@ package struct VolumeMove: AsyncParsableCommand {
 
     package func run() async throws {
         let name = try await VolumeName.resolve(
-            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
+            try volume.required("volume"), global.client(scope), Terminal.current)
         guard to == nil || !cancel else {
             throw CLIError.usage("cannot use --to with --cancel", hint: "use only one of them")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         var view: Answer<VolumeMoveView>
         if let to {
             // Sizes are measured first, which takes a while where there are many files.

@@ -23,7 +23,7 @@ struct VolumePrune: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let namespace: String? = global.client(namespace: scope.namespace).namespace
+        let namespace: String? = global.client(scope).namespace
         try await prune.run(global, withVolumes: true) { item in
             item.kind == .volume && (namespace == nil || item.namespace == namespace)
         }

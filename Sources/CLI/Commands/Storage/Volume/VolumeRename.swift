@@ -31,9 +31,8 @@ struct VolumeRename: AsyncParsableCommand {
             throw CLIError.usage(
                 "no new name specified for the volume", hint: "run `hivemind volume rename \(name) NEW`")
         }
-        let output = try global.result(namespace: scope.namespace)
-        let answer = try await global.client(namespace: scope.namespace).call(
-            VolumeAPI.rename, name, body: RenameRequest(name: new))
+        let output = try global.result(scope)
+        let answer = try await global.client(scope).call(VolumeAPI.rename, name, body: RenameRequest(name: new))
         try output.show(json: answer.body, names: [new]) { _ in "volume `\(name)` renamed to `\(new)`\n" }
         let users = answer.value.usedBy.map { "`\($0)`" }.joined(separator: ", ")
         if name != new, !users.isEmpty {

@@ -43,7 +43,7 @@ struct VolumeRestore: AsyncParsableCommand {
     var empty = false
     @Flag(help: "Stop the volume's apps during the restore, then start them again.")
     var stop = false
-    @Flag(name: [.customShort("y"), .long], help: "Replace the files without asking for confirmation.")
+    @Flag(name: .yes, help: "Replace the files without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -56,10 +56,10 @@ struct VolumeRestore: AsyncParsableCommand {
     func run() async throws {
         let given = try volume.required("volume")
         let request = try request(given)
-        let output = try global.result(namespace: scope.namespace)
+        let output = try global.result(scope)
         let terminal = output.terminal
         if let file, file != "-" { try TarFile.check(terminal.absolutePath(file), as: file) }
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(scope)
         let name = try await VolumeName.resolve(given, client, terminal)
         let before = try await settledView(name, client, terminal)
         let outcome: VolumeRestoreOutcome?

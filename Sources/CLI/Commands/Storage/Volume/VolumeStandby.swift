@@ -49,8 +49,7 @@ struct VolumeStandby: AsyncParsableCommand {
     func run() async throws {
         let given: String = try volume.required("volume")
         _ = try changed(StandbyRule())
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
+        let (client, output) = try global.connect(scope)
         let name: String = try await VolumeName.resolve(given, client, output.terminal)
         var present: Answer<StandbyView>?
         do { present = try await client.call(StandbyAPI.get, name, query: read.query) } catch let error as CLIError
