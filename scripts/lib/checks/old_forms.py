@@ -101,6 +101,13 @@ FORMS: list[OldForm] = [
         "let client = global.client(namespace: scope.namespace)",
         folder="Sources/CLI/Commands/",
     ),
+    OldForm(
+        r"EachOf\.run\(names\) \{ name in\s+let reply = try await client\.send\(\w+\.delete, name\b",
+        "delete objects by name with Deletion",
+        "try await EachOf.run(names) { name in\n let reply = try await client.send(SecretAPI.delete, name)",
+        folder="Sources/CLI/Commands/",
+        exceptions={"Cluster/Node/NodeRemove.swift": "it warns of lost data, and says `remove` instead of `delete`"},
+    ),
     #
     # Loops and queues.
     OldForm(

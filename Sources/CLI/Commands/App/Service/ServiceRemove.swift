@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -23,14 +22,9 @@ struct ServiceRemove: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let names = try services.required("service")
-        let (client, output) = try global.connect(scope)
-        let kind = names.count == 1 ? "external service" : "external services"
-        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(ExternalServiceAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "external service `\(name)` deleted\n" }
-        }
-        output.next("service ls")
+        let deletion = try Deletion(of: services.required("service"), "external service", global, scope)
+        try deletion.confirm(yes: yes)
+        try await deletion.send(ExternalServiceAPI.delete)
+        deletion.output.next("service ls")
     }
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -18,18 +17,10 @@ struct CronDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let names = try crons.required("schedule")
-        let (client, output) = try global.connect(scope)
-        if !yes, output.terminal.canAsk, names.count == 1 {
-            _ = try await client.call(CronAPI.get, names[0])
-        }
-        let kind = names.count == 1 ? "schedule" : "schedules"
-        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(CronAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` deleted\n" }
-            try await OpenRuns.tell(of: name, client, output)
-        }
-        output.next("cron ls")
+        let deletion = try Deletion(of: crons.required("schedule"), "schedule", global, scope)
+        try await deletion.lookUp(CronAPI.get, yes: yes)
+        try deletion.confirm(yes: yes)
+        try await deletion.send(CronAPI.delete) { try await OpenRuns.tell(of: $0, deletion.client, deletion.output) }
+        deletion.output.next("cron ls")
     }
 }

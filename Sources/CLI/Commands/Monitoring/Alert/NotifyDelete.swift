@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -19,12 +18,8 @@ struct NotifyDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let names = try targets.required("target")
-        let (client, output) = try global.connect()
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(NotifyAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "notification target `\(name)` deleted\n" }
-        }
-        output.next("notify ls")
+        let deletion = try Deletion(of: targets.required("target"), "notification target", global)
+        try await deletion.send(NotifyAPI.delete)
+        deletion.output.next("notify ls")
     }
 }

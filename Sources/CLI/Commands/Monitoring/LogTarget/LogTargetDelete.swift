@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -19,12 +18,8 @@ struct LogTargetDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let names = try targets.required("log target")
-        let (client, output) = try global.connect()
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(LogTargetAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "log target `\(name)` deleted\n" }
-        }
-        output.next("log-target ls")
+        let deletion = try Deletion(of: targets.required("log target"), "log target", global)
+        try await deletion.send(LogTargetAPI.delete)
+        deletion.output.next("log-target ls")
     }
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -24,14 +23,9 @@ struct NetworkPolicyDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let names = try policies.required("policy")
-        let (client, output) = try global.connect(scope)
-        let kind = names.count == 1 ? "network policy" : "network policies"
-        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(NetworkPolicyAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "network policy `\(name)` deleted\n" }
-        }
-        output.next("network policy matrix")
+        let deletion = try Deletion(of: policies.required("policy"), "network policy", global, scope)
+        try deletion.confirm(yes: yes, plural: "network policies")
+        try await deletion.send(NetworkPolicyAPI.delete)
+        deletion.output.next("network policy matrix")
     }
 }

@@ -161,14 +161,9 @@ struct PolicyDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
-        let output: Output = try global.result()
-        let names: [String] = try policies.required("policy")
-        try output.terminal.confirm(
-            "delete \(names.count == 1 ? "policy" : "policies") \(EachOf.list(names))", yes: yes)
-        try await EachOf.run(names) { name in
-            let reply: APIReply = try await global.client().send(AdmissionAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "policy `\(name)` deleted\n" }
-        }
+        let deletion = try Deletion(of: policies.required("policy"), "policy", global)
+        try deletion.confirm(yes: yes, plural: "policies")
+        try await deletion.send(AdmissionAPI.delete)
     }
 }
 

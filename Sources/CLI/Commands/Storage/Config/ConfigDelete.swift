@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -22,15 +21,10 @@ struct ConfigDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let names = try configs.required("config")
-        let (client, output) = try global.connect(scope)
-        let kind = names.count == 1 ? "config" : "configs"
-        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
+        let deletion = try Deletion(of: configs.required("config"), "config", global, scope)
+        try deletion.confirm(yes: yes)
         let headers = ifVersion.map { ["If-Match": "\"\($0)\""] } ?? [:]
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(ConfigAPI.delete, name, headers: headers)
-            try output.show(json: reply.body, names: [name]) { _ in "config `\(name)` deleted\n" }
-        }
-        output.next("config ls")
+        try await deletion.send(ConfigAPI.delete, headers: headers)
+        deletion.output.next("config ls")
     }
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -18,18 +17,10 @@ struct SecretDelete: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let names = try secrets.required("secret")
-        let (client, output) = try global.connect(scope)
-        // One that does not exist is an error before the question.
-        if !yes, output.terminal.canAsk, names.count == 1 {
-            _ = try await client.call(SecretAPI.get, names[0])
-        }
-        let kind = names.count == 1 ? "secret" : "secrets"
-        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(SecretAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` deleted\n" }
-        }
-        output.next("secret ls")
+        let deletion = try Deletion(of: secrets.required("secret"), "secret", global, scope)
+        try await deletion.lookUp(SecretAPI.get, yes: yes)
+        try deletion.confirm(yes: yes)
+        try await deletion.send(SecretAPI.delete)
+        deletion.output.next("secret ls")
     }
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
@@ -19,18 +18,10 @@ struct VolumeDelete: AsyncParsableCommand {
 
     func run() async throws {
         let names = try volumes.required("volume")
-        let (client, output) = try global.connect(scope)
-        // A volume that does not exist is an error before the question.
-        if !yes, output.terminal.canAsk, names.count == 1 {
-            _ = try await client.call(VolumeAPI.get, names[0])
-        }
-        let all = EachOf.list(names)
-        try output.terminal.confirm(
-            names.count == 1 ? "delete volume \(all) and its data" : "delete volumes \(all) and their data", yes: yes)
-        try await EachOf.run(names) { name in
-            let reply = try await client.send(VolumeAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "volume `\(name)` deleted\n" }
-        }
-        output.next("volume ls")
+        let deletion = try Deletion(of: names, "volume", global, scope)
+        try await deletion.lookUp(VolumeAPI.get, yes: yes)
+        try deletion.confirm(yes: yes, suffix: names.count == 1 ? " and its data" : " and their data")
+        try await deletion.send(VolumeAPI.delete)
+        deletion.output.next("volume ls")
     }
 }
