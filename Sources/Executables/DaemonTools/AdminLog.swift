@@ -55,12 +55,12 @@ enum AdminLog {
         block.add(
             "Terms",
             Table(
-                [.init("TERM", right: true), .init("FROM", right: true)],
+                [.right("TERM"), .right("FROM")],
                 report.terms.map { [Cell($0.term), Cell($0.index)] }))
         block.add(
             "Memberships",
             Table(
-                [.init("FROM", right: true), "VOTERS", "LEARNERS", "REMOVED"],
+                [.right("FROM"), "VOTERS", "LEARNERS", "REMOVED"],
                 report.memberships.map { [Cell($0.index), list($0.voters), list($0.learners), list($0.removed)] }))
         block.add("Records", records(report))
         return block
@@ -68,7 +68,7 @@ enum AdminLog {
 
     private static func segments(_ report: LogReport) -> Table {
         Table(
-            ["FILE", "STATE", .init("ENTRIES", right: true), "INDEXES", "TERMS", .init("USED", right: true)],
+            ["FILE", "STATE", .right("ENTRIES"), "INDEXES", "TERMS", .right("USED")],
             report.segments.map { segment in
                 [
                     Cell(segment.file),
@@ -83,8 +83,8 @@ enum AdminLog {
     private static func records(_ report: LogReport) -> Table {
         Table(
             [
-                .init("SEGMENT", right: true), .init("BYTE", right: true), .init("SIZE", right: true), "KIND",
-                .init("TERM", right: true), "INDEXES", "ALSO",
+                .right("SEGMENT"), .right("BYTE"), .right("SIZE"), "KIND",
+                .right("TERM"), "INDEXES", "ALSO",
             ],
             report.records.map { record in
                 var also: [String] = []

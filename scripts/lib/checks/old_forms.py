@@ -108,6 +108,12 @@ FORMS: list[OldForm] = [
         folder="Sources/CLI/Commands/",
         exceptions={"Cluster/Node/NodeRemove.swift": "it warns of lost data, and says `remove` instead of `delete`"},
     ),
+    OldForm(
+        r"\? \.standardInput : \.file\(\w+\)",
+        "use InputSource(argument:)",
+        "file.isEmpty ? .standardInput : .file(file)",
+        folder="Sources/CLI/Commands/",
+    ),
     #
     # Loops and queues.
     OldForm(

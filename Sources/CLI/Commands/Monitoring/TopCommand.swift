@@ -178,15 +178,15 @@ enum ProcessColumn: String, CaseIterable {
 
     var column: Table.Column {
         switch self {
-        case .pid: Table.Column("PID", right: true)
-        case .cpid: Table.Column("INSIDE", right: true)
-        case .ppid: Table.Column("PARENT", right: true)
+        case .pid: .right("PID")
+        case .cpid: .right("INSIDE")
+        case .ppid: .right("PARENT")
         case .user: "USER"
         case .stat: "STATE"
-        case .nlwp: Table.Column("THREADS", right: true)
-        case .etime: Table.Column("AGE", right: true)
-        case .time: Table.Column("CPU TIME", right: true)
-        case .rss: Table.Column("MEMORY", right: true)
+        case .nlwp: .right("THREADS")
+        case .etime: .right("AGE")
+        case .time: .right("CPU TIME")
+        case .rss: .right("MEMORY")
         case .args: "COMMAND"
         }
     }

@@ -18,7 +18,7 @@ struct ManifestFiles {
         for name in names {
             let path: String = terminal.absolutePath(name)
             guard name != "-", LocalFiles.real.kind(path) == .directory else {
-                let source: InputSource = name == "-" ? .standardInput : .file(name)
+                let source = InputSource(argument: name)
                 found += try Self.parse(try terminal.readFile(source), name: source.name)
                 continue
             }

@@ -38,7 +38,7 @@ package enum ModelText {
 
     package static func files(_ files: [WeightsFile]) -> Table {
         Table(
-            ["FILE", Table.Column("SIZE", right: true), .wide("DIGEST")],
+            ["FILE", .right("SIZE"), .wide("DIGEST")],
             files.map { [Cell($0.path), Cell(Format.bytes($0.sizeBytes)), Cell($0.digest)] })
     }
 

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
-internal import APIModel
 package import ArgumentParser
 package import CommandSupport
 package import Console
@@ -21,25 +19,6 @@ package struct AppRestart: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let terminal = Terminal.current
-        let started = terminal.elapsed()
-        let words = try apps.requiredOrLocal(terminal)
-        let (client, output) = try global.connect(scope)
-        let given = try await AppWords.resolve(words, .restart, client, terminal)
-        if let parts = try part.parts(given) {
-            let life = ServiceLife(client: client, output: output, action: .restart)
-            return try await life.run(parts, wait: wait, started: started)
-        }
-        let known = given.count > 1 ? try await KnownApps(given, client) : nil
-        let names = known?.names ?? given
-        var answers: [Answer<AppView>] = []
-        try await DryRun.each(names) { name in
-            answers.append(try await client.call(AppAPI.restart, name))
-        }
-        for (name, answer) in zip(names, answers) {
-            let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "restart")
-            try await outcome.finish(answer, wait: wait, started: started)
-        }
-        try known?.end()
+        try await AppLauncher(apps: apps, part: part, wait: wait, global: global, scope: scope).run(.restart)
     }
 }

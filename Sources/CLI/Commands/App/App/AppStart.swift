@@ -29,25 +29,37 @@ package struct AppStart: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
+        try await AppLauncher(apps: apps, part: part, wait: wait, global: global, scope: scope).run(.start)
+    }
+}
+
+/// Runs `app start` and `app restart`.
+struct AppLauncher {
+    var apps: AppNamesArgument
+    var part: ServiceChoice
+    var wait: WaitOptions
+    var global: GlobalOptions
+    var scope: NamespaceOption
+
+    func run(_ action: ServiceAction) async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let words = try apps.requiredOrLocal(terminal)
         let (client, output) = try global.connect(scope)
-        let given = try await AppWords.resolve(words, .start, client, terminal)
+        let given = try await AppWords.resolve(words, action == .start ? .start : .restart, client, terminal)
         if let parts = try part.parts(given) {
-            let life = ServiceLife(client: client, output: output, action: .start)
+            let life = ServiceLife(client: client, output: output, action: action)
             return try await life.run(parts, wait: wait, started: started)
         }
         let known = given.count > 1 ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
         try await DryRun.each(names) { name in
-            let action = await ServiceAction.starting(name, client)
-            answers.append(
-                try await client.call(AppAPI.endpoint(for: action), name))
+            let needed = action == .start ? await ServiceAction.starting(name, client) : action
+            answers.append(try await client.call(AppAPI.endpoint(for: needed), name))
         }
         for (name, answer) in zip(names, answers) {
-            let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "start")
+            let outcome = RolloutOutcome(client: client, output: output, app: name, verb: action.rawValue)
             try await outcome.finish(answer, wait: wait, started: started)
         }
         try known?.end()

@@ -18,8 +18,7 @@ enum ExternalServiceText {
 
     static func table(_ services: [ExternalServiceView], now: Timestamp) -> Table {
         // Released wording: scripts may select columns by their heading.
-        var table = Table(["NAME", .wide("NAMESPACE"), "LEADS TO", "FOUND BY", "AGE"])
-        table.columns[1].isWide = !AppText.spansNamespaces(services.map(\.namespace))
+        var table = Table(["NAME", .namespace(services.map(\.namespace)), "LEADS TO", "FOUND BY", "AGE"])
         table.rows = services.map { service in
             [
                 Cell(service.name), Cell(service.namespace), Cell(service.external), Cell(service.hostname),

@@ -92,7 +92,7 @@ struct SourceSet: AsyncParsableCommand {
         func text(_ file: String?) throws -> String? {
             guard let file, !file.isEmpty else { return file }
             return String(
-                decoding: try watch.output.terminal.readFile(file == "-" ? .standardInput : .file(file)), as: UTF8.self)
+                decoding: try watch.output.terminal.readFile(InputSource(argument: file)), as: UTF8.self)
         }
         func list(_ values: [String]) -> [String]? { values.isEmpty ? nil : values.filter { !$0.isEmpty } }
         var body = SourceSettings(git: git)

@@ -6,8 +6,9 @@ internal import Model
 
 enum SourceText {
     static func table(_ sources: [SourceView]) -> Table {
-        var table = Table(["APP", "NAMESPACE", "STATE", "BRANCH", "COMMIT", "PREVIEWS", "REPOSITORY"])
-        table.columns[1].isWide = !AppText.spansNamespaces(sources.map(\.namespace))
+        var table = Table([
+            "APP", .namespace(sources.map(\.namespace)), "STATE", "BRANCH", "COMMIT", "PREVIEWS", "REPOSITORY",
+        ])
         table.rows = sources.map { (source: SourceView) -> [Cell] in
             let previews: Int = source.previews.count { $0.state != .expired }
             return [

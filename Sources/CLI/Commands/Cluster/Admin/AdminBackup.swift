@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import Glibc
 internal import Model
@@ -65,10 +66,7 @@ struct StateExport: ParsableArguments {
             return output.note("backed up cluster `\(report.clusterId)` at Raft index \(report.index)")
         }
         let path = terminal.absolutePath(file)
-        guard force || access(path, F_OK) != 0 else {
-            throw CLIError(
-                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
-        }
+        guard force || access(path, F_OK) != 0 else { throw CLIError.fileExists(path) }
         let report = try await terminal.wait(interrupted: "the backup was interrupted", hint: "run the command again") {
             try await save(to: path)
         }

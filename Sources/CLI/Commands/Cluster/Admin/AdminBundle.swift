@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import Glibc
 internal import Model
@@ -35,10 +36,7 @@ struct AdminBundle: AsyncParsableCommand {
         let isHere = try global.isSocket(terminal)
         let time = terminal.now().description.filter(\.isNumber).prefix(14)
         let path = terminal.absolutePath(file ?? "hivemind-\(time).tar.gz")
-        guard force || access(path, F_OK) != 0 else {
-            throw CLIError(
-                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
-        }
+        guard force || access(path, F_OK) != 0 else { throw CLIError.fileExists(path) }
         // Of all namespaces.
         let client = Terminal.client(transport: global.client().transport, namespace: nil)
         var bundle = SupportBundle()

@@ -91,6 +91,6 @@ struct ClusterBackupReport {
                 Cell(word + (piece.reason.map { ": \($0.message)" } ?? ""), paint),
             ]
         }
-        return Table(["KIND", "NAME", .init("SIZE", right: true), "AGE", "STATUS"], rows)
+        return Table(["KIND", "NAME", .right("SIZE"), "AGE", "STATUS"], rows)
     }
 }

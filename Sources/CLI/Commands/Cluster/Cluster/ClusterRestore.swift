@@ -173,7 +173,7 @@ struct ClusterRestore: AsyncParsableCommand {
     private static func read(_ name: String, from file: String, _ terminal: Terminal, isMultiline: Bool) throws
         -> Secret
     {
-        let source: InputSource = file == "-" ? .standardInput : .file(file)
+        let source = InputSource(argument: file)
         let bytes: [UInt8] = try terminal.readSecret(name, from: source, isMultiline: isMultiline)
         guard bytes.count <= inputBytesMax else {
             throw CLIError.usage("\(source.name) is too large for a recovery code or keys", hint: "check the path")

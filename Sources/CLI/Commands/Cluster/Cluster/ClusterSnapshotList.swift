@@ -26,8 +26,7 @@ struct ClusterSnapshotList: WatchableVerb {
         let now = output.terminal.now()
         let table = Table(
             [
-                "NAME", "KIND", .init("INDEX", right: true), .init("TERM", right: true), .init("SIZE", right: true),
-                "AGE",
+                "NAME", "KIND", .right("INDEX"), .right("TERM"), .right("SIZE"), "AGE",
                 .wide("SHA256"), "PATH",
             ],
             list.value.items.map { snapshot in

@@ -85,8 +85,7 @@ struct ClusterStatus: AsyncParsableCommand {
     private static func members(_ cluster: ClusterView) -> Table {
         Table(
             [
-                "NAME", .wide("ID"), "ROLE", "ADDRESS", .init("MATCH", right: true), .init("LAG", right: true),
-                "LAST CONTACT",
+                "NAME", .wide("ID"), "ROLE", "ADDRESS", .right("MATCH"), .right("LAG"), "LAST CONTACT",
             ],
             cluster.members.map { member in
                 let isLeader = member.name == cluster.leader

@@ -10,8 +10,9 @@ enum CronText {
     private static let timesShown: Int = 3
 
     static func table(_ crons: [CronView], now: Timestamp) -> Table {
-        var table = Table(["NAME", .wide("NAMESPACE"), "SCHEDULE", "ZONE", "NEXT", "LAST", "RESULT", "IMAGE"])
-        table.columns[1].isWide = !AppText.spansNamespaces(crons.map(\.namespace))
+        var table = Table([
+            "NAME", .namespace(crons.map(\.namespace)), "SCHEDULE", "ZONE", "NEXT", "LAST", "RESULT", "IMAGE",
+        ])
         table.rows = crons.map { cron in
             [
                 Cell(cron.name), Cell(cron.namespace), Cell(cron.schedule), Cell(cron.zone),

@@ -61,7 +61,7 @@ struct MailOptions: ParsableArguments {
         var text: String
         if passwordFile != nil || !terminal.isInputTTY {
             let file = passwordFile ?? "-"
-            let source: InputSource = file == "-" ? .standardInput : .file(file)
+            let source = InputSource(argument: file)
             text = try TextFile.text(try terminal.readSecret("password", from: source), name: source.name)
             while let last = text.last, last.isNewline { text.removeLast() }
         } else {

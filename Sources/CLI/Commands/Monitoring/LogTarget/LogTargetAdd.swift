@@ -104,7 +104,7 @@ struct LogTargetAdd: AsyncParsableCommand {
     private func lines(_ name: String, from path: String, _ terminal: Terminal, isMultiline: Bool = false) throws
         -> [String]
     {
-        let source: InputSource = path == "-" ? .standardInput : .file(path)
+        let source = InputSource(argument: path)
         let bytes = try terminal.readSecret(name, from: source, isMultiline: isMultiline)
         return try TextFile.text(bytes, name: source.name)
             .split(whereSeparator: \.isNewline).map { $0.trimmingSpaces() }.filter { !$0.isEmpty }

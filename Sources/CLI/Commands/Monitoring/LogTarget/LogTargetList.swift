@@ -28,9 +28,8 @@ struct LogTargetList: WatchableVerb {
         let now = output.terminal.now()
         try output.show(json: targets.body, names: items.map(\.name)) { style in
             var table = Table([
-                "NAME", "KIND", "HOST", "NODE", "LAST SENT", Table.Column("SENT", right: true),
-                Table.Column("LAG", right: true), Table.Column("LOST", right: true),
-                Table.Column("REFUSED", right: true),
+                "NAME", "KIND", "HOST", "NODE", "LAST SENT", .right("SENT"), .right("LAG"), .right("LOST"),
+                .right("REFUSED"),
             ])
             for item in items {
                 let source: String = item.traces ? " traces" : item.audit == true ? " audit" : ""

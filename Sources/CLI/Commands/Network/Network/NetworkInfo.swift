@@ -38,7 +38,7 @@ struct NetworkInfo: AsyncParsableCommand {
         block.add(
             "nodes",
             Table(
-                ["NAME", "ADDRESS", "SUBNET", .init("USED", right: true)],
+                ["NAME", "ADDRESS", "SUBNET", .right("USED")],
                 network.nodes.map {
                     [Cell($0.name), Cell($0.address), Cell($0.subnet.description), Cell($0.used)]
                 }))

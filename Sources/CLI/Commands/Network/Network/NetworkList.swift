@@ -18,7 +18,7 @@ struct NetworkList: WatchableVerb {
         let output = try global.result()
         let networks = try await global.client().call(NetworkAPI.list, query: read.query)
         let table = Table(
-            ["NAME", "KIND", "SUBNET", .init("USED", right: true), .init("NODES", right: true), "ENCRYPTION"],
+            ["NAME", "KIND", "SUBNET", .right("USED"), .right("NODES"), "ENCRYPTION"],
             networks.value.items.map { network in
                 [
                     Cell(network.name), Cell(network.kind), Cell(network.subnet.description), Cell(network.used),

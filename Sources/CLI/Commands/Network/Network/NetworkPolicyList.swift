@@ -52,8 +52,7 @@ struct NetworkPolicyListCommand: WatchableVerb {
     }
 
     private static func table(_ items: [NetworkPolicyView], now: Timestamp) -> Table {
-        var table = Table(["NAME", .wide("NAMESPACE"), "GUARDS", "SERVICES", "LETS IN", "AGE"])
-        table.columns[1].isWide = !AppText.spansNamespaces(items.map(\.namespace))
+        var table = Table(["NAME", .namespace(items.map(\.namespace)), "GUARDS", "SERVICES", "LETS IN", "AGE"])
         table.rows = items.map { policy in
             [
                 Cell(policy.name), Cell(policy.namespace), Cell(policy.to),
@@ -65,8 +64,7 @@ struct NetworkPolicyListCommand: WatchableVerb {
     }
 
     private static func table(_ items: [EgressPolicyView], now: Timestamp) -> Table {
-        var table = Table(["NAME", .wide("NAMESPACE"), "LIMITS", "SERVICES", "TO", "AGE"])
-        table.columns[1].isWide = !AppText.spansNamespaces(items.map(\.namespace))
+        var table = Table(["NAME", .namespace(items.map(\.namespace)), "LIMITS", "SERVICES", "TO", "AGE"])
         table.rows = items.map { policy in
             [
                 Cell(policy.name), Cell(policy.namespace), Cell(policy.from),

@@ -36,11 +36,10 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
     private static func table(_ items: [NetworkMatrixView.Item]) -> Table {
         let isLimited = items.contains { $0.limitedBy != nil }
         var titles: [Table.Column] = [
-            .wide("NAMESPACE"), "SERVICE", "CALLED BY", "CLIENTS OUTSIDE", "OTHERS REFUSED BY",
+            .namespace(items.map(\.namespace)), "SERVICE", "CALLED BY", "CLIENTS OUTSIDE", "OTHERS REFUSED BY",
         ]
         if isLimited { titles += ["CALLS", "LIMITED BY"] }
         var table = Table(titles)
-        table.columns[0].isWide = !AppText.spansNamespaces(items.map(\.namespace))
         table.rows = items.map { item in
             let cells = [
                 Cell(item.namespace), Cell("\(item.app)/\(item.service)"), Cell(names(item.callers, item)),

@@ -30,10 +30,9 @@ struct RouteList: WatchableVerb {
         let now = output.terminal.now()
         let traffic = output.format == .wide && !items.isEmpty ? try await traffic(client, output) : [:]
         var table = Table([
-            "ADDRESS", .wide("NAMESPACE"), "LEADS TO", "STATE", .wide("LIMITS"), .wide("REQUESTS"), .wide("ERRORS"),
-            .wide("ANSWERS IN"), "CERTIFICATE", "AGE",
+            "ADDRESS", .namespace(items.map(\.namespace)), "LEADS TO", "STATE", .wide("LIMITS"), .wide("REQUESTS"),
+            .wide("ERRORS"), .wide("ANSWERS IN"), "CERTIFICATE", "AGE",
         ])
-        table.columns[1].isWide = !AppText.spansNamespaces(items.map(\.namespace))
         table.rows = items.map { route in
             let traffic = traffic[route.address.description]
             return [

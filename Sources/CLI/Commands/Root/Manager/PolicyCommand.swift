@@ -93,7 +93,7 @@ struct PolicyApply: AsyncParsableCommand {
     }
 
     private func read(_ terminal: Terminal) throws -> [AdmissionPolicy] {
-        let source: InputSource = file == "-" ? .standardInput : .file(file)
+        let source = InputSource(argument: file)
         var policies: [AdmissionPolicy] = try PolicyFile.read(try terminal.readFile(source), file: source.name)
         guard let namespace else { return policies }
         for index in policies.indices {

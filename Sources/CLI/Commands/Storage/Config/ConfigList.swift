@@ -20,8 +20,7 @@ struct ConfigList: WatchableVerb {
     func show() async throws {
         let output = try global.result(scope)
         let configs = try await global.client(scope).call(ConfigAPI.list, query: [("prefix", prefix)] + read.query)
-        var table = Table(["NAME", .wide("NAMESPACE"), "VERSION", .init("SIZE", right: true)])
-        table.columns[1].isWide = !AppText.spansNamespaces(configs.value.items.map(\.namespace))
+        var table = Table(["NAME", .namespace(configs.value.items.map(\.namespace)), "VERSION", .right("SIZE")])
         table.rows = configs.value.items.map { config in
             [
                 Cell(config.name), Cell(config.namespace), Cell(config.version),

@@ -91,7 +91,7 @@ struct ConfigSet: AsyncParsableCommand {
             guard value == nil else {
                 throw CLIError.usage("cannot use both a value and --file", hint: "use only one of them")
             }
-            return (name, try text(file == "-" ? .standardInput : .file(file), terminal))
+            return (name, try text(InputSource(argument: file), terminal))
         }
         if let value, value != "-" { return (name, value) }
         guard value == "-" || !terminal.isInputTTY else {

@@ -95,8 +95,7 @@ struct DatabaseExport: AsyncParsableCommand {
                 "cannot write binary data to a terminal", hint: "specify a file, or redirect the output")
         }
         guard force || file == "-" || access(terminal.absolutePath(file), F_OK) != 0 else {
-            throw CLIError(
-                .conflict, "`\(file)` already exists", hint: "specify another file, or add --force to overwrite it")
+            throw CLIError.fileExists(file)
         }
         let program: DumpProgram = try await DumpProgram(
             name, connection.global.client(scope), terminal)

@@ -30,7 +30,7 @@ struct ImageHistory: AsyncParsableCommand {
 
     static func table(_ steps: [ImageDetails.Step], now: Timestamp) -> Table {
         Table(
-            ["AGE", .init("SIZE", right: true), "CREATED BY"],
+            ["AGE", .right("SIZE"), "CREATED BY"],
             steps.map { step in
                 let words = step.createdBy.split(whereSeparator: \.isWhitespace).joined(separator: " ")
                 return [

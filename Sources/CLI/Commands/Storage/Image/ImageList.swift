@@ -36,7 +36,7 @@ package struct ImageList: WatchableVerb {
     package static func table(_ images: [ImageSummary], now: Timestamp, isWide: Bool) -> Table {
         // A daemon of 0.1.0 does not say whose they are.
         let isNamed = images.contains { $0.node != nil }
-        var columns: [Table.Column] = ["NAME", "DIGEST", .init("SIZE", right: true), "AGE"]
+        var columns: [Table.Column] = ["NAME", "DIGEST", .right("SIZE"), "AGE"]
         if isNamed { columns.append("NODE") }
         let hasOwners = images.contains { $0.namespace != nil }
         if hasOwners { columns.append("NAMESPACE") }

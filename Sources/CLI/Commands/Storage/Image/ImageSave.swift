@@ -39,10 +39,7 @@ struct ImageSave: AsyncParsableCommand {
                 "cannot write an archive to a terminal", hint: "specify a file with -o, or redirect the output")
         }
         let path = terminal.absolutePath(output)
-        guard force || output == "-" || access(path, F_OK) != 0 else {
-            throw CLIError(
-                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
-        }
+        guard force || output == "-" || access(path, F_OK) != 0 else { throw CLIError.fileExists(path) }
         let client = owner.client(connection.global)
         let write = terminal.writeData
         var target: NewFile?

@@ -84,9 +84,8 @@ struct ModelInfo: WatchableVerb {
     /// Whether the files fit on the disk of each, and the weights into its GPUs.
     private static func nodes(_ view: HubModelView) -> Table {
         var table = Table([
-            "NODE", Table.Column("FREE", right: true), Table.Column("COMING", right: true),
-            Table.Column("DISK", right: true), "ROOM", Table.Column("GPUS", right: true),
-            Table.Column("GPU MEMORY", right: true), "FITS",
+            "NODE", .right("FREE"), .right("COMING"), .right("DISK"), "ROOM", .right("GPUS"), .right("GPU MEMORY"),
+            "FITS",
         ])
         for node in view.nodes {
             let coming = Cell(Format.bytes(node.comingBytes ?? 0))

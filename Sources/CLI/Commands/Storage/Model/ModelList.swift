@@ -21,10 +21,9 @@ struct ModelList: WatchableVerb {
         let found = try await global.client(scope).call(WeightsAPI.list, query: read.query)
         let (models, now) = (found.value.items, output.terminal.now())
         var table = Table([
-            "NAME", .wide("NAMESPACE"), "MODEL", .wide("COMMIT"), Table.Column("SIZE", right: true), "STATE", "NODES",
+            "NAME", .namespace(models.map(\.namespace)), "MODEL", .wide("COMMIT"), .right("SIZE"), "STATE", "NODES",
             "USED BY", "AGE",
         ])
-        table.columns[1].isWide = !AppText.spansNamespaces(models.map(\.namespace))
         table.rows = models.map { model in
             [
                 Cell(model.name), Cell(model.namespace), Cell(model.model), Cell(String(model.commit.prefix(12))),

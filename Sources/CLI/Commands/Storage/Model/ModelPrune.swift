@@ -29,7 +29,7 @@ struct ModelPrune: AsyncParsableCommand {
         let found = try await client.call(WeightsAPI.list)
         let unused = found.value.items.filter(Self.isUnused)
         let table = Table(
-            ["NAME", "MODEL", Table.Column("SIZE", right: true), "STATE", "NODES"],
+            ["NAME", "MODEL", .right("SIZE"), "STATE", "NODES"],
             unused.map { model in
                 [
                     Cell(model.name), Cell(model.model), Cell(Format.bytes(model.sizeBytes)), ModelText.state(model),

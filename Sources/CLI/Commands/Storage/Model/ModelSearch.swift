@@ -46,8 +46,7 @@ struct ModelSearch: AsyncParsableCommand {
         let models = found.value.items
         let table = Table(
             [
-                "MODEL", "TASK", Table.Column("DOWNLOADS", right: true), Table.Column("LIKES", right: true), "ACCESS",
-                "RUNTIMES",
+                "MODEL", "TASK", .right("DOWNLOADS"), .right("LIKES"), "ACCESS", "RUNTIMES",
             ],
             models.map { model in
                 [

@@ -16,7 +16,7 @@ struct ModelServeFileOption: ParsableArguments {
     var file: String
 
     func read(_ terminal: Terminal) throws -> ModelServeFile {
-        let source: InputSource = file == "-" ? .standardInput : .file(file)
+        let source = InputSource(argument: file)
         let bytes = try terminal.readFile(source)
         do throws(ComposeError) { return try ModelServeFile(bytes, file: source.name) } catch {
             throw CLIError.faults(error)

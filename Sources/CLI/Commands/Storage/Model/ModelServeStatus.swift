@@ -82,7 +82,7 @@ struct ModelServeStatus: WatchableVerb {
         let apps = try await client.call(AppAPI.list)
         let rows: [ServedModelView] = try await Self.models(among: apps.value.items, client)
         let table = Table(
-            ["MODEL", "RUNTIME", .init("VERSION", right: true), "STATE", "READY", "ADDRESS", "WHY"],
+            ["MODEL", "RUNTIME", .right("VERSION"), "STATE", "READY", "ADDRESS", "WHY"],
             rows.map { row in
                 [
                     Cell(row.key), Cell(row.runtime), Cell(row.version), Cell(row.state, row.paint), Cell(row.count),

@@ -22,9 +22,8 @@ struct ModelUsage: WatchableVerb {
         let rooms = found.value.items
         let table = Table(
             [
-                "NODE", Table.Column("MODELS", right: true), Table.Column("SIZE", right: true),
-                Table.Column("UNUSED", right: true), Table.Column("COMING", right: true),
-                Table.Column("FREE", right: true), Table.Column("DISK", right: true),
+                "NODE", .right("MODELS"), .right("SIZE"), .right("UNUSED"), .right("COMING"), .right("FREE"),
+                .right("DISK"),
             ],
             rooms.map { room in
                 [

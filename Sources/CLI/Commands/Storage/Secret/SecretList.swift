@@ -20,8 +20,7 @@ struct SecretList: WatchableVerb {
         let secrets = try await global.client(scope).call(SecretAPI.list, query: read.query)
         let items = secrets.value.items
         let now = output.terminal.now()
-        var table = Table(["NAME", .wide("NAMESPACE"), "VERSION", "AGE", "USED BY", .wide("SOURCE")])
-        table.columns[1].isWide = !AppText.spansNamespaces(items.map(\.namespace))
+        var table = Table(["NAME", .namespace(items.map(\.namespace)), "VERSION", "AGE", "USED BY", .wide("SOURCE")])
         table.columns[5].isWide = items.allSatisfy { $0.source == nil }
         table.rows = items.map { secret in
             [

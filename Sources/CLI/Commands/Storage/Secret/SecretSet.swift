@@ -116,7 +116,7 @@ struct SecretSet: AsyncParsableCommand {
         if file != nil || !terminal.isInputTTY {
             let file = file ?? "-"
             return try terminal.readFile(
-                file == "-" ? .standardInput : .file(file), for: "a secret", bytesMax: Validation.secretBytesMax)
+                InputSource(argument: file), for: "a secret", bytesMax: Validation.secretBytesMax)
         }
         return Array(try terminal.promptForSecret("secret `\(name.printable)`").utf8)
     }

@@ -24,8 +24,7 @@ struct SystemDiskUse: AsyncParsableCommand {
         let disks = try await global.client().call(SystemAPI.diskUsage)
         try output.show(json: disks.body, names: disks.value.items.map(\.node)) { style in
             var table = Table([
-                "NODE", "KIND", Table.Column("COUNT", right: true), Table.Column("SIZE", right: true),
-                Table.Column("UNUSED", right: true), Table.Column("ITS SIZE", right: true),
+                "NODE", "KIND", .right("COUNT"), .right("SIZE"), .right("UNUSED"), .right("ITS SIZE"),
             ])
             for disk in disks.value.items {
                 let parts = [

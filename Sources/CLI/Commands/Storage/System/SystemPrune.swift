@@ -99,7 +99,7 @@ struct PruneOptions: ParsableArguments {
 
     private static func table(_ items: [LeftoverView]) -> Table {
         Table(
-            ["KIND", "NODE", Table.Column("SIZE", right: true), "NAME", "NOTE"],
+            ["KIND", "NODE", .right("SIZE"), "NAME", "NOTE"],
             items.map { item in
                 let isOfDefault = item.namespace ?? ObjectKey.defaultNamespace == ObjectKey.defaultNamespace
                 return [

@@ -113,10 +113,7 @@ struct VolumeBackup: AsyncParsableCommand {
                 "cannot write a tar stream to a terminal", hint: "specify a file, or redirect the output")
         }
         let path = terminal.absolutePath(file)
-        guard force || file == "-" || access(path, F_OK) != 0 else {
-            throw CLIError(
-                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
-        }
+        guard force || file == "-" || access(path, F_OK) != 0 else { throw CLIError.fileExists(path) }
         let pause = VolumePause(client: client, terminal: terminal, volume: name)
         let users = try await pause.look().running
         let done: Copied? = try await pause.without(stop ? users : [], transfersFiles: true) { [freeze] in

@@ -41,11 +41,12 @@ struct VolumeList: WatchableVerb {
         let now = output.terminal.now()
         let items = volumes.value.items
         let users = output.format.isForPrograms ? items.map(\.usedBy) : try await VolumeUsers.names(of: items, client)
-        var table = Table(["NAME", .wide("NAMESPACE"), "DRIVER", "NODE", "USED BY", "AGE", .wide("PATH")])
+        var table = Table([
+            "NAME", .namespace(volumes.value.items.map(\.namespace)), "DRIVER", "NODE", "USED BY", "AGE", .wide("PATH"),
+        ])
         let hasStandbys: Bool = items.contains { $0.standby != nil }
         if hasStandbys { table.columns.append("STANDBY") }
-        if size { table.columns.append(Table.Column("SIZE", right: true)) }
-        table.columns[1].isWide = !AppText.spansNamespaces(volumes.value.items.map(\.namespace))
+        if size { table.columns.append(.right("SIZE")) }
         table.rows = zip(items, users).map { volume, users in
             var cells = [
                 Cell(volume.name), Cell(volume.namespace), Cell(volume.driver), Cell(volume.node),

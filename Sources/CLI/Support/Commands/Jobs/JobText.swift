@@ -11,8 +11,7 @@ package enum JobText {
     private static let barColumns = 20
 
     package static func table(_ jobs: [JobView], now: Timestamp) -> Table {
-        var table = Table(["ID", .wide("NAMESPACE"), "STATE", "AGE", "TOOK", "EXIT", "COPIES", "REASON"])
-        table.columns[1].isWide = !AppText.spansNamespaces(jobs.map(\.namespace))
+        var table = Table(["ID", .namespace(jobs.map(\.namespace)), "STATE", "AGE", "TOOK", "EXIT", "COPIES", "REASON"])
         table.rows = jobs.map { job in
             [
                 Cell(job.id), Cell(job.namespace), .state(job.state.rawValue),

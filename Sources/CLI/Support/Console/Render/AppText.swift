@@ -76,10 +76,9 @@ package enum AppText {
 
     package static func apps(_ apps: [AppView], now: Timestamp) -> Table {
         var table = Table([
-            "NAME", .wide("NAMESPACE"), "STATUS", "REPLICAS", .wide("RELEASE"), "IMAGE", .wide("ADDRESS"), "PORTS",
-            "AGE", .wide("REASON"),
+            "NAME", .namespace(apps.map(\.namespace)), "STATUS", "REPLICAS", .wide("RELEASE"), "IMAGE",
+            .wide("ADDRESS"), "PORTS", "AGE", .wide("REASON"),
         ])
-        table.columns[1].isWide = !spansNamespaces(apps.map(\.namespace))
         table.rows = apps.map { app in
             [
                 Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(replicas(of: app)),
@@ -113,10 +112,10 @@ package enum AppText {
 
     package static func tasks(_ tasks: [TaskView], unplaced: [TaskListView.Unplaced] = [], now: Timestamp) -> Table {
         var table = Table([
-            "ID", .wide("NAMESPACE"), "APP", "SERVICE", .wide("REPLICA"), "NODE", "STATE", "ADDRESS", "RESTARTS",
-            "AGE", .wide("RELEASE"), .wide("PID"), .wide("EXIT"), .wide("CONTAINER"), .wide("IMAGE"), "REASON",
+            "ID", .namespace(tasks.map(\.namespace) + unplaced.map(\.namespace)), "APP", "SERVICE", .wide("REPLICA"),
+            "NODE", "STATE", "ADDRESS", "RESTARTS", "AGE", .wide("RELEASE"), .wide("PID"), .wide("EXIT"),
+            .wide("CONTAINER"), .wide("IMAGE"), "REASON",
         ])
-        table.columns[1].isWide = !spansNamespaces(tasks.map(\.namespace) + unplaced.map(\.namespace))
         table.rows = tasks.map { task in
             [
                 Cell(task.id.raw), Cell(task.namespace), Cell(task.app), Cell(task.service),
@@ -146,10 +145,9 @@ package enum AppText {
 
     package static func services(_ services: [ServiceView]) -> Table {
         var table = Table([
-            "NAME", .wide("NAMESPACE"), "APP", "REPLICAS", "IMAGE", "MODE", "ADDRESS", "PORTS", .wide("ENDPOINTS"),
-            .wide("DIGEST"), .wide("REASON"),
+            "NAME", .namespace(services.map(\.namespace)), "APP", "REPLICAS", "IMAGE", "MODE", "ADDRESS", "PORTS",
+            .wide("ENDPOINTS"), .wide("DIGEST"), .wide("REASON"),
         ])
-        table.columns[1].isWide = !spansNamespaces(services.map(\.namespace))
         table.rows = services.map { service in
             [
                 Cell(service.name), Cell(service.namespace), Cell(service.app), Format.replicas(replicas(of: service)),
@@ -237,10 +235,5 @@ package enum AppText {
         block.add("docker socket", spec.options?.dockerSocket.map { "\($0.target) (\($0.access.rawValue))" })
         block.add("health", spec.health.map { Format.health($0) })
         for (name, value) in spec.labels.sorted(by: { $0.key < $1.key }) { block.add("label", "\(name)=\(value)") }
-    }
-
-    /// Whether the column of namespaces is worth showing: there is another one than the default.
-    package static func spansNamespaces(_ names: [String]) -> Bool {
-        names.contains { $0 != ObjectKey.defaultNamespace }
     }
 }

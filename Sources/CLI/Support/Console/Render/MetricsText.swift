@@ -40,10 +40,9 @@ package struct MetricsText {
 
     package var table: Table {
         var table = Table([
-            .wide("NAMESPACE"), "OF", .wide("TASK"), .wide("NODE"), "WHAT", Table.Column("LAST", right: true),
-            Table.Column("MEAN", right: true), Table.Column("MOST", right: true), "CHART",
+            .namespace(series.compactMap { $0.labels["namespace"] }), "OF", .wide("TASK"), .wide("NODE"), "WHAT",
+            .right("LAST"), .right("MEAN"), .right("MOST"), "CHART",
         ])
-        table.columns[0].isWide = !AppText.spansNamespaces(series.compactMap { $0.labels["namespace"] })
         table.rows = series.map { one in
             let name = one.labels[Self.nameLabel] ?? "", values = one.values
             func cell(_ value: Double?) -> Cell { Cell(value.map { Self.text($0, of: name) }) }

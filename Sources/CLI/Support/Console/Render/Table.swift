@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import Model
 
 /// Meaning of a cell, shown as a colour on a terminal.
 package enum Paint: String, Sendable {
@@ -75,6 +76,12 @@ package struct Table: Sendable {
 
         package init(stringLiteral value: String) { self.init(value) }
         package static func wide(_ title: String) -> Self { Self(title, wide: true) }
+        package static func right(_ title: String, wide: Bool = false) -> Self { Self(title, wide: wide, right: true) }
+
+        /// Appears only with `-o wide` if all rows are in the default namespace.
+        package static func namespace(_ namespaces: [String]) -> Self {
+            Self("NAMESPACE", wide: namespaces.allSatisfy { $0 == ObjectKey.defaultNamespace })
+        }
     }
 
     package var columns: [Column]

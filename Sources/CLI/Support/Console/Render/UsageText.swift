@@ -7,12 +7,10 @@ internal import Model
 package enum UsageText {
     package static func tasks(_ tasks: [TaskStatsView]) -> Table {
         var table = Table([
-            .wide("TASK"), .wide("NAMESPACE"), "NAME", "NODE", .right("CPU %"), .right("MEMORY"), .right("LIMIT"),
-            .right("MEM %"), .right("PEAK", wide: true), .right("PIDS"), .right("THREADS", wide: true),
-            .right("NET IN"),
-            .right("NET OUT"), .right("READ"), .right("WRITTEN"),
+            .wide("TASK"), .namespace(tasks.map(\.namespace)), "NAME", "NODE", .right("CPU %"), .right("MEMORY"),
+            .right("LIMIT"), .right("MEM %"), .right("PEAK", wide: true), .right("PIDS"), .right("THREADS", wide: true),
+            .right("NET IN"), .right("NET OUT"), .right("READ"), .right("WRITTEN"),
         ])
-        table.columns[1].isWide = !AppText.spansNamespaces(tasks.map(\.namespace))
         table.rows = tasks.sorted(by: isBefore).map { task in
             [
                 Cell(task.task.raw), Cell(task.namespace), Cell(name(task)), Cell(task.node),
@@ -28,10 +26,10 @@ package enum UsageText {
 
     package static func sums(_ sums: [UsageSum]) -> Table {
         var table = Table([
-            "NAMESPACE", Table.Column(sums.first?.app == nil ? "NODE" : "APP"), .right("TASKS"), .right("CPU %"),
-            .right("MEMORY"), .right("PIDS"), .right("NET IN"), .right("NET OUT"), .right("READ"), .right("WRITTEN"),
+            .namespace(sums.compactMap(\.namespace)), Table.Column(sums.first?.app == nil ? "NODE" : "APP"),
+            .right("TASKS"), .right("CPU %"), .right("MEMORY"), .right("PIDS"), .right("NET IN"), .right("NET OUT"),
+            .right("READ"), .right("WRITTEN"),
         ])
-        table.columns[0].isWide = !AppText.spansNamespaces(sums.compactMap(\.namespace))
         table.rows = sums.map { sum in
             [
                 Cell(sum.namespace), Cell(sum.app ?? sum.node), Cell(sum.tasks), Cell(percent(sum.cpuPercent)),
@@ -65,8 +63,4 @@ package enum UsageText {
 
     /// `0.3`, `104.5`
     package static func percent(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
-}
-
-extension Table.Column {
-    fileprivate static func right(_ title: String, wide: Bool = false) -> Self { Self(title, wide: wide, right: true) }
 }

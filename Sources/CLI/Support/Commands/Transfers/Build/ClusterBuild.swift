@@ -78,7 +78,7 @@ struct ClusterBuild {
     }
 
     private func text(at path: String) -> String? {
-        (try? terminal.readFile(path == "-" ? .standardInput : .file(path))).map { String(decoding: $0, as: UTF8.self) }
+        (try? terminal.readFile(InputSource(argument: path))).map { String(decoding: $0, as: UTF8.self) }
     }
 
     private func ignoreText(in directory: String, dockerfile: String?) -> String {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
+package import APIClient
 package import Console
 internal import Glibc
 
@@ -27,5 +27,12 @@ package enum ExportFile {
             try await produce { try target.write($0) }
             try target.finish()
         }
+    }
+}
+
+extension CLIError {
+    /// The error of a verb that overwrites a file only with `--force`.
+    package static func fileExists(_ path: String) -> Self {
+        Self(.conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
     }
 }
