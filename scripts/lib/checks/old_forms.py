@@ -83,7 +83,7 @@ FORMS: list[OldForm] = [
         },
     ),
     OldForm(
-        r": (?:Bool|Void)\? = try await [\w.]*untilInterrupted",
+        r"untilInterrupted\(\{[^\n]*\}\) else \{\s*throw|: (?:Bool|Void)\? = try await [\w.]*untilInterrupted",
         "use Terminal.wait(interrupted:hint:) if Ctrl-C is an error",
         "let isDone: Bool? = try await terminal.untilInterrupted {",
         folder="Sources/CLI/",

@@ -113,8 +113,8 @@ struct ChartArguments: ParsableArguments {
             defaults: reuse == .valuesAndDefaults ? previous?.content.allValues : nil,
             reused: reuse == .nothing ? nil : previous?.content.values, previous: previous?.documents ?? [],
             defined: try await cluster.definitions(), stored: { try await cluster.stored(besides: release.objects) })
-        guard let rendered = try await terminal.untilInterrupted({ try await renderer.render(terminal) }) else {
-            throw CLIError(.interrupted, "interrupted; nothing was changed")
+        let rendered = try await terminal.wait(interrupted: "interrupted; nothing was changed") {
+            try await renderer.render(terminal)
         }
         var content: HelmContent = try await keepingSecrets(rendered, previous, keepsSecrets, cluster)
         // Values and the results of `lookup` can add anything to a manifest, so their author's limits stay with them.
