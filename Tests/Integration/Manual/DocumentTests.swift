@@ -75,8 +75,8 @@ extension BlackBox {
         ])
         func `every command of the document works`(path: String) async throws {
             let following = Self.following[path] ?? []
-            // They make many releases, and each would be watched for ten seconds.
-            try await withTestDaemon("docs", following.isEmpty ? [] : ["--min-healthy", "1s"]) { daemon in
+            // By default, each release must stay healthy for ten seconds.
+            try await withTestDaemon("docs", ["--min-healthy", "1s"]) { daemon in
                 // The reader stands in the repository; files the commands make do not belong there.
                 let folder = daemon.directory.file("reader")
                 try await Shell.run(["mkdir", folder]).checked()
@@ -138,7 +138,7 @@ extension BlackBox {
             let remove = try Document("docs/how-to/uninstall.md")
             try #require(
                 !why.script.isEmpty && !well.script.isEmpty && !check.script.isEmpty && remove.blocks.count == 2)
-            try await withNode("docs") { daemon, registry in
+            try await withNode("docs", minHealthy: "10s") { daemon, registry in
                 let folder = daemon.directory.file("reader")
                 try await Shell.run(["mkdir", folder]).checked()
                 for name in ["scripts", "packaging"] {

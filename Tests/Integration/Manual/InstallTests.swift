@@ -48,7 +48,7 @@ extension BlackBox {
                 try await Shell.run(["ln", "-s", "\(prefix)/lib/hivemind", "\(folder)/scripts"]).checked()
                 let script = try Document("docs/tutorials/first-app.md").script
                 try #require(script.contains("hivemind app deploy"))
-                try await withTestDaemon("docs", program: "\(prefix)/bin/hivemind") { daemon in
+                try await withTestDaemon("docs", ["--min-healthy", "1s"], program: "\(prefix)/bin/hivemind") { daemon in
                     let output = try await Shell.run(
                         daemon.node.prefix + [
                             "bash", "-euxo", "pipefail", "-c", "PATH=\(prefix)/bin:$PATH\n" + script,

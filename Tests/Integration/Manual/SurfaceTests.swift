@@ -104,7 +104,7 @@ extension BlackBox {
         }
 
         @Test func `configs are written with compare and set and survive a crash`() async throws {
-            try await withTestDaemon("configs") { daemon in
+            try await withTestDaemon("configs", ["--min-healthy", "100ms"]) { daemon in
                 func put(_ data: String, _ headers: [String: String] = [:]) async throws -> TestDaemon.Reply {
                     try await daemon.api("PUT", "/v1/configs/app", body: "{\"data\": \"\(data)\"}", headers: headers)
                 }

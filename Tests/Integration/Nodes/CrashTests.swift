@@ -15,7 +15,7 @@ extension BlackBox {
             let rounds = Host.environment("ROUNDS").flatMap { Int($0) } ?? 15
             let seed = random.seed
             print("crash test: SEED=\(seed) ROUNDS=\(rounds)")
-            try await withNode("crash") { daemon, registry in
+            try await withNode("crash", minHealthy: "10s") { daemon, registry in
                 let images = [try await registry.push(.hello, tag: "1.0"), try await registry.push(.hello, tag: "1.1")]
                 for image in images { try await daemon.cli("image", "pull", image).checked() }
                 let clean = try await daemon.footprint()

@@ -99,7 +99,7 @@ extension BlackBox {
         }
 
         @Test func `changing the image replaces tasks one by one and no request fails`() async throws {
-            try await withNode("update") { daemon, registry in
+            try await withNode("update", minHealthy: "10s") { daemon, registry in
                 let flags = helloFlags
                 let (old, new) = (
                     try await registry.push(.hello, tag: "1.0"), try await registry.push(.hello, tag: "1.1")
@@ -158,7 +158,7 @@ extension BlackBox {
         }
 
         @Test func `scale and restart do what they say and delete leaves nothing`() async throws {
-            try await withNode("life") { daemon, registry in
+            try await withNode("life", minHealthy: "10s") { daemon, registry in
                 let image = try await registry.push(.hello)
                 // Bring the image here first: it may stay, what an app makes of it may not.
                 try await daemon.cli("image", "pull", image).checked()

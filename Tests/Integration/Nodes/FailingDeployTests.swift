@@ -8,7 +8,7 @@ extension BlackBox {
         func `a deploy that cannot succeed ends in bounded time with its cause, and the update of an app goes back`()
             async throws
         {
-            try await withNode("failing") { daemon, registry in
+            try await withNode("failing", minHealthy: "10s") { daemon, registry in
                 let crash = try await registry.push(.crash)
                 let hello = try await registry.push(.hello)
                 let clean = try await daemon.footprint()

@@ -11,7 +11,7 @@ extension BlackBox {
 
         @Test func `what does not answer gets no traffic: in an update, in scaling, and when it freezes`() async throws
         {
-            try await withNode("health") { daemon, registry in
+            try await withNode("health", minHealthy: "10s") { daemon, registry in
                 let image = try await registry.push(.hello)
                 let deploy = ["app", "deploy", "hello", "--image", image, "--port", "8080:8080"]
                 try await daemon.cli(deploy).checked()
@@ -78,7 +78,7 @@ extension BlackBox {
         @Test func `a container goes on with its files, and what an image calls a volume outlives its app`()
             async throws
         {
-            try await withNode("files") { daemon, registry in
+            try await withNode("files", minHealthy: "10s") { daemon, registry in
                 let image = try await registry.push(.owner)
                 let deployed = try await daemon.cli("app", "deploy", "db", "--image", image).checked()
                 #expect(deployed.stderr.contains("`/data` is stored in volume `db-data`"), "\(deployed)")

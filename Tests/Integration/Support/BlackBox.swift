@@ -13,11 +13,12 @@ enum BlackBox {
     static let helloFlags = ["--replicas", "3", "--volume", "hello-data:/data", "--port", "8080:8080"]
 
     /// A daemon with a registry next to it.
+    /// - Parameter minHealthy: how long a release must stay healthy. Tests of rollouts pass the daemon's default.
     static func withNode<Result>(
-        _ name: String, isolation: isolated (any Actor)? = #isolation,
+        _ name: String, minHealthy: String = "1s", isolation: isolated (any Actor)? = #isolation,
         _ body: (TestDaemon, TestRegistry) async throws -> Result
     ) async throws -> Result {
-        try await withTestDaemon(name) { daemon in
+        try await withTestDaemon(name, ["--min-healthy", minHealthy]) { daemon in
             let registry = try await TestRegistry(in: daemon.node, directory: daemon.directory)
             return try await body(daemon, registry)
         }

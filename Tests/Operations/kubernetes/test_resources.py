@@ -49,7 +49,7 @@ def start(test, node, *words):
 class Resources(NodeTest):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cls.enterClassContext(Cluster(1))
+        cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms"))
         cls.first = cls.nodes[0]
         eventually(lambda: cls.first.cli("resource", "define", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6")
 

@@ -42,7 +42,7 @@ class ModelViews(NodeTest):
         cls.hub = cls.enterClassContext(ModelHub())
         cls.hub.models["acme/markup"] = model({f"{MARKUP}.safetensors": b"m"}, task=MARKUP, license=MARKUP)
         cls.hub.models["acme/halves"] = model({"a.safetensors": b"a" * 4096, "b.safetensors": b"b" * 4096})
-        cls.nodes = cls.enterClassContext(Cluster(1))
+        cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms"))
         cls.first = cls.nodes[0]
         cls.first.api("PUT", "/v1/hub/settings", {"endpoint": cls.hub.url, "sync_interval": "off"})
         cls.page = cls.enterClassContext(Page(cls.first.directory))

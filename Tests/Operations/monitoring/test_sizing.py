@@ -10,7 +10,7 @@ from sizing import MIB, cgroup_limits, task_of, timeline
 
 class Sizing(NodeTest):
     def test_a_container_is_resized_in_place_and_keeps_its_size(self):
-        cluster = self.real_cluster(1)
+        cluster = self.real_cluster(1, "--min-healthy", "100ms")
         node = cluster[0]
         deploy = ["deploy", "web", "--image", cluster.import_image(), "--cpu", "0.2", "--memory", "32m"]
         deploy += ["--reserve-memory", "16m"]

@@ -22,7 +22,7 @@ class TracedNode(NodeTest):
     def setUpClass(cls):
         assert (TOOLS / "bin/python3").exists(), "run scripts/setup test"
         cls.net = cls.enterClassContext(Network())
-        cls.one = cls.net.node().start(wait=False)
+        cls.one = cls.net.node("--min-healthy", "100ms").start(wait=False)
         cls.file = cls.one.directory / "spans"
         cls.file.touch()
         cls.start_collector()

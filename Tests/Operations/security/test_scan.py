@@ -27,7 +27,7 @@ class Scans(NodeTest):
     @classmethod
     def setUpClass(cls):
         needs(scanners.TRIVY, "Trivy")
-        cls.nodes = cls.enterClassContext(Cluster(1, real=True))
+        cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms", real=True))
         cls.one = cls.nodes[0]
         databases = {f"db/{name}": content for name, content in scanners.database().items()}
         databases |= {f"old/{name}": content for name, content in scanners.database(days_old=30).items()}

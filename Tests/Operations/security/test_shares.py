@@ -8,7 +8,7 @@ from nodes import Cluster, NodeTest, eventually
 class SharedNode(NodeTest):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cls.enterClassContext(Cluster(1, real=True))
+        cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms", real=True))
         cls.one = cls.nodes[0]
         scanners.import_image(cls.one, "idle:1", scanners.busybox())
 

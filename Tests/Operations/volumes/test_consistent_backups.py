@@ -21,7 +21,7 @@ class ConsistentBackups(NodeTest):
     @classmethod
     def setUpClass(cls):
         cls.net = cls.enterClassContext(Network())
-        cls.home = cls.net.node().start()
+        cls.home = cls.net.node("--min-healthy", "100ms").start()
         cls.home.cli("image", "import", image_archive())
 
     def up(self, name, script, volumes):
