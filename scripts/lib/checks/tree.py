@@ -46,7 +46,7 @@ class Tree:
 
 
 def is_generated(path: str) -> bool:
-    return path.startswith("Sources/Runtime/ContainerdAPI/")
+    return path.startswith("Sources/Runtime/ContainerdAPI/") or path.endswith(".ld")
 
 
 def cache_directory() -> Path:
