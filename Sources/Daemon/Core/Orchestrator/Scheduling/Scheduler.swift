@@ -60,12 +60,12 @@ public struct Scheduler: Sendable {
     private(set) var loads: [Load]
     let positions: [NodeID: Int]
     /// Groups of nodes, per list of labels; made when first asked for.
-    private var levels: [[String]: [Level]] = [:]
+    var levels: [[String]: [Level]] = [:]
     /// Wanted tasks, per node.
     private(set) var running: [Generation: [Int: Int]]
     /// Where each volume lies; a volume without a node is bound by its first task.
     private(set) var volumes: [ObjectKey: NodeID]
-    private let moved: [ObjectKey: MovedVolume]
+    let moved: [ObjectKey: MovedVolume]
     /// Ports of nodes that tasks have for themselves, and of which service those are.
     private(set) var ports: [Ports]
     /// That can be reserved.
@@ -75,10 +75,10 @@ public struct Scheduler: Sendable {
     /// Those that are kept for somebody, of all nodes.
     let loans: [DeviceLoan]
     /// Read when a task comes to a node for the first time.
-    private var addresses: [Int: Addresses] = [:]
+    var addresses: [Int: Addresses] = [:]
     let now: Timestamp
     /// UDP, of every node of a cluster.
-    private let nodePorts: Set<UInt16>
+    let nodePorts: Set<UInt16>
 
     public init(
         nodes: [NodeRow], loads: [NodeID: Load] = [:], running: [Generation: [NodeID: Int]] = [:],
@@ -117,38 +117,6 @@ public struct Scheduler: Sendable {
         loans = picture.loans
         nodePorts = picture.nodePorts
         self.now = now
-    }
-
-    /// Nodes with the same values of some labels, among which tasks are spread.
-    struct Level: Sendable {
-        /// The group of each node, counted from 0.
-        var groups: [Int]
-        var count: Int
-    }
-
-    /// One level for the first label, one for the first two, and so on: a group lies within one of the level before.
-    mutating func groups(of labels: [String]) -> [Level] {
-        if let known = levels[labels] { return known }
-        var made: [Level] = []
-        var before = Array(repeating: 0, count: nodes.count)
-        for label in labels {
-            struct Member: Hashable {
-                var group: Int
-                /// Nodes without the label are alike.
-                var value: String?
-            }
-            var numbers: [Member: Int] = [:]
-            let groups = nodes.indices.map { position in
-                let member = Member(group: before[position], value: nodes[position].labels[label])
-                let number = numbers[member] ?? numbers.count
-                numbers[member] = number
-                return number
-            }
-            made.append(Level(groups: groups, count: numbers.count))
-            before = groups
-        }
-        levels[labels] = made
-        return made
     }
 
     /// A node as far as choosing goes.
@@ -221,70 +189,6 @@ public struct Scheduler: Sendable {
             }
         }
         return assigned
-    }
-
-    /// What each node says to one more task of `service`: nil where it fits. In the order of the nodes' names.
-    public func verdicts(on service: ServiceRow) -> [(node: NodeRow, reason: Reason?)] {
-        let want = Want(service)
-        return nodes.indices.map { (nodes[$0], refusal(of: $0, want)) }.sorted { $0.node.name < $1.node.name }
-    }
-
-    /// Why no node takes one more task of `service`, all nodes in one sentence; nil when one does.
-    public func refusal(of service: ServiceRow) -> Reason? {
-        var refusals: [Refusal] = []
-        for (node, reason) in verdicts(on: service) {
-            guard let reason else { return nil }
-            refusals.append(Refusal(node: node.id, name: node.name, reason: reason))
-        }
-        return PlacementRefusal.summary(refusals)
-    }
-
-    /// Whether a node takes one more task of `service`.
-    func hasRoom(for service: ServiceRow) -> Bool {
-        let want = Want(service)
-        return nodes.indices.contains { obstacle(of: $0, want) == nil }
-    }
-
-    /// Those of `nodes` that would take a task of `service` but for the processor, memory or devices they lack. What tasks of the
-    /// service have there counts as free: the next one follows it.
-    func full(for service: ServiceRow, among wanted: Set<NodeID>) -> Set<NodeID> {
-        let want = Want(service)
-        return wanted.filter { id in
-            guard let position = positions[id] else { return false }
-            switch obstacle(of: position, want) {
-            case .cpu, .memory: return true
-            case .devices: return lacksDevices(position, want)
-            default: return false
-            }
-        }
-    }
-
-    // MARK: - Choosing
-
-    /// How many tasks of a service each group of nodes has.
-    struct Crowd {
-        let levels: [Level]
-        private(set) var counts: [[Int]]
-
-        init(_ levels: [Level], _ running: [Int: Int]) {
-            self.levels = levels
-            counts = levels.map { Array(repeating: 0, count: $0.count) }
-            for (position, count) in running { add(position, count) }
-        }
-
-        mutating func add(_ position: Int, _ count: Int = 1) {
-            for level in levels.indices { counts[level][levels[level].groups[position]] += count }
-        }
-
-        /// Less than 0 where `one` is in a group with fewer, at the first level that tells them apart.
-        func difference(_ one: Int, _ other: Int) -> Int {
-            for level in levels.indices {
-                let groups = levels[level].groups
-                let difference = counts[level][groups[one]] - counts[level][groups[other]]
-                if difference != 0 { return difference }
-            }
-            return 0
-        }
     }
 
     /// Evenly over groups of nodes, then over nodes; then where most is left, then fewest tasks at all. First by id of equals.
@@ -361,254 +265,5 @@ public struct Scheduler: Sendable {
             bound = true
         }
         return bound
-    }
-
-    // MARK: - Which nodes fit
-
-    /// What a task of a service asks of its node, read once.
-    struct Want {
-        var key: Generation
-        /// Labels over whose values its tasks are spread, the most important one first.
-        var spread: [String]
-        var cpuMillis: Int
-        var memoryBytes: Int64
-        var volumes: [ObjectKey]
-        var constraints: [PlacementConstraint]
-        var architectures: [String]?
-        var tolerations: Set<String>
-        var maxPerNode: Int?
-        var ports: [HostPort]
-        var devices: [DeviceReservation]
-        var isGlobal: Bool
-
-        init(_ service: ServiceRow) {
-            key = Generation(app: service.app, service: service.name, number: service.generation)
-            cpuMillis = service.spec.totalResources.reservedCpuMillis ?? 0
-            memoryBytes = service.spec.totalResources.reservedMemoryBytes ?? 0
-            volumes = service.spec.mounts.compactMap { mount in
-                guard case .volume(let name) = mount.source else { return nil }
-                // Every node has its own.
-                if service.spec.isGlobal, ReplicaVolumes.isOwn(name) { return nil }
-                return ObjectKey(namespace: service.app.namespace, name: name)
-            }
-            constraints = (service.spec.placement?.constraints ?? []).compactMap { PlacementConstraint($0) }
-            architectures = service.spec.architectures
-            tolerations = Set(service.spec.placement?.tolerations ?? [])
-            let wanted = service.spec.placement?.spread ?? []
-            spread = wanted.contains(Placement.zoneLabel) ? wanted : wanted + [Placement.zoneLabel]
-            isGlobal = service.spec.isGlobal
-            ports = service.spec.hostPorts.map(HostPort.init)
-            devices = service.spec.resources.reservedDevices ?? []
-            maxPerNode = isGlobal ? 1 : service.spec.placement?.maxReplicasPerNode
-        }
-    }
-
-    /// What keeps a task away from a node. Words are made of it only where somebody reads them.
-    enum Obstacle: Hashable {
-        case suspect, down, cordoned, drained
-        case constraint(PlacementConstraint)
-        /// The images run only on these.
-        case architectures([String])
-        case taint(String)
-        case volume(ObjectKey, home: NodeID)
-        /// It is on its way to another node.
-        case movingVolume(ObjectKey)
-        case has(Int)
-        case port(HostPort, Generation)
-        /// The daemon listens there.
-        case ownPort(HostPort)
-        case cpu, memory
-        case devices(DeviceReservation)
-    }
-
-    /// The first thing that keeps a task away, in a fixed order: what people can change least comes first.
-    func obstacle(of position: Int, _ want: Want) -> Obstacle? {
-        let node = nodes[position]
-        switch node.liveness {
-        case .ready: break
-        case .suspect: return .suspect
-        case .down: return .down
-        }
-        // What came back with its volume runs there again, even where no others may.
-        if moved.isEmpty || !want.volumes.contains(where: { moved[$0]?.isBack ?? false }) {
-            switch node.availability {
-            case .active: break
-            case .cordoned: return .cordoned
-            case .drained: return .drained
-            }
-        }
-        if !want.constraints.isEmpty, let constraint = want.constraints.first(where: { !Self.holds($0, node) }) {
-            return .constraint(constraint)
-        }
-        if let only = want.architectures, !Self.runs(only, node) { return .architectures(only) }
-        if !node.taints.isEmpty, let taint = node.taints.first(where: { !want.tolerations.contains($0) }) {
-            return .taint(taint)
-        }
-        for volume in want.volumes {
-            if moved[volume]?.isHeld ?? false { return .movingVolume(volume) }
-            if let home = volumes[volume], home != node.id { return .volume(volume, home: home) }
-        }
-        if let most = want.maxPerNode, running[want.key]?[position] ?? 0 >= most { return .has(most) }
-        for port in want.ports {
-            if let owner = ports[position][port] { return .port(port, owner) }
-            if isOwn(port, of: node) { return .ownPort(port) }
-        }
-        if want.cpuMillis > 0, want.cpuMillis > node.cpuMillis - loads[position].cpuMillis { return .cpu }
-        if want.memoryBytes > 0, want.memoryBytes > node.memoryBytes - loads[position].memoryBytes { return .memory }
-        if !want.devices.isEmpty, let missing = choice(position, want).lack(among: want.devices) {
-            return .devices(missing)
-        }
-        return nil
-    }
-
-    /// Nodes reach one another there: traffic between them must never go to a container instead.
-    private func isOwn(_ port: HostPort, of node: NodeRow) -> Bool {
-        switch port.protocol {
-        case .tcp: [node.peerAddress, node.apiAddress].contains { $0.hasSuffix(":\(port.number)") }
-        case .udp: !node.peerAddress.isEmpty && nodePorts.contains(port.number)
-        }
-    }
-
-    func refusal(of position: Int, _ want: Want) -> Reason? {
-        guard let obstacle = obstacle(of: position, want) else { return nil }
-        let node = nodes[position], load = loads[position]
-        if let reason = loanReason(for: obstacle, of: position, want) { return reason }
-        switch obstacle {
-        case .suspect:
-            return Reason(.nodeDown, "is not responding", hint: "hivemind why node \(node.name)")
-        case .down:
-            return Reason(
-                .nodeDown, "is down",
-                hint: "start its daemon, or if the node is permanently lost: hivemind node rm \(node.name)")
-        case .cordoned: return Reason(.nodeCordoned, "is cordoned", hint: "hivemind node uncordon \(node.name)")
-        case .drained: return Reason(.nodeCordoned, "is drained", hint: "hivemind node uncordon \(node.name)")
-        case .constraint(let constraint) where constraint.isOfPlatform:
-            guard let platform = node.platform else {
-                return Reason(
-                    .constraintUnmet, "has not reported its platform yet, which constraint `\(constraint)` requires",
-                    hint: "start its daemon and wait a few seconds, then check: hivemind node info \(node.name)")
-            }
-            return Reason(
-                .constraintUnmet, "is \(platform) and does not meet constraint `\(constraint)`",
-                hint: "add a matching node, or deploy with another --constraint or `platform`")
-        case .constraint(let constraint):
-            let hint: String? =
-                if case .label(let label) = constraint.field, constraint.isEqual {
-                    "hivemind node label \(node.name) \(label)=\(constraint.value)"
-                } else if case .label(let label) = constraint.field {
-                    "hivemind node label \(node.name) \(label)-"
-                } else {
-                    "deploy with another --constraint"
-                }
-            return Reason(.constraintUnmet, "does not meet constraint `\(constraint)`", hint: hint)
-        case .architectures(let only):
-            let fact: String =
-                only.isEmpty
-                ? "the service's images have no architecture in common"
-                : "the service's images run only on \(only.joined(separator: ", "))"
-            return Reason(
-                .constraintUnmet, "is \(node.platform ?? ""), but \(fact)",
-                hint: "deploy images that include \(node.platform ?? ""), or add a matching node")
-        case .taint(let taint):
-            return Reason(
-                .nodeTainted, "has the taint `\(taint)`",
-                hint:
-                    "deploy with --toleration \(taint), or remove the taint: hivemind node taint \(node.name) "
-                    + "\(taint)-"
-            )
-        case .volume(let volume, let home):
-            let restore = VolumeRecovery.command("restore", volume, "--from latest")
-            guard let owner = positions[home].map({ nodes[$0] }) else {
-                var fact = "was on a node that was removed"
-                if home.isBeforeRestore { fact = "has no data since the cluster was restored" }
-                if home == .noData { fact = "has lost its data" }
-                return Reason(
-                    .volumeElsewhere, "volume `\(volume.name)` \(fact)", hint: restore, cause: .volumeLost,
-                    subject: volume.name)
-            }
-            return Reason(
-                .volumeElsewhere, "volume `\(volume.name)` is on node `\(owner.name)`",
-                hint: owner.liveness == .down
-                    ? "start node `\(owner.name)`, or restore the volume: \(restore)"
-                    : "hivemind why node \(owner.name)", cause: .volumeUnavailable, subject: volume.name)
-        case .movingVolume(let volume):
-            return Reason(
-                .volumeElsewhere, "volume `\(volume.name)` is being moved to another node",
-                hint: "run `hivemind volume move \(volume.name)` to see the progress", cause: .volumeUnavailable,
-                subject: volume.name)
-        case .has(let most):
-            if want.isGlobal { return Reason(.replicasPerNode, "already runs a task of this service") }
-            return Reason(
-                .replicasPerNode, "already runs \(plural(most, "replica")) of this service, the maximum per node",
-                hint: "raise --max-per-node, or add a node")
-        case .port(let port, let owner) where owner.app.namespace != want.key.app.namespace:
-            // Everyone in the namespace reads this reason.
-            return Reason(
-                .portInUse, "port \(port) is in use by an app of another namespace",
-                hint: "choose another port, or ask an admin which app uses it")
-        case .port(let port, let owner):
-            let isOwn = (owner.app, owner.service) == (want.key.app, want.key.service)
-            return Reason(
-                .portInUse,
-                "port \(port) is in use by "
-                    + (isOwn ? "another task of this service" : "service `\(owner.service)` of app `\(owner.app)`"),
-                hint: isOwn
-                    ? "add a node, or publish the port in ingress mode; a host port allows only one task per node"
-                    : "choose another port, or inspect that app: hivemind app info \(owner.app.name)")
-        case .ownPort(let port):
-            return Reason(.portInUse, "port \(port) is in use by the hivemind daemon", hint: "choose another port")
-        case .cpu:
-            return PlacementRefusal.cpu(want: want.cpuMillis, free: node.cpuMillis - load.cpuMillis, of: node.cpuMillis)
-        case .memory:
-            return PlacementRefusal.memory(
-                want: want.memoryBytes, free: node.memoryBytes - load.memoryBytes, of: node.memoryBytes)
-        case .devices(let missing): return choice(position, want).refusal(of: missing, in: want.key.app.namespace)
-        }
-    }
-
-    /// Why a node would not take a task of `service` if these volumes were there; nil when it would.
-    public func refusal(of service: ServiceRow, on node: NodeID, with volumes: Set<ObjectKey>) -> Reason? {
-        guard let position = positions[node] else { return Reason(.nodeLost, "is not part of the cluster") }
-        var want = Want(service)
-        want.volumes.removeAll { volumes.contains($0) }
-        return refusal(of: position, want)
-    }
-
-    /// Whether constraints, images and taints let tasks of `service` be on `node`, whatever its state and load.
-    public static func suits(_ service: ServiceSpec, _ node: NodeRow) -> Bool {
-        if let only = service.architectures, !runs(only, node) { return false }
-        let tolerations = service.placement?.tolerations ?? []
-        return (service.placement?.constraints ?? []).compactMap { PlacementConstraint($0) }
-            .allSatisfy { holds($0, node) } && node.taints.allSatisfy { tolerations.contains($0) }
-    }
-
-    /// A node that has not reported its platform yet gets the benefit of the doubt, so a new cluster starts without delay.
-    private static func runs(_ architectures: [String], _ node: NodeRow) -> Bool {
-        node.platform.map { architectures.contains(NodePlatform.architecture(of: $0)) } ?? true
-    }
-
-    private static func holds(_ constraint: PlacementConstraint, _ node: NodeRow) -> Bool {
-        if constraint.isOfPlatform, node.platform == nil { return false }
-        let value = constraint.value
-        let equal =
-            switch constraint.field {
-            case .id: node.id.raw == value
-            case .hostname: node.name == value
-            case .os: node.platform?.hasPrefix("\(value)/") == true
-            case .architecture: node.platform?.hasSuffix("/\(value)") == true
-            case .role:
-                // Compose files know two kinds of nodes.
-                node.role.rawValue == value || value == (node.role == .voter ? "manager" : "worker")
-            case .label(let label): node.labels[label] == value
-            }
-        return equal == constraint.isEqual
-    }
-
-    private func exhausted(_ node: NodeRow) -> Reason {
-        Reason(
-            .addressExhausted,
-            "all \(AddressPool.containerOffsets(of: node.subnet).count) container addresses are in use",
-            hint: "wait \(AddressPool.restMilliseconds / 1000) s for released addresses to become available, or "
-                + "scale down an app")
     }
 }
