@@ -89,7 +89,7 @@ coverage: ## Run the unit tests in an instrumented build; print coverage by modu
 	@scripts/setup build
 	@scripts/coverage
 
-protos: ## Generate the containerd client from its .proto files
+protos: ## Generate the messages and methods of containerd from its .proto files
 	@scripts/setup protos
 	@scripts/generate-protos
 

@@ -63,15 +63,13 @@ let targets: [Target] = [
     module("Store", "State", [.optimized], uses: "RaftLog Crypto GRDB"),
 
     // Effects on one machine.
-    module(
-        "ContainerdAPI", "Runtime/ContainerdAPI", [.generated], data: "protos",
-        uses: "GRPCCore GRPCProtobuf SwiftProtobuf"),
+    module("ContainerdAPI", "Runtime/ContainerdAPI", [.generated], data: "protos", uses: "GRPCCore SwiftProtobuf"),
     module("TaskInspection", "Runtime/TaskInspection", uses: "Model"),
     module("Workers", "Runtime/Workers", uses: "Model Programs"),
     module(
         "ContainerRuntime", "Runtime/ContainerRuntime", [.loose],
         uses: "Archive CSeccomp ContainerdAPI HTTPClient TaskInspection Workers Crypto GRPCCore "
-            + "GRPCNIOTransportHTTP2 Logging NIOCore SwiftProtobuf Yams"),
+            + "GRPCNIOTransportHTTP2 GRPCProtobuf Logging NIOCore SwiftProtobuf Yams"),
     module("ContainerNetwork", "Network", uses: "CNetlink CNftables Model Programs"),
     module("Volumes", "Volumes", uses: "Model Programs"),
     module("Discovery", "Discovery", [.optimized, .loose], uses: "Model Programs NIOCore NIOPosix"),

@@ -17,20 +17,18 @@ struct ContainerdTests {
     func `four hundred calls in a row and 120 streams do not end or block the connection`() async throws {
         try await ContainerdFixture.run { fixture in
             let client = fixture.runtime.client
-            for _ in 0..<400 { _ = try await client.unary.version.version(.init()) }
+            for _ in 0..<400 { _ = try await client.call(VersionRPC.version, .init()) }
 
             // 120 subscriptions at once: 64 stand (one is the runtime's own), the others are refused in time.
             let outcome = try await withThrowingTaskGroup(of: Bool.self) { group in
                 for _ in 0..<120 {
                     group.addTask {
                         do {
-                            return try await client.withStreams(waitingAtMost: .seconds(1)) { services in
-                                var request = Containerd_Services_Events_V1_SubscribeRequest()
-                                request.filters = ["topic==\"/nothing\""]
-                                return try await services.events.subscribe(request) { response in
-                                    for try await _ in response.messages {}
-                                    return true
-                                }
+                            var request = Containerd_Services_Events_V1_SubscribeRequest()
+                            request.filters = ["topic==\"/nothing\""]
+                            return try await client.stream(EventsRPC.subscribe, request, waitingAtMost: .seconds(1)) { response in
+                                for try await _ in response.messages {}
+                                return true
                             }
                         } catch let error as ContainerRuntime.RuntimeError {
                             return error.reason.code != .runtimeUnavailable
@@ -40,12 +38,12 @@ struct ContainerdTests {
                 var refused = 0
                 while refused < 57, let stood = try await group.next() { refused += stood ? 0 : 1 }
                 // Calls go on meanwhile.
-                _ = try await client.unary.version.version(.init())
+                _ = try await client.call(VersionRPC.version, .init())
                 group.cancelAll()
                 return refused
             }
             #expect(outcome == 57)
-            _ = try await client.withStreams { try await $0.snapshots.list(.init()) { _ in true } }
+            _ = try await client.stream(SnapshotsRPC.list, .init()) { _ in true }
         }
     }
 
@@ -302,14 +300,12 @@ struct ContainerdTests {
             let missing = ContainerMount(kind: .bind(source: "/nothing/here"), target: "/data", readOnly: false)
             #expect(await code(fixture.spec("e", ["/bin/true"], mounts: [missing])) == .mountSourceMissing)
             #expect(try await fixture.runtime.containers().isEmpty)
-            let snapshots = try await fixture.runtime.client.withStreams { services in
-                var request = Containerd_Services_Snapshots_V1_ListSnapshotsRequest()
-                request.snapshotter = "overlayfs"
-                return try await services.snapshots.list(request) { response in
-                    var kinds: [Containerd_Services_Snapshots_V1_Kind] = []
-                    for try await part in response.messages { kinds += part.info.map(\.kind) }
-                    return kinds
-                }
+            var request = Containerd_Services_Snapshots_V1_ListSnapshotsRequest()
+            request.snapshotter = "overlayfs"
+            let snapshots = try await fixture.runtime.client.stream(SnapshotsRPC.list, request) { response in
+                var kinds: [Containerd_Services_Snapshots_V1_Kind] = []
+                for try await part in response.messages { kinds += part.info.map(\.kind) }
+                return kinds
             }
             #expect(snapshots == [.committed])
             #expect(try FileManager.default.contentsOfDirectory(atPath: "\(fixture.directory)/tasks").isEmpty)

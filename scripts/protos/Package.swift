@@ -2,21 +2,19 @@
 // SPDX-License-Identifier: Apache-2.0
 import PackageDescription
 
-// Builds the two protoc plugins `scripts/generate-protos` needs. A package of its own, so that nobody who only builds
-// the product compiles them. Versions follow the root package: generated code must match the libraries it links.
+// Builds the protoc plugin that `scripts/generate-protos` needs. A package of its own, so that nobody who only builds
+// the product compiles it. Versions follow the root package: generated code must match the libraries it links.
 let package = Package(
     name: "generators",
     platforms: [.macOS(.v15)],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/grpc/grpc-swift-protobuf", from: "2.4.1"),
+        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: [])
     ],
     targets: [
         .target(
             name: "Generators",
             dependencies: [
-                .product(name: "protoc-gen-swift", package: "swift-protobuf"),
-                .product(name: "protoc-gen-grpc-swift-2", package: "grpc-swift-protobuf"),
+                .product(name: "protoc-gen-swift", package: "swift-protobuf")
             ]
         )
     ]

@@ -124,13 +124,13 @@ extension ContainerdRuntime {
                     isKept: container.service.restart != .no)
                 create.terminal = mode == .terminal
             }
-            let pid = try await uninterrupted { [client, create] in try await client.unary.tasks.create(create).pid }
+            let pid = try await uninterrupted { [client, create] in try await client.call(TasksRPC.create, create).pid }
             nfs.hold(exports, for: container.id)
             if container.service.options?.postStartHooks != nil { try files.setNextHook(0, of: container.id) }
             var start = Containerd_Services_Tasks_V1_StartRequest()
             start.containerID = container.id.raw
             // Whoever gives up now has to hear that it began: what is to run once would run again elsewhere.
-            try await uninterrupted { [client, start] in _ = try await client.unary.tasks.start(start) }
+            try await uninterrupted { [client, start] in _ = try await client.call(TasksRPC.start, start) }
             let startedAt = Self.now()
             try await runPostStart(of: container)
             return StartedContainer(pid: Int32(bitPattern: pid), startedAt: startedAt, readiness: readiness)
@@ -216,13 +216,13 @@ extension ContainerdRuntime {
         request.labels = ["containerd.io/gc.root": Self.now().description, ContainerLabel.task: task.raw]
         do {
             return try await uninterrupted { [client, request] in
-                try await client.unary.snapshots.prepare(request).mounts
+                try await client.call(SnapshotsRPC.prepare, request).mounts
             }
         } catch let error as RPCError where error.code == .alreadyExists {
             var known = Containerd_Services_Snapshots_V1_MountsRequest()
             known.snapshotter = configuration.snapshotter
             known.key = task.raw
-            return try await client.unary.snapshots.mounts(known).mounts
+            return try await client.call(SnapshotsRPC.mounts, known).mounts
         }
     }
 
@@ -278,7 +278,7 @@ extension ContainerdRuntime {
         request.container.runtime.options.value = try options.serializedData()
         request.container.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Spec"
         request.container.spec.value = try encoder.encode(document)
-        try await uninterrupted { [client, request] in _ = try await client.unary.containers.create(request) }
+        try await uninterrupted { [client, request] in _ = try await client.call(ContainersRPC.create, request) }
     }
 
     private func deliverFiles(of container: ContainerSpec, for user: OCIDocument.User) async throws {
@@ -349,7 +349,7 @@ extension ContainerdRuntime {
             var request = Containerd_Services_Containers_V1_GetContainerRequest()
             request.id = id.raw
             do {
-                text = try await client.unary.containers.get(request).container.labels[ContainerLabel.stopSignal]
+                text = try await client.call(ContainersRPC.get, request).container.labels[ContainerLabel.stopSignal]
             } catch let error as RPCError where error.code == .notFound {}
         }
         guard let text else { return Signal.terminate }
@@ -365,7 +365,7 @@ extension ContainerdRuntime {
         request.containerID = id.raw
         request.signal = signal
         do {
-            _ = try await client.unary.tasks.kill(request)
+            _ = try await client.call(TasksRPC.kill, request)
             return true
         } catch let error as RPCError where error.code == .notFound {
             return false
@@ -380,7 +380,7 @@ extension ContainerdRuntime {
         var request = Containerd_Services_Tasks_V1_GetRequest()
         request.containerID = id.raw
         do {
-            let status = try await client.unary.tasks.get(request).process.status
+            let status = try await client.call(TasksRPC.get, request).process.status
             // Frozen processes hear of no signal, and under cgroups v1 not even of SIGKILL.
             if status == .paused { try await pause(id, false) }
             return status == .stopped
@@ -442,15 +442,13 @@ extension ContainerdRuntime {
     }
 
     private func snapshotKeys() async throws -> [String] {
-        try await client.withStreams { [configuration] services in
-            var request = Containerd_Services_Snapshots_V1_ListSnapshotsRequest()
-            request.snapshotter = configuration.snapshotter
-            request.filters = ["labels.\"\(ContainerLabel.task)\""]
-            return try await services.snapshots.list(request) { response in
-                var keys: [String] = []
-                for try await part in response.messages { keys += part.info.map(\.name) }
-                return keys
-            }
+        var request = Containerd_Services_Snapshots_V1_ListSnapshotsRequest()
+        request.snapshotter = configuration.snapshotter
+        request.filters = ["labels.\"\(ContainerLabel.task)\""]
+        return try await client.stream(SnapshotsRPC.list, request) { response in
+            var keys: [String] = []
+            for try await part in response.messages { keys += part.info.map(\.name) }
+            return keys
         }
     }
 
@@ -458,12 +456,12 @@ extension ContainerdRuntime {
         var request = Containerd_Services_Tasks_V1_DeleteTaskRequest()
         request.containerID = id.raw
         do {
-            _ = try await client.unary.tasks.delete(request)
+            _ = try await client.call(TasksRPC.delete, request)
         } catch let error as RPCError where error.code == .notFound {
             return
         } catch let error as RPCError where error.code == .failedPrecondition || error.code == .unknown {
             if try await send(Signal.kill, to: id) { try await requireExit(id) }
-            do { _ = try await client.unary.tasks.delete(request) } catch let error as RPCError
+            do { _ = try await client.call(TasksRPC.delete, request) } catch let error as RPCError
                 where error.code == .notFound
             {}
         }
@@ -472,7 +470,7 @@ extension ContainerdRuntime {
     private func deleteRecord(_ id: ContainerID) async throws {
         var request = Containerd_Services_Containers_V1_DeleteContainerRequest()
         request.id = id.raw
-        do { _ = try await client.unary.containers.delete(request) } catch let error as RPCError
+        do { _ = try await client.call(ContainersRPC.delete, request) } catch let error as RPCError
             where error.code == .notFound
         {}
     }
@@ -481,7 +479,7 @@ extension ContainerdRuntime {
         var request = Containerd_Services_Snapshots_V1_RemoveSnapshotRequest()
         request.snapshotter = configuration.snapshotter
         request.key = key
-        do { _ = try await client.unary.snapshots.remove(request) } catch let error as RPCError
+        do { _ = try await client.call(SnapshotsRPC.remove, request) } catch let error as RPCError
             where error.code == .notFound
         {}
     }
@@ -490,8 +488,8 @@ extension ContainerdRuntime {
 
     public func containers() async throws -> [ObservedContainer] {
         try await explaining("list containers") {
-            async let listed = client.unary.containers.list(.init())
-            async let tasks = client.unary.tasks.list(.init())
+            async let listed = client.call(ContainersRPC.list, .init())
+            async let tasks = client.call(TasksRPC.list, .init())
             let processes = try await Dictionary(tasks.tasks.map { ($0.id, $0) }) { first, _ in first }
             return try await listed.containers.compactMap { record -> ObservedContainer? in
                 guard let task = record.labels[ContainerLabel.task],
@@ -529,7 +527,7 @@ extension ContainerdRuntime {
     /// are written ahead of their record.
     func removeOrphans() async throws {
         try await explaining("clean up after a crash") {
-            let records = try await client.unary.containers.list(.init()).containers
+            let records = try await client.call(ContainersRPC.list, .init()).containers
             let ids = Set(records.map(\.id))
             for id in try files.all() where !ids.contains(id.raw) {
                 log.info("removed orphaned container files", metadata: ["container": "\(id)"])

@@ -10,11 +10,11 @@ extension ContainerdRuntime {
                 if paused {
                     var request = Containerd_Services_Tasks_V1_PauseTaskRequest()
                     request.containerID = id.raw
-                    _ = try await client.unary.tasks.pause(request)
+                    _ = try await client.call(TasksRPC.pause, request)
                 } else {
                     var request = Containerd_Services_Tasks_V1_ResumeTaskRequest()
                     request.containerID = id.raw
-                    _ = try await client.unary.tasks.resume(request)
+                    _ = try await client.call(TasksRPC.resume, request)
                 }
             } catch let error as RPCError where error.code != .unavailable && error.code != .deadlineExceeded {
                 // Asked for what is so already, runc says that it cannot be done.
@@ -28,7 +28,7 @@ extension ContainerdRuntime {
         var request = Containerd_Services_Tasks_V1_GetRequest()
         request.containerID = id.raw
         do {
-            let status = try await client.unary.tasks.get(request).process.status
+            let status = try await client.call(TasksRPC.get, request).process.status
             return status == .stopped ? nil : status == .paused
         } catch let error as RPCError where error.code == .notFound {
             return nil

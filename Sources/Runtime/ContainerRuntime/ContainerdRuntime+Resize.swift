@@ -36,7 +36,7 @@ extension ContainerdRuntime {
         request.resources.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/LinuxResources"
         request.resources.value = try JSONEncoder().encode(wanted)
         try await explaining("resize container `\(id)`") { [request] in
-            do { _ = try await client.unary.tasks.update(request) } catch let error as RPCError
+            do { _ = try await client.call(TasksRPC.update, request) } catch let error as RPCError
                 where error.code == .notFound
             {
                 // It has ended. Its successor starts with the new size.

@@ -2,7 +2,6 @@
 internal import ContainerdAPI
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import FoundationEssentials
-internal import GRPCCore
 internal import Glibc
 internal import HTTPClient
 public import Logging
@@ -168,11 +167,8 @@ public final class ContainerdRuntime: Runtime {
 
     private func begin() async throws {
         try await explaining("reach containerd at \(client.address)") {
-            var options = CallOptions.defaults
-            options.waitForReady = true
             // A machine that boots has much to do at once.
-            options.timeout = .seconds(60)
-            _ = try await client.unary.version.version(.init(), options: options)
+            _ = try await client.call(VersionRPC.version, .init(), timeout: .seconds(60), waitForReady: true)
         }
         // A private containerd was started without them.
         if process == nil { _ = try await remains.clear() }
@@ -334,14 +330,12 @@ public final class ContainerdRuntime: Runtime {
     public func info() async -> RuntimeInfo {
         var info = RuntimeInfo(
             kind: "containerd", version: "", address: client.address, isReady: false, conditions: host.conditions)
-        var options = CallOptions.defaults
-        options.timeout = .seconds(2)
-        guard let version = try? await client.unary.version.version(.init(), options: options) else {
+        guard let version = try? await client.call(VersionRPC.version, .init(), timeout: .seconds(2)) else {
             return info
         }
         info.version = version.version
         info.isReady = true
-        if let server = try? await client.unary.introspection.server(.init(), options: options) {
+        if let server = try? await client.call(IntrospectionRPC.server, .init(), timeout: .seconds(2)) {
             info.conditions += server.deprecations.map { "containerd: \($0.message)" }
         }
         return info

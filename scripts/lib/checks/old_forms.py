@@ -190,6 +190,12 @@ FORMS: list[OldForm] = [
             "Daemon/Data/Volumes/VolumeFile.swift": "another cluster may replace its draft",
         },
     ),
+    OldForm(
+        r"\bProtobufSerializer\b",
+        "call containerd with `ContainerdClient.call` or `stream`; generate no gRPC client",
+        "serializer: GRPCProtobuf.ProtobufSerializer<Request>()",
+        exceptions={"Runtime/ContainerRuntime/Containerd/ContainerdClient.swift": "it is the shared call"},
+    ),
 ]
 
 

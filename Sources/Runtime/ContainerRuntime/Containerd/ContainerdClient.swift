@@ -2,6 +2,7 @@
 internal import ContainerdAPI
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2
+internal import GRPCProtobuf
 internal import Model
 internal import NIOCore
 internal import Programs
@@ -10,29 +11,30 @@ internal import Synchronization
 
 /// The conversation with one containerd, over two long-lived connections to its unix socket.
 ///
-/// - `unary` carries calls with one answer: `client.unary.images.get(request)`. Every one has a deadline already
-///   (10 s; 60 s for `Tasks.Create`, `Tasks.Delete`, `Diff.Apply` and removals of snapshots); pass
-///   `CallOptions.timeout` for another. Reads are tried again while containerd is away, for about two seconds.
-/// - `withStreams` carries everything that streams (`Content.Read` and `Content.Write`, `Snapshots.List`,
-///   `Events.Subscribe`) on the other connection, at most 64 at a time, because the 100th stream of a connection waits
-///   without an error. Content streams have a deadline of 10 minutes, `Subscribe` has none.
+/// - `call` sends a request with one reply: `client.call(ImagesRPC.get, request)`. `CallPolicy` gives each method a
+///   deadline, which `timeout` overrides. Reads are retried for about two seconds while containerd is down.
+/// - `stream` uses the other connection, for at most 64 streams at a time, because the 100th stream of a connection
+///   waits without an error.
 ///
 /// Each call goes to containerd's namespace `hivemind`; inside `ContainerdClient.$lease.withValue(id)` it also carries
-/// that lease. Generated clients throw `RPCError`: `RuntimeError(_:doing:)` turns it into a Reason.
+/// that lease. Calls throw `RPCError`: `RuntimeError(_:doing:)` turns it into a Reason.
 public final class ContainerdClient: Sendable {
+    private typealias Connection = GRPCClient<HTTP2ClientTransport.Posix>
+
     /// containerd's own namespace for all that is ours.
     public static let containerdNamespace = "hivemind"
     public static let streamsMax = 64
     static let streamWaitersMax = 1024
+    static let streamWait: Duration = .seconds(30)
 
     /// Lease that protects what the calls inside `withValue` make.
     @TaskLocal public static var lease: String?
 
     /// Path of the socket.
     public let address: String
-    public let unary: ContainerdServices
 
-    private let streams: ContainerdServices
+    private let unary: Connection
+    private let streams: Connection
     private let slots: FairSlots = FairSlots(
         limits: FairQueue.Limits(
             slots: streamsMax, slotsPerShare: streamsMax, waitingPerShare: streamWaitersMax, waiting: streamWaitersMax))
@@ -44,10 +46,10 @@ public final class ContainerdClient: Sendable {
     public init(address: String) throws {
         try Self.check(socket: address)
         self.address = address
-        unary = ContainerdServices(connection: try Self.connection(to: address))
-        streams = ContainerdServices(connection: try Self.connection(to: address))
+        unary = try Self.connection(to: address)
+        streams = try Self.connection(to: address)
         connections.withLock { tasks in
-            for connection in [unary.connection, streams.connection] {
+            for connection in [unary, streams] {
                 tasks.append(
                     Task {
                         // Ends only by `shutdown`, which cancels it: there is nobody left to tell.
@@ -63,8 +65,8 @@ public final class ContainerdClient: Sendable {
 
     /// Ends both connections and every call on them.
     public func shutdown() async {
-        unary.connection.beginGracefulShutdown()
-        streams.connection.beginGracefulShutdown()
+        unary.beginGracefulShutdown()
+        streams.beginGracefulShutdown()
         let tasks = connections.withLock { tasks in
             defer { tasks = [] }
             return tasks
@@ -73,24 +75,56 @@ public final class ContainerdClient: Sendable {
         for task in tasks { await task.value }
     }
 
-    /// Runs streaming calls on the connection for streams.
-    ///
-    /// Waits when 64 are running. `body` is one stream: do not nest.
-    /// - Throws: `runtimeUnavailable` after `timeout` without a free slot or with 1024 waiting already.
-    public func withStreams<Result: Sendable>(
-        waitingAtMost timeout: Duration = .seconds(30),
-        _ body: @Sendable (ContainerdServices) async throws -> Result
+    // MARK: Calls
+
+    func call<Request: Message, Reply: Message>(
+        _ method: RPCMethod<Request, Reply>, _ request: Request, timeout: Duration? = nil, waitForReady: Bool? = nil
+    ) async throws -> Reply {
+        var options = Self.options(timeout: timeout)
+        options.waitForReady = waitForReady
+        return try await unary.unary(
+            request: ClientRequest(message: request), descriptor: method.descriptor,
+            serializer: ProtobufSerializer<Request>(), deserializer: ProtobufDeserializer<Reply>(), options: options
+        ) { try $0.message }
+    }
+
+    /// Sends one request, and passes the stream of replies to `onResponse`.
+    func stream<Request: Message, Reply: Message, Result: Sendable>(
+        _ method: RPCMethod<Request, Reply>, _ request: Request, timeout: Duration? = nil,
+        waitingAtMost wait: Duration = ContainerdClient.streamWait,
+        onResponse: @escaping @Sendable (StreamingClientResponse<Reply>) async throws -> Result
+    ) async throws -> Result {
+        try await stream(
+            method, timeout: timeout, waitingAtMost: wait, send: { try await $0.write(request) }, onResponse: onResponse)
+    }
+
+    /// Sends a stream of requests, and passes the stream of replies to `onResponse`.
+    /// - Throws: `runtimeUnavailable` if no stream becomes free within `wait`, or if 1024 callers wait already.
+    func stream<Request: Message, Reply: Message, Result: Sendable>(
+        _ method: RPCMethod<Request, Reply>, timeout: Duration? = nil,
+        waitingAtMost wait: Duration = ContainerdClient.streamWait,
+        send: @escaping @Sendable (RPCWriter<Request>) async throws -> Void,
+        onResponse: @escaping @Sendable (StreamingClientResponse<Reply>) async throws -> Result
     ) async throws -> Result {
         let slot: FairSlots.Slot
-        do { slot = try await slots.take(for: "", within: timeout) } catch is FairSlots.Refusal {
+        do { slot = try await slots.take(for: "", within: wait) } catch is FairSlots.Refusal {
             throw RuntimeError(
                 .runtimeUnavailable,
-                "all \(Self.streamsMax) streams to containerd are in use, and none became free within \(timeout)",
+                "all \(Self.streamsMax) streams to containerd are in use, and none became free within \(wait)",
                 hint: "transfer fewer images at a time, or try again"
             )
         }
         defer { slot.release() }
-        return try await body(streams)
+        return try await streams.bidirectionalStreaming(
+            request: StreamingClientRequest(producer: send), descriptor: method.descriptor,
+            serializer: ProtobufSerializer<Request>(), deserializer: ProtobufDeserializer<Reply>(),
+            options: Self.options(timeout: timeout), onResponse: onResponse)
+    }
+
+    private static func options(timeout: Duration?) -> CallOptions {
+        var options = CallOptions.defaults
+        options.timeout = timeout
+        return options
     }
 
     // MARK: Set-up
@@ -107,7 +141,7 @@ public final class ContainerdClient: Sendable {
         )
     }
 
-    private static func connection(to address: String) throws -> GRPCClient<ContainerdServices.Transport> {
+    private static func connection(to address: String) throws -> Connection {
         let config = HTTP2ClientTransport.Posix.Config.defaults { config in
             // The default is the escaped socket path, which proxies and later versions may refuse.
             config.http2.authority = "localhost"

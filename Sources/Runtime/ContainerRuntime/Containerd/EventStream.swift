@@ -39,16 +39,14 @@ struct EventStream: Sendable {
         let seen = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
-                try await client.withStreams { services in
-                    var request = Containerd_Services_Events_V1_SubscribeRequest()
-                    let own = "namespace==\(ContainerdClient.containerdNamespace)"
-                    request.filters = [
-                        "\(own),topic==\"/tasks/exit\"", "\(own),topic==\"/tasks/oom\"", "\(own),topic==\"\(marker)\"",
-                    ]
-                    try await services.events.subscribe(request) { response in
-                        for try await envelope in response.messages {
-                            if envelope.topic == marker { seen.continuation.finish() } else { handle(envelope) }
-                        }
+                var request = Containerd_Services_Events_V1_SubscribeRequest()
+                let own = "namespace==\(ContainerdClient.containerdNamespace)"
+                request.filters = [
+                    "\(own),topic==\"/tasks/exit\"", "\(own),topic==\"/tasks/oom\"", "\(own),topic==\"\(marker)\"",
+                ]
+                try await client.stream(EventsRPC.subscribe, request) { response in
+                    for try await envelope in response.messages {
+                        if envelope.topic == marker { seen.continuation.finish() } else { handle(envelope) }
                     }
                 }
                 throw CancellationError()  // The stream ended: end the marker's task with it.
@@ -72,7 +70,7 @@ struct EventStream: Sendable {
                 request.event.typeURL = "containerd.events.TaskOOM"
                 var delay = Duration.milliseconds(2)
                 while !Task.isCancelled {
-                    do { _ = try await client.unary.events.publish(request) } catch {
+                    do { _ = try await client.call(EventsRPC.publish, request) } catch {
                         log.debug("cannot publish marker event to containerd", metadata: ["error": "\(error)"])
                     }
                     do { try await Task.sleep(for: delay) } catch { return }

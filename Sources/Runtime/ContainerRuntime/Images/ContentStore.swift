@@ -37,7 +37,7 @@ struct ContentStore: Sendable {
     func info(_ digest: String) async throws -> Containerd_Services_Content_V1_Info? {
         var request = Containerd_Services_Content_V1_InfoRequest()
         request.digest = digest
-        do { return try await client.unary.content.info(request).info } catch let error as RPCError
+        do { return try await client.call(ContentRPC.info, request).info } catch let error as RPCError
             where error.code == .notFound
         {
             return nil
@@ -48,19 +48,16 @@ struct ContentStore: Sendable {
     func read(_ digest: String, bytesMax: Int) async throws -> [UInt8]? {
         var request = Containerd_Services_Content_V1_ReadContentRequest()
         request.digest = digest
-        let call = request
         do {
-            let bytes = try await client.withStreams { services in
-                try await services.content.read(call) { response in
-                    var bytes: [UInt8] = []
-                    for try await message in response.messages {
-                        bytes += message.data
-                        guard bytes.count <= bytesMax else {
-                            throw ImageError(.imageInvalid, "blob \(digest) is larger than \(bytesMax) bytes")
-                        }
+            let bytes = try await client.stream(ContentRPC.read, request) { response in
+                var bytes: [UInt8] = []
+                for try await message in response.messages {
+                    bytes += message.data
+                    guard bytes.count <= bytesMax else {
+                        throw ImageError(.imageInvalid, "blob \(digest) is larger than \(bytesMax) bytes")
                     }
-                    return bytes
                 }
+                return bytes
             }
             guard Digest.of(bytes) == digest else {
                 throw ImageError(
@@ -80,17 +77,11 @@ struct ContentStore: Sendable {
         request.digest = digest
         request.offset = offset
         request.size = Int64(count)
-        let call = request
-        var options = CallOptions.defaults
-        options.timeout = .seconds(10)
-        let callOptions = options
         do {
-            return try await client.withStreams(waitingAtMost: .seconds(5)) { services in
-                try await services.content.read(call, options: callOptions) { response in
-                    var bytes: [UInt8] = []
-                    for try await message in response.messages { bytes += message.data }
-                    return bytes
-                }
+            return try await client.stream(ContentRPC.read, request, timeout: .seconds(10), waitingAtMost: .seconds(5)) { response in
+                var bytes: [UInt8] = []
+                for try await message in response.messages { bytes += message.data }
+                return bytes
             }
         } catch let error as RPCError where error.code == .notFound {
             return nil
@@ -140,34 +131,29 @@ struct ContentStore: Sendable {
         _ descriptor: Descriptor, _ labels: [String: String], as reference: String, _ upload: Upload,
         _ produce: @escaping @Sendable (_ sink: Sink) async throws -> Void
     ) async throws {
-        var options = CallOptions.defaults
-        options.timeout = .seconds(1800)
-        let callOptions = options
-        try await client.withStreams { services in
-            try await services.content.write(options: callOptions) { writer in
-                try await writer.write(.with(.stat, reference, descriptor))
-                try await upload.noting {
-                    try await produce { bytes in
-                        let start = upload.take(bytes)
-                        for from in stride(from: 0, to: bytes.count, by: Self.chunkBytesMax) {
-                            var message = Containerd_Services_Content_V1_WriteContentRequest.with(
-                                .write, reference, descriptor)
-                            message.offset = start + Int64(from)
-                            message.data = Data(bytes[from..<min(from + Self.chunkBytesMax, bytes.count)])
-                            let ready = message
-                            try await upload.sending { try await writer.write(ready) }
-                        }
+        try await client.stream(ContentRPC.write, timeout: .seconds(1800)) { writer in
+            try await writer.write(.with(.stat, reference, descriptor))
+            try await upload.noting {
+                try await produce { bytes in
+                    let start = upload.take(bytes)
+                    for from in stride(from: 0, to: bytes.count, by: Self.chunkBytesMax) {
+                        var message = Containerd_Services_Content_V1_WriteContentRequest.with(
+                            .write, reference, descriptor)
+                        message.offset = start + Int64(from)
+                        message.data = Data(bytes[from..<min(from + Self.chunkBytesMax, bytes.count)])
+                        let ready = message
+                        try await upload.sending { try await writer.write(ready) }
                     }
-                    try upload.check(descriptor)
                 }
-                var commit = Containerd_Services_Content_V1_WriteContentRequest.with(.commit, reference, descriptor)
-                commit.offset = descriptor.size
-                commit.labels = labels
-                try await writer.write(commit)
-            } onResponse: { response in
-                // A commit is answered twice by some versions: the end of the stream counts.
-                for try await _ in response.messages {}
+                try upload.check(descriptor)
             }
+            var commit = Containerd_Services_Content_V1_WriteContentRequest.with(.commit, reference, descriptor)
+            commit.offset = descriptor.size
+            commit.labels = labels
+            try await writer.write(commit)
+        } onResponse: { response in
+            // A commit is answered twice by some versions: the end of the stream counts.
+            for try await _ in response.messages {}
         }
     }
 
@@ -179,12 +165,10 @@ struct ContentStore: Sendable {
         defer { releaseReference(reference) }
         do {
             // containerd leases what somebody asks to write and it has.
-            try await client.withStreams { services in
-                try await services.content.write { writer in
-                    try await writer.write(.with(.stat, reference, descriptor))
-                } onResponse: { response in
-                    for try await _ in response.messages {}
-                }
+            try await client.stream(ContentRPC.write) { writer in
+                try await writer.write(.with(.stat, reference, descriptor))
+            } onResponse: { response in
+                for try await _ in response.messages {}
             }
         } catch let error as RPCError where error.code == .alreadyExists {
             return true
@@ -200,7 +184,7 @@ struct ContentStore: Sendable {
         request.info.labels = labels
         request.updateMask.paths = labels.keys.sorted().map { "labels.\($0)" }
         let call = request
-        _ = try await explaining("label blob \(digest)") { try await client.unary.content.update(call) }
+        _ = try await explaining("label blob \(digest)") { try await client.call(ContentRPC.update, call) }
     }
 
     /// Forgets a half written blob; its writer may have died a moment ago and still hold it.
@@ -209,7 +193,7 @@ struct ContentStore: Sendable {
         request.ref = reference
         for attempt in 1... {
             do {
-                _ = try await client.unary.content.abort(request)
+                _ = try await client.call(ContentRPC.abort, request)
                 return
             } catch let error as RPCError where error.code == .notFound {
                 return

@@ -169,7 +169,7 @@ public final class ImageStore: Sendable {
     /// Sorted by name; the `name@digest` twins only where no tag of the same image stands.
     public func images() async throws -> [ImageSummary] {
         let stored = try await explaining("list images") {
-            try await client.unary.images.list(Containerd_Services_Images_V1_ListImagesRequest()).images
+            try await client.call(ImagesRPC.list, Containerd_Services_Images_V1_ListImagesRequest()).images
         }
         let tagged = Set(stored.filter { !$0.name.contains("@") }.map { Self.repository($0.name) + $0.target.digest })
         var summaries: [ImageSummary] = []
@@ -207,7 +207,7 @@ public final class ImageStore: Sendable {
             var request = Containerd_Services_Images_V1_DeleteImageRequest()
             request.name = name
             request.sync = index == names.count - 1
-            do { _ = try await client.unary.images.delete(request) } catch let error as RPCError
+            do { _ = try await client.call(ImagesRPC.delete, request) } catch let error as RPCError
                 where error.code == .notFound
             {
                 continue
@@ -246,7 +246,7 @@ public final class ImageStore: Sendable {
     func image(named name: String) async throws -> Containerd_Services_Images_V1_Image? {
         var request = Containerd_Services_Images_V1_GetImageRequest()
         request.name = name
-        do { return try await client.unary.images.get(request).image } catch let error as RPCError
+        do { return try await client.call(ImagesRPC.get, request).image } catch let error as RPCError
             where error.code == .notFound
         {
             return nil
@@ -272,13 +272,13 @@ public final class ImageStore: Sendable {
             image.target.size = target.size
             var request = Containerd_Services_Images_V1_CreateImageRequest()
             request.image = image
-            do { _ = try await client.unary.images.create(request) } catch let error as RPCError
+            do { _ = try await client.call(ImagesRPC.create, request) } catch let error as RPCError
                 where error.code == .alreadyExists
             {
                 var update = Containerd_Services_Images_V1_UpdateImageRequest()
                 update.image = image
                 let call = update
-                _ = try await explaining("tag image \(name)") { try await client.unary.images.update(call) }
+                _ = try await explaining("tag image \(name)") { try await client.call(ImagesRPC.update, call) }
             } catch { throw RuntimeError.make(error, doing: "tag image \(name)") }
         }
     }

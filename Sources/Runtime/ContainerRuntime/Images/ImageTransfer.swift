@@ -264,13 +264,13 @@ extension ImageStore {
         request.labels = ["containerd.io/gc.expire": expiry.description]
         let call = request
         let lease = try await explaining("create a containerd lease for an image") {
-            try await uninterrupted { [client] in try await client.unary.leases.create(call).lease.id }
+            try await uninterrupted { [client] in try await client.call(LeasesRPC.create, call).lease.id }
         }
         var delete = Containerd_Services_Leases_V1_DeleteRequest()
         delete.id = lease
         // In a task of its own, as a cancelled one makes no call. A lease that stays expires.
         let release: @Sendable () async -> Void = { [client, delete] in
-            await Task { _ = try? await client.unary.leases.delete(delete) }.value
+            await Task { _ = try? await client.call(LeasesRPC.delete, delete) }.value
         }
         do {
             let value = try await ContainerdClient.$lease.withValue(lease) { try await body() }

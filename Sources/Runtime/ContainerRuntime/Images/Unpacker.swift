@@ -71,7 +71,7 @@ struct Unpacker: Sendable {
         request.snapshotter = snapshotter
         request.key = chain
         do {
-            return try await client.unary.snapshots.stat(request).info.kind == .committed
+            return try await client.call(SnapshotsRPC.stat, request).info.kind == .committed
         } catch let error as RPCError where error.code == .notFound {
             return false
         } catch { throw RuntimeError.make(error, doing: "look up a snapshot") }
@@ -87,7 +87,7 @@ struct Unpacker: Sendable {
         prepare.parent = parent
         let call = prepare
         let mounts = try await explaining("prepare a snapshot of \(image)") {
-            try await uninterrupted { [client] in try await client.unary.snapshots.prepare(call).mounts }
+            try await uninterrupted { [client] in try await client.call(SnapshotsRPC.prepare, call).mounts }
         }
         do {
             var request = Containerd_Services_Diff_V1_ApplyRequest()
@@ -95,9 +95,7 @@ struct Unpacker: Sendable {
             request.diff.digest = layer.digest
             request.diff.size = layer.size
             request.mounts = mounts
-            var options = CallOptions.defaults
-            options.timeout = .seconds(900)
-            let applied = try await client.unary.diff.apply(request, options: options).applied
+            let applied = try await client.call(DiffRPC.apply, request, timeout: .seconds(900)).applied
             guard applied.digest == diffID else {
                 throw ImageError(
                     .digestMismatch,
@@ -109,7 +107,7 @@ struct Unpacker: Sendable {
             commit.snapshotter = snapshotter
             commit.name = chain
             commit.key = key
-            do { _ = try await client.unary.snapshots.commit(commit) } catch let error as RPCError
+            do { _ = try await client.call(SnapshotsRPC.commit, commit) } catch let error as RPCError
                 where error.code == .alreadyExists
             {
                 // Another image with the same layer was faster.
@@ -129,7 +127,7 @@ struct Unpacker: Sendable {
         prepare.key = "sync-\(UInt64.random(in: 0 ... .max))"
         let call = prepare
         let mounts = try await explaining("prepare a snapshot for \(image)") {
-            try await uninterrupted { [client] in try await client.unary.snapshots.prepare(call).mounts }
+            try await uninterrupted { [client] in try await client.call(SnapshotsRPC.prepare, call).mounts }
         }
         do { try await Self.sync(mounts) } catch {
             await remove(prepare.key)
@@ -174,6 +172,6 @@ struct Unpacker: Sendable {
         request.key = key
         let call = request
         // In a task of its own, as a cancelled one makes no call.
-        await Task { [client] in _ = try? await client.unary.snapshots.remove(call) }.value
+        await Task { [client] in _ = try? await client.call(SnapshotsRPC.remove, call) }.value
     }
 }

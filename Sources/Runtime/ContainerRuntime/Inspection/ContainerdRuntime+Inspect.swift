@@ -83,7 +83,7 @@ extension ContainerdRuntime {
             var request = Containerd_Services_Snapshots_V1_MountsRequest()
             (request.snapshotter, request.key) = (configuration.snapshotter, task.raw)
             var mounts: [Containerd_Types_Mount]
-            do { mounts = try await client.unary.snapshots.mounts(request).mounts } catch let error as RPCError
+            do { mounts = try await client.call(SnapshotsRPC.mounts, request).mounts } catch let error as RPCError
                 where error.code == .notFound
             {
                 // Only a snapshot tells where the layers are. `removeOrphans` finds this one after a crash.

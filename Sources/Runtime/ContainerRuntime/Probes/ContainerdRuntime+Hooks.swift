@@ -47,7 +47,7 @@ extension ContainerdRuntime {
         var request: Containerd_Services_Tasks_V1_GetRequest = Containerd_Services_Tasks_V1_GetRequest()
         (request.containerID, request.execID) = (id.raw, exec)
         do {
-            return try await client.unary.tasks.get(request).process
+            return try await client.call(TasksRPC.get, request).process
         } catch let error as RPCError where error.code == .notFound {
             return nil
         }

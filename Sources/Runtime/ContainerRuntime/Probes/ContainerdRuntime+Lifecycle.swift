@@ -33,7 +33,7 @@ extension ContainerdRuntime {
         var request = Containerd_Services_Containers_V1_GetContainerRequest()
         request.id = id.raw
         // The signal that follows reports a container that is missing or a containerd that is away.
-        guard limit > 0, let record = try? await client.unary.containers.get(request).container,
+        guard limit > 0, let record = try? await client.call(ContainersRPC.get, request).container,
             let annotations = (try? JSONDecoder().decode(Annotated.self, from: record.spec.value))?.annotations
         else { return limit }
         if let hooks = annotations[ContainerLabel.preStopHooks] {

@@ -107,7 +107,7 @@ extension ContainerdRuntime {
     func run(_ words: [String], in container: ContainerID, timeoutMilliseconds: Int64) async throws -> ProbeResult {
         var get = Containerd_Services_Containers_V1_GetContainerRequest()
         get.id = container.raw
-        let record = try await client.unary.containers.get(get).container
+        let record = try await client.call(ContainersRPC.get, get).container
         let document = try JSONDecoder().decode(ProcessOf.self, from: record.spec.value)
         var process = document.process
         let names = (document.annotations?[ContainerLabel.expand] ?? "").split(separator: "\n").map(String.init)
@@ -136,7 +136,7 @@ extension ContainerdRuntime {
         exec.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Process"
         exec.spec.value = try JSONEncoder().encode(process)
         if earlier == nil {
-            try await uninterrupted { [client, exec] in _ = try await client.unary.tasks.exec(exec) }
+            try await uninterrupted { [client, exec] in _ = try await client.call(TasksRPC.exec, exec) }
         }
         let code = await Result.of { [self] in
             try await exitCode(of: name, in: container, within: limit, earlier: earlier, isResumable: key != nil)
@@ -180,15 +180,13 @@ extension ContainerdRuntime {
             pid = try await execGate.admit(container) {
                 try await uninterrupted { [client, start] in
                     if let earlier, earlier.status != .created { return pid_t(bitPattern: earlier.pid) }
-                    return pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+                    return pid_t(bitPattern: try await client.call(TasksRPC.start, start).pid)
                 }
             }
             var wait = Containerd_Services_Tasks_V1_WaitRequest()
             wait.containerID = container.raw
             wait.execID = exec
-            var options = CallOptions.defaults
-            options.timeout = limit
-            code = Int(try await client.unary.tasks.wait(wait, options: options).exitStatus)
+            code = Int(try await client.call(TasksRPC.wait, wait, timeout: limit).exitStatus)
         } catch let error as RPCError where error.code == .deadlineExceeded {
         } catch {
             failure = error
@@ -203,18 +201,16 @@ extension ContainerdRuntime {
                 kill.execID = exec
                 kill.signal = Signal.kill
                 // It may have ended, or its container with it.
-                _ = try? await client.unary.tasks.kill(kill)
+                _ = try? await client.call(TasksRPC.kill, kill)
                 var wait = Containerd_Services_Tasks_V1_WaitRequest()
                 wait.containerID = container.raw
                 wait.execID = exec
-                var options = CallOptions.defaults
-                options.timeout = .seconds(5)
-                _ = try? await client.unary.tasks.wait(wait, options: options)
+                _ = try? await client.call(TasksRPC.wait, wait, timeout: .seconds(5))
             }
             var delete = Containerd_Services_Tasks_V1_DeleteProcessRequest()
             delete.containerID = container.raw
             delete.execID = exec
-            _ = try? await client.unary.tasks.deleteProcess(delete)
+            _ = try? await client.call(TasksRPC.deleteProcess, delete)
         }.value
         if let failure { throw failure }
         return code

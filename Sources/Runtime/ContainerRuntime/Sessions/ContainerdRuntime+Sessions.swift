@@ -60,7 +60,7 @@ extension ContainerdRuntime {
                     var request = Containerd_Services_Tasks_V1_GetRequest()
                     request.containerID = id.raw
                     // The record goes when its node has seen the end; the task's state says the code then.
-                    return Int((try? await client.unary.tasks.get(request))?.process.exitStatus ?? 0)
+                    return Int((try? await client.call(TasksRPC.get, request))?.process.exitStatus ?? 0)
                 },
                 end: { [self] in
                     if !isPassing { try? await stop(id, signal: "SIGHUP", timeoutMilliseconds: 5_000) }

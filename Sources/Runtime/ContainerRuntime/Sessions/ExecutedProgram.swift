@@ -39,7 +39,7 @@ struct ExecutedProgram: Sendable {
         request.width = UInt32(size.columns)
         request.height = UInt32(size.rows)
         // It may have ended just now.
-        _ = try? await client.unary.tasks.resizePty(request)
+        _ = try? await client.call(TasksRPC.resizePty, request)
     }
 
     func endInput() async throws {
@@ -47,7 +47,7 @@ struct ExecutedProgram: Sendable {
         request.containerID = container.raw
         request.execID = name
         request.stdin = true
-        _ = try? await client.unary.tasks.closeIO(request)
+        _ = try? await client.call(TasksRPC.closeIO, request)
     }
 
     func signal(_ text: String) async throws {
@@ -59,7 +59,7 @@ struct ExecutedProgram: Sendable {
         kill.containerID = container.raw
         kill.execID = name
         kill.signal = number
-        do { _ = try await client.unary.tasks.kill(kill) } catch let error as RPCError where error.code == .notFound {}
+        do { _ = try await client.call(TasksRPC.kill, kill) } catch let error as RPCError where error.code == .notFound {}
     }
 
     /// As from a terminal, what it has started in front hears them too: a shell that ends alone leaves the rest of a pipe behind.
@@ -75,10 +75,8 @@ struct ExecutedProgram: Sendable {
         var wait = Containerd_Services_Tasks_V1_WaitRequest()
         wait.containerID = container.raw
         wait.execID = name
-        var options = CallOptions.defaults
-        options.timeout = Self.exitLimit
         do {
-            let code = Int(try await client.unary.tasks.wait(wait, options: options).exitStatus)
+            let code = Int(try await client.call(TasksRPC.wait, wait, timeout: Self.exitLimit).exitStatus)
             // It takes until nobody holds its outputs any more, and that may be a server it has started.
             Task { await forget() }
             return code
@@ -96,7 +94,7 @@ struct ExecutedProgram: Sendable {
         request.execID = name
         while true {
             do {
-                _ = try await client.unary.tasks.deleteProcess(request)
+                _ = try await client.call(TasksRPC.deleteProcess, request)
                 return
             } catch let error as RPCError
                 where ![.notFound, .unavailable].contains(error.code) && ContinuousClock.now < deadline
@@ -148,9 +146,9 @@ extension ContainerdRuntime {
         start.execID = name
         let pid: pid_t
         do {
-            _ = try await client.unary.tasks.exec(exec)
+            _ = try await client.call(TasksRPC.exec, exec)
             pid = try await execGate.admit(session.container) {
-                pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+                pid_t(bitPattern: try await client.call(TasksRPC.start, start).pid)
             }
         } catch {
             pipes?.close()
@@ -177,7 +175,7 @@ extension ContainerdRuntime {
         var get = Containerd_Services_Containers_V1_GetContainerRequest()
         get.id = container.raw
         return try await explaining("find container `\(container)`") {
-            let record = try await client.unary.containers.get(get).container
+            let record = try await client.call(ContainersRPC.get, get).container
             return try JSONDecoder().decode(Document.self, from: record.spec.value).process
         }
     }

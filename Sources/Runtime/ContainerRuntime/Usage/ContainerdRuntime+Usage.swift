@@ -114,7 +114,7 @@ extension ContainerdRuntime {
                     var request = Containerd_Services_Snapshots_V1_UsageRequest()
                     request.snapshotter = configuration.snapshotter
                     request.key = task.raw
-                    do { return (task, try await client.unary.snapshots.usage(request).size) } catch let error
+                    do { return (task, try await client.call(SnapshotsRPC.usage, request).size) } catch let error
                         as RPCError
                         where error.code == .notFound
                     { return (task, 0) }
