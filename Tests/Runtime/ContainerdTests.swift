@@ -26,7 +26,8 @@ struct ContainerdTests {
                         do {
                             var request = Containerd_Services_Events_V1_SubscribeRequest()
                             request.filters = ["topic==\"/nothing\""]
-                            return try await client.stream(EventsRPC.subscribe, request, waitingAtMost: .seconds(1)) { response in
+                            return try await client.stream(EventsRPC.subscribe, request, waitingAtMost: .seconds(1)) {
+                                response in
                                 for try await _ in response.messages {}
                                 return true
                             }

@@ -4,6 +4,7 @@ import unittest
 import planted
 
 # isort: split
+import page_files
 from checks import cli_reference, links, page
 
 ROOT_HELP = """OVERVIEW: Run containers.
@@ -68,16 +69,43 @@ class DocumentTests(unittest.TestCase):
 
 
 class PageTests(unittest.TestCase):
-    def test_an_asset_that_is_not_embedded_or_not_there_is_found(self):
-        source = '#embed "Assets/a.js"\nFILE_OF("a.js", a)\n#embed "Assets/b.js"\n#embed "Assets/gone.js"'
-        files = {f"{page.FOLDER}/Assets/{name}.js": "" for name in "abc"} | {f"{page.FOLDER}/page.c": source}
-        found = [violation.message.split()[0] for violation in page.unembedded_assets(planted.tree_of(self, files))]
-        self.assertEqual(found, ["Assets/b.js", "Assets/c.js", "Assets/gone.js"])
+    def import_faults(self, modules):
+        tree = planted.tree_of(self, {page_files.ASSETS + name: text for name, text in modules.items()})
+        return [violation.message for violation in page.bad_imports(tree)]
+
+    def test_an_added_or_removed_asset_outdates_the_generated_file(self):
+        tree = planted.tree_of(self, {page_files.ASSETS + "a.js": "", page_files.SOURCE: ""})
+        added = tree.root / page_files.ASSETS / "apps/b.js"
+        added.parent.mkdir()
+        for change, is_embedded in [(added.touch, True), (added.unlink, False)]:
+            change()
+            self.assertEqual(len(list(page.unembedded_assets(tree))), 1)
+            page_files.refresh(tree.root)
+            self.assertEqual(list(page.unembedded_assets(tree)), [])
+            self.assertEqual('#embed "Assets/apps/b.js"' in tree.text(page_files.SOURCE), is_embedded)
+
+    def test_a_cycle_is_found_through_each_kind_of_import(self):
+        modules = {"main.js": "import { a } from './apps/a.js';", "apps/a.js": "import { b } from './b.js';"}
+        self.assertEqual(self.import_faults(modules | {"apps/b.js": ""}), [])
+        for back in [
+            "import { main } from '../main.js';",
+            "import '../main.js';",
+            "export { main } from '../main.js';",
+            "const open = () => import('../main.js');",
+            "const view = onDemand('main.js', 'view');",
+        ]:
+            with self.subTest(back):
+                [fault] = self.import_faults(modules | {"apps/b.js": back})
+                self.assertIn("apps/a.js -> apps/b.js -> main.js -> apps/a.js", fault)
+
+    def test_an_import_of_a_missing_file_is_found(self):
+        [fault] = self.import_faults({"apps/a.js": "import { h } from './dom.js';", "base/dom.js": ""})
+        self.assertIn("apps/dom.js", fault)
 
     def test_a_warning_that_the_page_lacks_is_found(self):
         files = {
             "Sources/CLI/DataServer.swift": "".join(f'{n}: "P{n}", ' for n in range(21)) + '"redis": "Redis"',
-            f"{page.FOLDER}/Assets/exposure.js": "".join(f"{n}: 'P{n}', " for n in range(21)),
+            page_files.ASSETS + "network/exposure.js": "".join(f"{n}: 'P{n}', " for n in range(21)),
         }
         [found] = page.missing_exposure_warnings(planted.tree_of(self, files))
         self.assertIn("redis: 'Redis'", found.message)

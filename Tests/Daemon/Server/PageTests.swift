@@ -157,18 +157,35 @@ import Testing
             for path in paths {
                 let file = try await server.request("GET", path)
                 #expect(file.headers["cache-control"]?.contains("immutable") == true, "\(path)")
-                for needed in file.text.matches(of: /from '\.\/([^']+)';/) {
+                for needed in file.text.matches(of: /from '\.[^']*\/([^'\/]+)';/) {
                     #expect(names.contains(needed.1), "\(path) needs it")
                 }
             }
             // A page that was loaded from the program before this one.
-            for path in ["/page/main.js", "/page/0123456789abcdef/main.js"] {
+            for path in ["/page/main.js", "/page/base/dom.js", "/page/0123456789abcdef/base/dom.js"] {
                 let file = try await server.request("GET", path)
                 #expect(file.status == 200 && file.headers["cache-control"] == "no-cache", "\(path)")
             }
         }
         let editions = ["1", "2"].map { PageEdition(["a.js": Array($0.utf8)]).name }
         #expect(editions[0] != editions[1])
+    }
+
+    @Test func `imports are resolved from the folder of the importing module`() {
+        let files = [
+            "main.js": "import { a } from './apps/a.js';",
+            "apps/a.js": "import { b } from './b.js';\nimport { c } from '../base/c.js';",
+            "base/c.js": "import { early } from '../early.js';",
+        ]
+        let modules = PageEdition.modules(from: "main.js", in: files.mapValues { Array($0.utf8) })
+        #expect(modules == ["main.js", "apps/a.js", "apps/b.js", "base/c.js", "early.js"])
+    }
+
+    @Test func `the folder of HIVEMIND_PAGE_DIR serves only its own assets`() {
+        for path in ["main.js", "base/dom.js", "app.css"] { #expect(PageFile.isAsset(path), "\(path)") }
+        for path in ["../a.js", "base/../../a.js", "../\u{301}a.js", ".git/a.js", "a\0.js", "notes.txt", ""] {
+            #expect(!PageFile.isAsset(path), "\(path)")
+        }
     }
 
     @Test func `a browser says by name or by a star that it takes gzip`() {

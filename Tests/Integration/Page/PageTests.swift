@@ -50,7 +50,7 @@ extension BlackBox {
             let address = try await browser.run("location.origin").string ?? ""
             let many = """
                 const early = document.querySelector('script[src$="early.js"]').src;
-                import(early.replace('early.js', 'state.js')).then(state => {
+                import(early.replace('early.js', 'base/state.js')).then(state => {
                   const app = state.all('app')[0];
                   for (let n = 0; n < 1000; n += 1) state.keep('app', { ...app, name: `many-${n}` });
                   location.hash = '#/apps';
@@ -76,7 +76,7 @@ extension BlackBox {
             try await holds(
                 "its stream tells the rest",
                 """
-                import(document.querySelector('script[src$="early.js"]').src.replace('early.js', 'state.js'))
+                import(document.querySelector('script[src$="early.js"]').src.replace('early.js', 'base/state.js'))
                   .then(({ known }) => Boolean(known.cluster?.leader && known.status?.node && known.alerts && known.use
                     && document.querySelector('[data-test=timeline] li')))
                 """)

@@ -8,7 +8,7 @@ export default async function prepare(font) {
     time { display: inline-block; width: 80px; overflow: hidden; white-space: nowrap; vertical-align: top; }`);
   document.adoptedStyleSheets = [sheet];
   document.fonts.add(await new FontFace('fixed', Uint8Array.from(atob(font), letter => letter.charCodeAt(0))).load());
-  const { keep } = await import(new URL('state.js', document.querySelector('script[src$="early.js"]').src));
+  const { keep } = await import(new URL('base/state.js', document.querySelector('script[src$="early.js"]').src));
 
   // Browsers write computed colours in different notations. A canvas gives the bytes.
   const canvas = new OffscreenCanvas(1, 1).getContext('2d', { willReadFrequently: true });

@@ -3,9 +3,9 @@
 
 # By the file that sends the request itself. These store nothing, so they need no form, conflict check or command.
 DIRECT: dict[str, list[str]] = {
-    "shell.js": ["POST /v1/sessions", "POST /v1/sessions/{id}/input", "POST /v1/sessions/{id}/resize"],
-    "session.js": ["POST /v1/sessions/{id}/input"],
-    "signon.js": ["DELETE /v1/oidc/session"],
+    "apps/shell.js": ["POST /v1/sessions", "POST /v1/sessions/{id}/input", "POST /v1/sessions/{id}/resize"],
+    "base/session.js": ["POST /v1/sessions/{id}/input"],
+    "security/signon.js": ["DELETE /v1/oidc/session"],
     "main.js": [],  # Logs in and out, which is not part of the API.
 }
 

@@ -2,7 +2,7 @@
 // Runs in the page: loads the given files, and reports each action with its commands for sample input.
 export default async function report(files, secret) {
   const base = document.querySelector('script[src$="early.js"]').src, load = name => import(new URL(name, base));
-  const [{ actions, commandOf }, { draftOf, rowOf }] = await Promise.all(['action.js', 'schema.js', ...files].map(load));
+  const [{ actions, commandOf }, { draftOf, rowOf }] = await Promise.all(['actions/action.js', 'actions/schema.js', ...files].map(load));
   const texts = { integer: '2', number: '1', size: '64Mi', cores: '0.5', seconds: '1m', milliseconds: '1m', duration: '1m', time: '2030-01-01T00:00:00' };
   const optionsOf = (field, form) => (typeof field.options === 'function' ? field.options(form.values, form.subject) : field.options ?? []).map(one => [one].flat()[0]);
   const isEmpty = draft => draft === undefined || draft === null || draft === '' || draft.length === 0;

@@ -8,7 +8,7 @@ from nodes import Network, eventually
 
 from page.support import CONTROL, MARKUP, PHONE, SHIFT, PageTest
 
-EDITOR_FORM = """Promise.all([import('/page/dom.js'), import('/page/editor.js')]).then(([{ h, patch }, { editorView }]) => {
+EDITOR_FORM = """Promise.all([import('/page/base/dom.js'), import('/page/widgets/editor.js')]).then(([{ h, patch }, { editorView }]) => {
     const host = document.querySelector('#main').insertAdjacentElement('afterbegin', document.createElement('div'));
     const state = window.state = { value: 'services:\\n  web: 1', marks: [], submitted: 0 };
     (window.redraw = () => patch(host, [h('form', { onsubmit: event => { event.preventDefault(); state.submitted += 1; } },

@@ -14,7 +14,8 @@ from nodes import CHECKOUT, PROGRAMS, run
 from page.exceptions import DIRECT, UNUSED
 from page.support import PageTest, in_row
 
-SOURCES = {path.name: path.read_text() for path in (CHECKOUT / "Sources/Daemon/Server/Page/Assets").glob("*.js")}
+ASSETS = CHECKOUT / "Sources/Daemon/Server/Page/Assets"
+SOURCES = {str(path.relative_to(ASSETS)): path.read_text() for path in ASSETS.rglob("*.js")}
 SECRET = "open-sesame"
 # The CLI may reject a sample value. It must understand the command, its flags and its number of arguments.
 NOT_UNDERSTOOD = re.compile(
@@ -92,7 +93,7 @@ class Actions(PageTest):
 
     def test_a_command_is_quoted_for_a_shell_and_hides_secrets(self):
         words = ["plain", "it's $(id) `id`", "two\nlines", "*", f"postgres://a:{SECRET}@db"]
-        module = "import(new URL('command.js', document.querySelector('script[src$=\"early.js\"]').src))"
+        module = "import(new URL('actions/command.js', document.querySelector('script[src$=\"early.js\"]').src))"
         command = self.page.run(f"{module}.then(m => m.commandText({json.dumps(words)}, [{json.dumps(SECRET)}]))")
         printed = run("sh", "-c", f"hivemind() {{ printf '%s|' \"$@\"; }}; {command}").stdout
         self.assertEqual(printed.split("|")[:-1], [*words[:-1], "postgres://a:<secret>@db"])

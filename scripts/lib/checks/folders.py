@@ -8,8 +8,8 @@ from pathlib import PurePosixPath
 from .tree import Tree, Violation
 
 ENTRIES_MAX = 40
-# Golden files are generated, one for each command. The web UI's files are served under their names in one flat list.
-EXEMPT = ("Tests/CLI/Golden/", "Sources/Daemon/Server/Page/Assets/")
+# Golden files are generated, one for each command.
+EXEMPT = ("Tests/CLI/Golden/",)
 
 
 def crowded(tree: Tree) -> Iterator[Violation]:

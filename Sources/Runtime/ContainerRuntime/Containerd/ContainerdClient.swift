@@ -95,7 +95,8 @@ public final class ContainerdClient: Sendable {
         onResponse: @escaping @Sendable (StreamingClientResponse<Reply>) async throws -> Result
     ) async throws -> Result {
         try await stream(
-            method, timeout: timeout, waitingAtMost: wait, send: { try await $0.write(request) }, onResponse: onResponse)
+            method, timeout: timeout, waitingAtMost: wait, send: { try await $0.write(request) }, onResponse: onResponse
+        )
     }
 
     /// Sends a stream of requests, and passes the stream of replies to `onResponse`.

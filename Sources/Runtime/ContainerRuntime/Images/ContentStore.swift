@@ -78,7 +78,8 @@ struct ContentStore: Sendable {
         request.offset = offset
         request.size = Int64(count)
         do {
-            return try await client.stream(ContentRPC.read, request, timeout: .seconds(10), waitingAtMost: .seconds(5)) { response in
+            return try await client.stream(ContentRPC.read, request, timeout: .seconds(10), waitingAtMost: .seconds(5))
+            { response in
                 var bytes: [UInt8] = []
                 for try await message in response.messages { bytes += message.data }
                 return bytes

@@ -59,7 +59,8 @@ struct ExecutedProgram: Sendable {
         kill.containerID = container.raw
         kill.execID = name
         kill.signal = number
-        do { _ = try await client.call(TasksRPC.kill, kill) } catch let error as RPCError where error.code == .notFound {}
+        do { _ = try await client.call(TasksRPC.kill, kill) } catch let error as RPCError where error.code == .notFound
+        {}
     }
 
     /// As from a terminal, what it has started in front hears them too: a shell that ends alone leaves the rest of a pipe behind.

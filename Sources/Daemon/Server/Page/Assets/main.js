@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Puts the views together: addresses, keys, who is logged in, and the way to the node.
-import { ask, whenWarned } from './api.js';
-import { turnTheme } from './appearance.js';
-import { appList } from './apps.js';
-import { clusterName, selectCluster } from './clusters.js';
-import { draw, h, onDraw, patch, plain } from './dom.js';
-import { find, finder, isFinding } from './find.js';
-import { logPage, overview } from './overview.js';
-import { button, check, empty, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './parts.js';
-import { endSession, finishSignOn, signOnButton } from './signon.js';
-import { all, begin, can, known } from './state.js';
-import { isNarrow } from './table.js';
-import { onDemand } from './views.js';
-import { moment, needsLook, nodeState, span } from './words.js';
+import { appList } from './apps/apps.js';
+import { ask, whenWarned } from './base/api.js';
+import { draw, h, onDraw, patch, plain } from './base/dom.js';
+import { all, begin, can, known } from './base/state.js';
+import { moment, needsLook, nodeState, span } from './base/words.js';
+import { clusterName, selectCluster } from './cluster/clusters.js';
+import { logPage, overview } from './monitoring/overview.js';
+import { find, finder, isFinding } from './search/find.js';
+import { endSession, finishSignOn, signOnButton } from './security/signon.js';
+import { turnTheme } from './settings/appearance.js';
+import { button, check, empty, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './widgets/parts.js';
+import { isNarrow } from './widgets/table.js';
+import { onDemand } from './widgets/views.js';
 
 const inDrawer = body => ({ title: 'Loading', body });
 
@@ -23,36 +23,36 @@ const withModelTabs = (here, list) => () => [tabs([['models', 'Models', '#/model
 /** Each view has a `list`, and may have a `detail` panel for addresses with `size` further parts. It is hidden without the endpoint that it `needs`. */
 const views = {
   '': { nav: 'overview', title: 'Overview', list: overview },
-  alerts: { nav: 'overview', title: 'Alerts', list: onDemand('./notify.js', 'alertPage') },
-  checkup: { nav: 'overview', title: 'Checkup', list: onDemand('./checkup.js', 'checkupPage') },
+  alerts: { nav: 'overview', title: 'Alerts', list: onDemand('monitoring/notify.js', 'alertPage') },
+  checkup: { nav: 'overview', title: 'Checkup', list: onDemand('monitoring/checkup.js', 'checkupPage') },
   logs: { nav: 'overview', title: 'Logs', list: logPage },
-  apps: { title: 'Apps', list: appList, detail: onDemand('./app.js', 'appView', inDrawer), size: 2 },
-  new: { nav: 'apps', title: 'New app', list: onDemand('./deploy.js', 'newAppPage') },
-  templates: { title: 'Templates', list: onDemand('./templates.js', 'templateList'), detail: onDemand('./templates.js', 'templateView', inDrawer), size: 2 },
-  'template-sources': { nav: 'templates', title: 'Sources of templates', list: onDemand('./templates.js', 'sourceList') },
-  databases: { title: 'Databases', list: onDemand('./databases.js', 'databaseList'), detail: onDemand('./databases.js', 'databaseView', inDrawer), size: 2 },
-  cluster: { nav: 'nodes', title: 'Cluster', list: onDemand('./cluster.js', 'clusterPage') },
-  helm: { nav: 'apps', title: 'Helm releases', list: onDemand('./helm.js', 'releaseList'), detail: onDemand('./helm.js', 'releaseView', inDrawer), size: 2 },
-  jobs: { title: 'Jobs', list: onDemand('./jobs.js', 'jobList'), detail: onDemand('./jobs.js', 'jobView', inDrawer), size: 2 },
-  schedules: { nav: 'jobs', title: 'Schedules', list: onDemand('./jobs.js', 'cronList'), detail: onDemand('./jobs.js', 'cronView', inDrawer), size: 2 },
-  volumes: { title: 'Volumes', list: onDemand('./volumes.js', 'volumeList'), detail: onDemand('./volumes.js', 'volumeView', inDrawer), size: 2 },
-  secrets: { nav: 'volumes', title: 'Secrets', list: onDemand('./secrets.js', 'secretList'), detail: onDemand('./secrets.js', 'secretView', inDrawer), size: 2 },
-  configs: { nav: 'volumes', title: 'Configs', list: onDemand('./secrets.js', 'configList'), detail: onDemand('./secrets.js', 'configView', inDrawer), size: 2 },
-  resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('./resources.js', 'resourceList'), detail: onDemand('./resources.js', 'resourceView', inDrawer), size: 3 },
-  kinds: { nav: 'volumes', title: 'Kinds of custom resources', list: onDemand('./resources.js', 'kindList') },
-  risks: { nav: 'volumes', title: 'Risks', list: onDemand('./risks.js', 'riskList') },
-  images: { title: 'Images', needs: 'GET /v1/images', list: onDemand('./images.js', 'imageList'), detail: onDemand('./images.js', 'imageView', inDrawer), size: 2 },
-  models: { title: 'Models', list: withModelTabs('models', onDemand('./models.js', 'modelList')), detail: onDemand('./models.js', 'modelView', inDrawer), size: 2 },
-  weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('./weights.js', 'weightsList')), detail: onDemand('./weights.js', 'weightsView', inDrawer), size: 2 },
-  library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('./library.js', 'libraryList')), detail: onDemand('./library.js', 'libraryView', inDrawer), size: 1 },
-  registries: { nav: 'images', title: 'Registries', needs: 'GET /v1/registries', list: onDemand('./registries.js', 'registryList') },
-  scans: { nav: 'images', title: 'Scans', list: onDemand('./scans.js', 'scanList') },
-  network: { title: 'Network', list: onDemand('./network.js', 'network') },
-  https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('./https.js', 'httpsPage') },
-  routes: { nav: 'network', title: 'Routes', list: onDemand('./routes.js', 'routeList'), detail: onDemand('./routes.js', 'routeView', inDrawer), size: 2 },
-  nodes: { title: 'Nodes', list: onDemand('./nodes.js', 'nodeList'), detail: onDemand('./nodes.js', 'nodeView', inDrawer), size: 1 },
-  security: { title: 'Security', list: onDemand('./security.js', 'security') },
-  settings: { title: 'Settings', list: onDemand('./settings.js', 'settingsPage') },
+  apps: { title: 'Apps', list: appList, detail: onDemand('apps/app.js', 'appView', inDrawer), size: 2 },
+  new: { nav: 'apps', title: 'New app', list: onDemand('deploy/deploy.js', 'newAppPage') },
+  templates: { title: 'Templates', list: onDemand('deploy/templates.js', 'templateList'), detail: onDemand('deploy/templates.js', 'templateView', inDrawer), size: 2 },
+  'template-sources': { nav: 'templates', title: 'Sources of templates', list: onDemand('deploy/templates.js', 'sourceList') },
+  databases: { title: 'Databases', list: onDemand('data/databases.js', 'databaseList'), detail: onDemand('data/databases.js', 'databaseView', inDrawer), size: 2 },
+  cluster: { nav: 'nodes', title: 'Cluster', list: onDemand('cluster/cluster.js', 'clusterPage') },
+  helm: { nav: 'apps', title: 'Helm releases', list: onDemand('apps/helm.js', 'releaseList'), detail: onDemand('apps/helm.js', 'releaseView', inDrawer), size: 2 },
+  jobs: { title: 'Jobs', list: onDemand('apps/jobs.js', 'jobList'), detail: onDemand('apps/jobs.js', 'jobView', inDrawer), size: 2 },
+  schedules: { nav: 'jobs', title: 'Schedules', list: onDemand('apps/jobs.js', 'cronList'), detail: onDemand('apps/jobs.js', 'cronView', inDrawer), size: 2 },
+  volumes: { title: 'Volumes', list: onDemand('data/volumes.js', 'volumeList'), detail: onDemand('data/volumes.js', 'volumeView', inDrawer), size: 2 },
+  secrets: { nav: 'volumes', title: 'Secrets', list: onDemand('data/secrets.js', 'secretList'), detail: onDemand('data/secrets.js', 'secretView', inDrawer), size: 2 },
+  configs: { nav: 'volumes', title: 'Configs', list: onDemand('data/secrets.js', 'configList'), detail: onDemand('data/secrets.js', 'configView', inDrawer), size: 2 },
+  resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('data/resources.js', 'resourceList'), detail: onDemand('data/resources.js', 'resourceView', inDrawer), size: 3 },
+  kinds: { nav: 'volumes', title: 'Kinds of custom resources', list: onDemand('data/resources.js', 'kindList') },
+  risks: { nav: 'volumes', title: 'Risks', list: onDemand('data/risks.js', 'riskList') },
+  images: { title: 'Images', needs: 'GET /v1/images', list: onDemand('images/images.js', 'imageList'), detail: onDemand('images/images.js', 'imageView', inDrawer), size: 2 },
+  models: { title: 'Models', list: withModelTabs('models', onDemand('models/models.js', 'modelList')), detail: onDemand('models/models.js', 'modelView', inDrawer), size: 2 },
+  weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('models/weights.js', 'weightsList')), detail: onDemand('models/weights.js', 'weightsView', inDrawer), size: 2 },
+  library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('models/library.js', 'libraryList')), detail: onDemand('models/library.js', 'libraryView', inDrawer), size: 1 },
+  registries: { nav: 'images', title: 'Registries', needs: 'GET /v1/registries', list: onDemand('images/registries.js', 'registryList') },
+  scans: { nav: 'images', title: 'Scans', list: onDemand('images/scans.js', 'scanList') },
+  network: { title: 'Network', list: onDemand('network/network.js', 'network') },
+  https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('network/https.js', 'httpsPage') },
+  routes: { nav: 'network', title: 'Routes', list: onDemand('network/routes.js', 'routeList'), detail: onDemand('network/routes.js', 'routeView', inDrawer), size: 2 },
+  nodes: { title: 'Nodes', list: onDemand('cluster/nodes.js', 'nodeList'), detail: onDemand('cluster/nodes.js', 'nodeView', inDrawer), size: 1 },
+  security: { title: 'Security', list: onDemand('security/security.js', 'security') },
+  settings: { title: 'Settings', list: onDemand('settings/settings.js', 'settingsPage') },
 };
 
 const read = part => { try { return decodeURIComponent(part); } catch { return part; } };
@@ -237,7 +237,7 @@ addEventListener('drop', event => {
   event.preventDefault();
   // The browser empties these when the event ends.
   const folder = [...event.dataTransfer.items].map(item => item.webkitGetAsEntry?.()).find(entry => entry?.isDirectory), files = [...event.dataTransfer.files];
-  import('./deploy.js').then(module => module.takeDropped(folder, files));
+  import('./deploy/deploy.js').then(module => module.takeDropped(folder, files));
 });
 
 addEventListener('hashchange', () => { leaveQuestion(); draw(); });

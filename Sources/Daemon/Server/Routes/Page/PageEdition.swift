@@ -4,7 +4,7 @@ internal import Model
 internal import PageFiles
 
 /// The files of the page as they are served. What the first of them names is below a path that changes with any of them,
-/// so that a browser keeps them and asks for none again. Modules name one another beside themselves: below the same path.
+/// so that a browser keeps them and asks for none again. Modules import one another by relative paths, which keep that prefix.
 struct PageEdition: Sendable {
     /// The path's part that changes.
     let name: String
@@ -33,6 +33,11 @@ struct PageEdition: Sendable {
         self.files = files
     }
 
+    /// Whether a part of a path is the name of an edition, of this program or of another, and not a folder.
+    static func isName(_ part: String) -> Bool {
+        part.utf8.count == 16 && part.allSatisfy(\.isHexDigit)
+    }
+
     /// The first file, which has all modules asked for at once, and not each when another one that has come names it.
     private static func first(_ bytes: [UInt8], of files: [String: [UInt8]], edition: String) -> [UInt8] {
         var lines: [Substring] = []
@@ -53,14 +58,22 @@ struct PageEdition: Sendable {
         while next < found.count {
             for line in (files[found[next]] ?? []).split(separator: UInt8(ascii: "\n"))
             where line.starts(with: "import ".utf8) {
-                // import { draw, h } from './dom.js';
+                // import { draw, h } from '../base/dom.js';
                 let parts = String(decoding: line, as: UTF8.self).split(separator: "'")
-                guard parts.count == 3, parts[1].hasPrefix("./") else { continue }
-                let module = String(parts[1].dropFirst(2))
+                guard parts.count == 3, parts[1].hasPrefix(".") else { continue }
+                let module = resolve(parts[1], from: found[next])
                 if !found.contains(module) { found.append(module) }
             }
             next += 1
         }
         return found
+    }
+
+    private static func resolve(_ relative: Substring, from importer: String) -> String {
+        var path = importer.split(separator: "/").dropLast()
+        for part in relative.split(separator: "/") where part != "." {
+            if part == ".." { path = path.dropLast() } else { path.append(part) }
+        }
+        return path.joined(separator: "/")
     }
 }

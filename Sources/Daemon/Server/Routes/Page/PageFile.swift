@@ -47,13 +47,18 @@ struct PageFile: Sendable {
         // The edition does not cover the libraries, so browsers must revalidate them.
         if let library = libraryNumbers[name] { return libraries[library].reply(to: headers) }
         guard let folder, !folder.isEmpty else { return all[name]?.reply(to: headers, edition: edition) }
-        let isAsset: Bool = !name.utf8.contains(0) && [".html", ".css", ".js", ".svg"].contains(where: name.hasSuffix)
-        guard isAsset, !name.utf8.contains(UInt8(ascii: "/")),
-            let data = FileManager.default.contents(atPath: "\(folder)/\(name)")
-        else {
+        guard isAsset(name), let data = FileManager.default.contents(atPath: "\(folder)/\(name)") else {
             return all[name]?.reply(to: headers)
         }
         return PageFile(name, Array(data)).reply(to: headers)
+    }
+
+    /// Whether a path stays inside the folder of the UI and names one of its kinds of file.
+    static func isAsset(_ path: String) -> Bool {
+        // By bytes, because a slash before a combining character is not a `Character` of its own.
+        let parts = path.utf8.split(separator: UInt8(ascii: "/"))
+        guard !path.utf8.contains(0), !parts.contains(where: { $0.first == UInt8(ascii: ".") }) else { return false }
+        return [".html", ".css", ".js", ".svg"].contains(where: path.hasSuffix)
     }
 
     private init(_ name: String, _ bytes: [UInt8]) {

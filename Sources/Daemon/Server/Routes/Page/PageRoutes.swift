@@ -89,12 +89,13 @@ package enum PageRoutes {
         guard request.headers[.pageProof] != nil else { throw PageCookie.stranger }
     }
 
-    /// - Parameter path: `main.js`, or with its edition, `5c009c9830e0feef/main.js`.
+    /// - Parameter path: `base/dom.js`, or with its edition, `5c009c9830e0feef/base/dom.js`.
     private static func file(_ path: String, _ request: APIRequest) throws(Problem) -> APIReply {
-        let parts = path.split(separator: "/").map(String.init)
-        guard parts.count <= 2, let name = parts.last,
-            let reply = PageFile.reply(name, edition: parts.count == 2 ? parts[0] : nil, to: request.headers)
-        else { throw Problem(.notFound, "the web UI has no file \(Validation.shown(path))") }
+        var parts = path.split(separator: "/").map(String.init)
+        let edition = parts.first.map(PageEdition.isName) == true ? parts.removeFirst() : nil
+        guard let reply = PageFile.reply(parts.joined(separator: "/"), edition: edition, to: request.headers) else {
+            throw Problem(.notFound, "the web UI has no file \(Validation.shown(path))")
+        }
         return reply
     }
 }

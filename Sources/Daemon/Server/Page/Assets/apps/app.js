@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+// One app: how it is, what it says, what happened to it, and its settings.
+import { at, get } from '../base/api.js';
+import { draw, h } from '../base/dom.js';
+import { all, can, isRead, known, need, one, tasks } from '../base/state.js';
+import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plural, prose, shortImage, state, taskState, when } from '../base/words.js';
+import { appFiles } from '../data/files.js';
+import { newConfig, newSecret } from '../data/secrets.js';
+import { gitNotice } from '../deploy/plan.js';
+import { logView } from '../monitoring/logs.js';
+import { findingCard, logLink, timeline } from '../monitoring/timeline.js';
+import { appRoutes } from '../network/routes.js';
+import { appCharts, usage } from '../widgets/chart.js';
+import { button, empty, facts, note, refused, small, tabs, waiting, why } from '../widgets/parts.js';
+import { buttons, loaded, onDemand } from '../widgets/views.js';
+import { appLink, portLinks, progress, remove, rename, restart, rollback, scale, start, stop } from './apps.js';
+import { autoscaling } from './autoscale.js';
+import { cronLink, newSchedule, runJob } from './jobs.js';
+import { replicaName, replicaView } from './replica.js';
+import { shellOf, shellView } from './shell.js';
+import { sizing } from './sizing.js';
+import { editService } from './update.js';
+
+const sourceTab = onDemand('deploy/source.js', 'sourceTab'), projectTab = onDemand('apps/project.js', 'projectTab');
+const canExec = () => can('POST /v1/sessions') && !known.me.without?.includes('exec');
+
+export function appView(namespace, name, tab = 'overview', more) {
+  const app = one('app', `${namespace}/${name}`);
+  if (!app) return { title: name, body: isRead('app') ? empty(`App \`${name}\` was not found in namespace \`${namespace}\`.`, h('a', { href: '#/apps' }, 'All apps')) : waiting() };
+  const mine = tasks().of.get(`${namespace}/${name}`) ?? [];
+  const task = tab === 'replica' && mine.find(other => other.id === more), isAlive = app.status !== 'deleting';
+  const pages = [
+    ['overview', 'Overview', () => overview(app, mine)], ['logs', 'Logs', () => logs(app, mine, more)], ['timeline', 'Timeline', () => history(app)],
+    ['releases', 'Releases', () => releases(app), app.release], ['files', 'Files', () => appFiles(app, more, volume => appLink(app, 'files', volume))],
+    isAlive && canExec() && ['shell', 'Shell', () => shellView(app, mine, more), shellOf(app) && '●'],
+    ['source', 'Source', () => sourceTab(app)], ['file', 'Compose file', () => projectTab(app)],
+    isAlive && editService.allowed(app) && ['settings', 'Settings', () => settings(app, more)],
+    tab === 'replica' && ['replica', `Replica ${task ? replicaName(task) : ''}`, () => replicaView(mine, more)],
+  ].filter(Boolean);
+  const [here, , body] = pages.find(([id]) => id === tab) ?? pages[0];
+  const href = id => appLink(app, ...id === 'overview' ? [] : id === 'replica' ? [id, more] : [id]);
+  return {
+    title: name, label: `App ${name}`,
+    head: [state(appState(app)), namespace !== 'default' && h('span.dim', namespace)],
+    tools: [...portLinks(app).slice(0, 3), buttons([start, restart, stop], app), remove.button(app, { bare: true, kind: 'quiet' })],
+    tabs: tabs(pages.map(([id, title, , badge]) => [id, title, href(id), badge]), here, name),
+    body: body(), isFull: here === 'logs' || here === 'shell',
+  };
+}
+
+/** The subject of an action on one service. */
+const partOf = (app, service) => ({ ...app, id: `${app.name}/${service.name}`, service: service.name });
+
+const serviceTools = (app, service) => app.services.length > 1 && !app.stopped && [start, restart, stop].map(each => each.button(partOf(app, service), {
+  label: `${each.description.label} ${service.name}`, bare: true, kind: 'quiet', 'data-test': `${each.description.test}-${service.name}` }));
+
+const targets = new Map();
+const targetKey = (app, service) => `${app.namespace}/${app.name}/${service.name}`;
+// What was not sent is not meant any more.
+addEventListener('hashchange', () => targets.clear());
+
+/** How many replicas there should be; sent only when it is wanted. */
+function replicas(app, service) {
+  const key = targetKey(app, service), now = service.replicas.desired;
+  const wanted = targets.get(key) ?? now;
+  const set = value => { targets.set(key, Math.max(0, Math.min(1000, value))); draw(); };
+  if (wanted === now) targets.delete(key);
+  if (!scale.allowed(app) || service.spec.mode === 'global' || service.stopped) return h('span.dim', service.stopped ? 'Stopped' : answering(service.replicas));
+  return h('div.stepper', button('Decrease replicas', { icon: 'minus', bare: true, 'data-test': 'less', disabled: wanted === 0, onclick: () => set(wanted - 1) }),
+    h('input', { type: 'text', inputmode: 'numeric', 'aria-label': `Replicas of ${service.name}`, value: String(wanted), 'data-test': 'wanted', oninput: event => set(Number(event.target.value.replace(/\D/g, '')) || 0) }),
+    button('Increase replicas', { icon: 'plus', bare: true, 'data-test': 'more', onclick: () => set(wanted + 1) }),
+    wanted !== now && scale.button(app, { label: `Scale to ${wanted}`, preset: { service: service.name, replicas: wanted } }));
+}
+
+/** Not all of its services may sleep: one that others need is often enough. */
+const wake = app => h('div.tools', app.services.filter(service => service.reason && !service.replicas.desired && !service.stopped).map(service => scale.button(app, {
+  label: app.services.length > 1 ? `Wake ${service.name}` : 'Wake now', key: service.name, icon: 'play', 'data-test': 'wake', preset: { service: service.name, replicas: 1 } })));
+
+const wentBack = app => app.rollout?.state === 'rolled_back';
+
+const outcome = app => h('p', { 'data-test': 'failure' }, h('b', app.rollout.reason?.code === 'stopped' ? `Release ${app.rollout.release} was aborted${wentBack(app) ? ' and rolled back' : ''}.`
+  : `Release ${app.rollout.release} failed${wentBack(app) ? ' and was rolled back' : ''}.`));
+
+/** How the last release ended, if badly, with a link to its logs. */
+function failure(app) {
+  const { rollout } = app;
+  if (!['failed', 'rolled_back'].includes(rollout?.state) || !rollout.reason) return null;
+  const { message, hint } = rollout.reason, isSaid = message === app.reason?.message;
+  return note('bad', outcome(app), !isSaid && h('p', prose(message)), rollout.failed_task ? logLink(app, rollout.failed_task) : !isSaid && hint && h('p.dim', prose(hint)));
+}
+
+const CAUSES = 6;
+
+const commitLink = (app, commit) => h('a', { href: appLink(app, 'source'), title: commit, 'data-test': 'commit' }, h('code', commit.slice(0, 7)));
+
+const isDatabase = service => service.spec.labels?.['hivemind.operator'];
+const databaseTones = { healthy: 'good', starting: 'busy', degraded: 'warn', unavailable: 'bad' };
+
+/** The databases in this app, and those whose password it has. */
+function databases(app) {
+  const secrets = app.services.flatMap(service => service.spec.secrets ?? []).map(secret => secret.name);
+  if (!(secrets.length || app.services.some(isDatabase)) || !can('GET /v1/databases')) return null;
+  const found = need(`databases/${app.namespace}`, () => get('/v1/databases', { namespace: app.namespace }), { stamp: `${app.name}/${app.version}/${app.status}`, every: 10_000 });
+  const items = (found.value?.items ?? []).filter(item => item.app === app.name || secrets.includes(item.secret) || secrets.includes(item.app_secret));
+  return items.length > 0 && h('section', { key: 'databases', 'data-test': 'app-databases' }, h('h3', 'Databases'), small(['Database', 'State', 'Host', 'Backups'], items.map(item => ({ key: item.name, cells: [
+    h('a', { href: `#/databases/${[app.namespace, item.name].map(encodeURIComponent).join('/')}` }, item.name),
+    state({ tone: databaseTones[item.status] ?? 'idle', word: item.status[0].toUpperCase() + item.status.slice(1) }), h('code', `${item.host}:${item.port}`),
+    item.backup ? plural(item.backups.length, 'backup') : h('span.short-of', 'Not set up')] })), { label: 'Databases' }));
+}
+
+/** The schedules that have the settings of one of the app's services. */
+function schedules(app) {
+  const mine = all('cron').filter(cron => cron.namespace === app.namespace && cron.spec.service.labels?.['hivemind.run-of']?.startsWith(`${app.name}/`));
+  const usable = app.services.filter(other => !isDatabase(other)), service = usable.find(other => other.name === app.name) ?? usable[0];
+  const tools = service ? buttons([runJob, newSchedule], { namespace: app.namespace, from: `${app.name}/${service.name}` }, { kind: 'quiet' }).filter(Boolean) : [];
+  return mine.length + tools.length > 0 && h('section', { key: 'jobs', 'data-test': 'app-jobs' }, h('header.split', h('h3', 'Jobs'), h('div.tools', tools)),
+    mine.length ? small(['Schedule', 'Runs at', 'Next run'], mine.map(cron => ({ key: cron.name, cells: [h('a', { href: cronLink(cron) }, cron.name), h('code', cron.schedule), cron.paused ? 'Paused' : when(cron.next_at)] })), { label: 'Schedules' })
+      : h('p.dim', 'A job runs a command, such as a migration, with the settings of this app.'));
+}
+
+function overview(app, mine) {
+  const used = usage(app), isBad = needsLook(app) || app.status === 'deploying';
+  const reasons = need(`why/${app.namespace}/${app.name}`, () => get(at('why/app', app), { namespace: app.namespace }), { every: isBad ? 5000 : 30_000, stamp: `${app.status}/${app.rollout?.id}/${app.rollout?.state}` }).value;
+  // The progress of the rollout already shows what it waits for.
+  const causes = (reasons?.findings ?? []).filter(cause => (isBad || cause.severity !== 'note') && cause.message !== app.rollout?.waits_for?.message);
+  const isMany = app.services.length > 1, images = imagesOf(app), commit = currentRelease(releasesOf(app).value?.items ?? [])?.commit;
+  return h('div.pad',
+    h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'The app is stopped.' : app.asleep ? 'The app is scaled to zero until it receives a request.' : `${answering(app.replicas)}.`, commit && h('small', ' Deployed from commit ', commitLink(app, commit), '.')),
+    progress(app),
+    causes.slice(0, CAUSES).map(cause => findingCard(cause, cause.failed_release && cause.failed_release === app.rollout?.release && outcome(app))), causes.length > CAUSES && h('p.dim', prose(`Run \`hivemind why ${app.name}\` to see all ${causes.length} causes.`)),
+    !causes.length && app.reason && why(app.reason, appState(app).tone), app.asleep && wake(app),
+    (app.warnings ?? []).filter(reason => !causes.some(cause => cause.message.includes(reason.message))).map(reason => why(reason)),
+    !causes.some(cause => cause.failed_release) && failure(app),
+    appRoutes(app), databases(app),
+    app.services.map(service => h('section', { key: service.name },
+      h('header.split', h('h3', isMany ? service.name : 'Replicas', isMany && h('small.mono', shortImage(service.image))), h('div.tools', replicas(app, service), serviceTools(app, service))),
+      service.reason && isMany && !causes.some(cause => cause.object.service === service.name) && why(service.reason, service.reason.code === 'completed' ? 'idle' : 'warn'),
+      !mine.some(task => task.service === service.name) ? h('p.dim', 'No replicas.') : small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], mine.filter(task => task.service === service.name).map(task => {
+        const now = used.get(task.id);
+        return { key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, task.replica ?? task.id.slice(0, 6)), [state(taskState(task)), task.reason && !task.ready && !causes.some(cause => cause.object.service === service.name) && h('small', prose(task.reason.message))],
+          h('a', { href: `#/nodes/${encodeURIComponent(task.node)}` }, task.node), now ? percent(now.cpu_percent) : '–', now ? bytes(now.memory_bytes) : '–',
+          h('span', { title: (task.incidents ?? []).map(incident => `${incident.at}: ${incident.reason?.message ?? incident.exit_code}`).join('\n') }, task.restarts), when(task.started_at ?? task.created_at),
+          h('span.tools', h('a.icon-link', { href: appLink(app, 'logs', task.id), 'aria-label': `Logs of replica ${task.replica}`, title: 'Logs' }, h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: '#i-logs' }))),
+            canExec() && h('a.icon-link', { href: appLink(app, 'shell', task.id), 'aria-label': `Shell in replica ${task.replica}`, title: 'Shell' }, h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: '#i-shell' }))))] };
+      }), { label: `Replicas of ${service.name}` }))),
+    autoscaling(app), schedules(app),
+    h('section', h('h3', 'Resource usage'), appCharts(app)),
+    sizing(app),
+    h('section', h('header.split', h('h3', 'Details'), rename.button(app)), facts([
+      [images.length > 1 ? 'Images' : 'Image', images.map(image => h('div', h('code', image)))], ['Release', wentBack(app) ? `previous (rolled back from ${app.release}), ` : `${app.release}, `, when(app.updated_at)],
+      app.ports.length > 0 && ['Published ports', app.ports.map(port => h('div', `${port.host_address ? `${hostText(port.host_address)}:` : ''}${port.host_port ?? 'pending'} → ${isMany ? `${port.service}:` : ''}${port.container_port}/${port.protocol}`))],
+      app.vip && ['Virtual IP', h('code', app.vip)], ['Namespace', app.namespace], ['Created', when(app.created_at)],
+    ])));
+}
+
+function logs(app, mine, task) {
+  const isOne = task && mine.some(other => other.id === task);
+  const source = { path: '/v1/logs', query: { namespace: app.namespace, ...(task ? { task } : { target: app.name }) } };
+  return logView(app.name, source, h('select', { 'aria-label': 'Replica', value: task ?? '', onchange: event => { location.hash = appLink(app, 'logs', ...(event.target.value ? [event.target.value] : [])); } },
+    h('option', { value: '' }, 'All replicas'), task && !isOne && h('option', { value: task }, `Previous task ${task.slice(0, 8)}`),
+    mine.map(other => h('option', { key: other.id, value: other.id }, `${other.service === app.name ? 'Replica' : other.service} ${other.replica ?? other.id.slice(0, 6)}`))));
+}
+
+function history(app) {
+  const found = need(`timeline/${app.namespace}/${app.name}`, () => get('/v1/timeline', { app: app.name, namespace: app.namespace, limit: 200 }), { every: 8000 });
+  return h('div.pad', loaded(found, ({ items }) => (items.length ? timeline(items, true) : empty('No events yet.'))));
+}
+
+const releasesOf = app => need(`releases/${app.namespace}/${app.name}`, () => get(at('apps', app, 'releases'), { namespace: app.namespace, consistency: 'local' }), { stamp: `${app.version}${app.rollout?.state}` });
+
+/** The API marks the newest release as current even if the app was rolled back from it. */
+const currentRelease = items => (items[0]?.state === 'rolled_back' ? items.find(release => release.state === 'succeeded') : items.find(release => release.current));
+
+function releases(app) {
+  const found = releasesOf(app), items = found.value?.items ?? [], current = currentRelease(items);
+  const words = { running: ['busy', 'In progress'], succeeded: ['good', 'Succeeded'], failed: ['bad', 'Failed'], rolled_back: ['warn', 'Rolled back'], superseded: ['idle', 'Superseded'] };
+  return h('div.pad', refused(found.error), !found.value && !found.error && waiting(), h('ol.releases', items.map(release => {
+    const taken = release.state === 'rolled_back' && release.reason?.code === 'stopped';
+    const [tone, word] = taken ? ['idle', 'Aborted'] : words[release.state] ?? ['idle', ''];
+    return h('li', { key: release.release, class: release === current ? 'current' : '', 'data-test': `release-${release.release}` },
+      h('header', h('b', `Release ${release.release}`), word && state({ tone, word }), release === current && h('span.tag', 'current'), when(release.created_at),
+        !release.current && release !== current && rollback.button(app, { label: 'Roll back to this release', kind: 'quiet', preset: { to: release.release } })),
+      h('p.dim', h('span.mono', shortImage(release.image)), release.commit && [', commit ', commitLink(app, release.commit)], release.author && `, by ${release.author}`),
+      release.rollback_to && h('p', `Rollback to release ${release.rollback_to}`),
+      release.changes?.length > 0 && h('ul', release.changes.map(change => h('li', prose(change)))),
+      release.reason && why(release.reason, 'bad'));
+  })));
+}
+
+function settings(app, chosen) {
+  const service = app.services.find(other => other.name === (chosen ?? app.name)) ?? app.services[0], place = { namespace: app.namespace };
+  return h('div.pad.settings', gitNotice(app),
+    h('div.split', h('div.chips', { role: 'group', 'aria-label': 'Service' }, app.services.length > 1 && app.services.map(other => h('button.chip', {
+      key: other.name, type: 'button', 'aria-pressed': String(other === service), 'data-test': `service-${other.name}`, onclick: () => { location.hash = appLink(app, 'settings', other.name); } }, other.name))),
+    h('div.tools', buttons([newSecret, newConfig], place, { kind: 'quiet' }))),
+    service && editService.inline(partOf(app, service)));
+}

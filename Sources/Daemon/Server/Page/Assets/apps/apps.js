@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+// The list of apps, and what one may do with each.
+import { action, flags, inNamespace } from '../actions/action.js';
+import { at, get } from '../base/api.js';
+import { h } from '../base/dom.js';
+import { all, can, forget, isRead, keep, keyOf } from '../base/state.js';
+import { answering, appState, expected, hostText, imagesOf, needsLook, plural, readyText, shortImage, state, when } from '../base/words.js';
+import { gitNotice, planView } from '../deploy/plan.js';
+import { button, empty, facts, note, overtaken, why } from '../widgets/parts.js';
+import { table } from '../widgets/table.js';
+import { buttons } from '../widgets/views.js';
+
+export const appLink = (app, ...rest) => `#/apps/${[app.namespace ?? 'default', app.name, ...rest].map(encodeURIComponent).join('/')}`;
+
+/** By container port, as in the CLI. */
+const usualSchemes = { 80: 'http', 3000: 'http', 8000: 'http', 8080: 'http', 443: 'https', 8443: 'https' };
+
+/** The URL of a published port, if it probably serves HTTP. A database port has none. */
+export function portURL(app, port) {
+  if (!port.host_port || port.protocol !== 'tcp') return null;
+  const check = app.services.find(service => service.name === port.service)?.spec.health?.http;
+  // A check without a port uses the first published one.
+  const first = app.ports.find(other => other.service === port.service && other.protocol === 'tcp');
+  const scheme = check && (check.port ?? first.container_port) === port.container_port ? (check.https ? 'https' : 'http') : usualSchemes[port.container_port];
+  const host = port.host_address && port.host_address !== '0.0.0.0' ? hostText(port.host_address) : location.hostname;
+  return scheme ? `${scheme}://${host}:${port.host_port}/` : null;
+}
+
+export const portLinks = app => app.ports.filter(port => port.host_port).map(port => {
+  const href = portURL(app, port), key = `${port.host_port}/${port.protocol}`;
+  return href ? h('a.port', { key, href, target: '_blank', rel: 'noopener noreferrer', title: `Open port ${port.host_port}` }, `${port.host_port}`) : h('span.port', { key }, key);
+});
+
+function imageCell(app) {
+  const images = imagesOf(app);
+  return h('span', { title: images.join('\n') }, shortImage(app.image), images.length > 1 && ` (+${images.length - 1} more)`);
+}
+
+const isAlive = app => app.status !== 'deleting';
+
+/** Keeps the reply, so that the page does not wait for the event. */
+const kept = message => (app, values, subject) => {
+  keep('app', app);
+  return message(subject, values, app);
+};
+
+/** With a `service` in the subject, these three apply to that service alone. */
+const targetOf = app => app.service ?? app.name;
+const isStopped = app => app.stopped || app.services.find(service => service.name === app.service)?.stopped;
+const lifecycle = verb => ({
+  test: verb, endpoint: `POST /v1/apps/{name}/${verb}`, query: (_, app) => ({ service: app.service }),
+  command: (_, app) => ['app', verb, app.name, flags({ service: app.service }), inNamespace(app)],
+});
+
+export const start = action({ ...lifecycle('start'), label: 'Start', icon: 'play', kind: 'primary', when: app => isAlive(app) && isStopped(app),
+  done: kept(app => `Starting \`${targetOf(app)}\`.`) });
+
+export const restart = action({ ...lifecycle('restart'), label: 'Restart', icon: 'restart', when: app => isAlive(app) && !isStopped(app),
+  done: kept(app => `Restarting \`${targetOf(app)}\`, one replica at a time.`) });
+
+export const stop = action({ ...lifecycle('stop'), label: 'Stop', title: app => `Stop ${targetOf(app)}?`, icon: 'stop', when: app => isAlive(app) && !isStopped(app),
+  loses(app) {
+    const { replicas } = app.services?.find(service => service.name === app.service) ?? app;
+    return `${app.asleep ? 'Requests will no longer wake it' : `${plural(replicas.running, 'replica')} will be stopped`}, and clients get no response until you start it again. Its data is kept.`;
+  },
+  done: kept(app => ({ text: `Stopping \`${targetOf(app)}\`.`, action: 'Start again', run: () => start.run(app) })) });
+
+/** Its preset has the `service` and the `replicas`. An undo also has the number that it expects to find. */
+export const scale = action({
+  label: 'Scale', test: 'scale', kind: 'primary', endpoint: 'POST /v1/apps/{name}/scale', when: app => isAlive(app) && !app.stopped,
+  async run({ service, expected: wanted }, app, request) {
+    const now = wanted !== undefined && await get(at('apps', app), { namespace: app.namespace });
+    if (now && now.services.find(other => other.name === service)?.replicas.desired !== wanted) throw overtaken(service);
+    return request();
+  },
+  done: kept((app, { service, replicas }, after) => {
+    const before = app.services.find(other => other.name === service), text = `Scaling \`${service}\` to ${plural(replicas, 'replica')}.`;
+    // A service that was scaled to zero while idle returns to zero automatically.
+    if (before.reason && !before.replicas.desired) return text;
+    return { text, action: 'Undo', run: () => scale.run(after, { service, replicas: before.replicas.desired, expected: replicas }) };
+  }),
+  command: ({ service, replicas }, app) => ['app', 'scale', app.name, replicas, flags({ service: service !== app.name && service }), inNamespace(app)],
+  example: { values: { service: 'db', replicas: 2 } },
+});
+
+/** Its preset may have the release to go back `to`. */
+export const rollback = action({
+  label: 'Roll back', title: app => `Roll back ${app.name}?`, submit: 'Roll back', icon: 'undo', test: 'rollback', wide: true, endpoint: 'POST /v1/apps/{name}/rollback', when: isAlive,
+  // The previous release may be another one by the time the user confirms.
+  run: ({ to }, _, request) => request({ body: { to: request.plan?.release ?? to } }),
+  preview: ({ release, losses, spec_changes: changes, warnings }, _, app) => [gitNotice(app),
+    h('p', `The app returns to release ${release}, with the exact images that it had. The number of replicas and the data in volumes do not change.`),
+    planView({ losses, changes, warnings, services: [] })],
+  done: kept(app => `Rolling back \`${app.name}\`.`),
+  command: ({ to }, app) => ['app', 'rollback', app.name, flags({ to }), inNamespace(app)],
+});
+
+const rolloutStep = (step, message, more) => action({
+  label: step[0].toUpperCase() + step.slice(1), test: step, endpoint: 'POST /v1/apps/{name}/rollout', body: () => ({ step }), done: kept(() => message),
+  command: (_, app) => ['rollout', step, app.name, inNamespace(app)], ...more });
+
+const rolloutSteps = [
+  rolloutStep('promote', 'Promoting the release to all replicas.', { icon: 'check', kind: 'primary', when: app => app.rollout.rest === 'canary' }),
+  rolloutStep('resume', 'Rollout resumed.', { icon: 'play', kind: 'primary', when: app => app.rollout.rest === 'paused' }),
+  rolloutStep('pause', 'Rollout paused.', { icon: 'pause', when: app => !app.rollout.rest }),
+  rolloutStep('abort', 'Rolling back to the previous release.', { icon: 'undo', title: 'Abort the rollout?', when: app => app.rollout.release > 1,
+    loses: 'The replicas of the new release are stopped, and the app returns to the settings of the previous release.' }),
+];
+
+/** How far a release is, and what a person can do about it. */
+export function progress(app) {
+  const { rollout } = app;
+  if (!rollout) return null;
+  if (rollout.kept_until && new Date(rollout.kept_until) > Date.now()) {
+    return note('busy', h('p', `Release ${rollout.release} receives all traffic. The previous release's replicas are kept for an instant rollback and stop `, when(rollout.kept_until), '.'),
+      h('div.tools', rollback.button(app, { 'data-test': 'give-back' })));
+  }
+  if (rollout.state !== 'running') return null;
+  return h('section', { 'aria-label': 'Release', 'data-test': 'rollout' }, h('div.progress', { role: 'progressbar', 'aria-valuemax': rollout.total, 'aria-valuenow': rollout.updated, 'aria-label': 'Release' },
+    h('i', { style: { width: `${rollout.total ? rollout.updated / rollout.total * 100 : 0}%` } }), h('span', `Release ${rollout.release}: ${rollout.updated} of ${plural(rollout.total, 'replica')} updated`)),
+  rollout.rest === 'canary' && h('p', 'The canary is healthy. Promote it to update the other replicas.'), rollout.rest === 'paused' && h('p', 'The rollout is paused.'), why(rollout.waits_for, 'busy'),
+  h('div.tools', buttons(rolloutSteps, app)));
+}
+
+export const rename = action({
+  label: 'Rename', title: app => `Rename ${app.name}`, submit: 'Rename', kind: 'quiet', test: 'rename', endpoint: 'POST /v1/apps/{name}/rename', when: isAlive,
+  text: 'The app keeps running. Its old name also resolves until its next release is rolled out.',
+  fields: { name: { label: 'New name', test: 'new-name' } }, values: app => ({ name: app.name }), path: (_, app) => ({ name: app.name }),
+  done(renamed, _, app) {
+    forget('app', keyOf(app));
+    keep('app', renamed);
+    location.hash = appLink(renamed);
+  },
+  command: (values, app) => ['app', 'rename', app.name, values.name, inNamespace(app)],
+});
+
+const partNames = { route: 'Routes', cron: 'Schedules', secret: 'Secrets', config: 'Configs', service: 'Services' };
+
+/** The objects that go with an app. Kinds without a name here are part of the app for a user. */
+const deletedParts = ({ changes }) => facts(Object.entries(partNames).map(([kind, label]) => {
+  const names = changes.filter(item => item.kind === kind && item.change === 'deleted').map(item => (kind === 'service' ? item.name.split('/').at(-1) : item.name));
+  return names.length > 0 && [`${label} to delete`, names.join(', ')];
+}));
+
+export const remove = action({
+  label: 'Delete', title: app => `Delete app ${app.name}?`, submit: 'Delete', icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/apps/{name}', when: isAlive, confirm: app => app.name,
+  loses: 'The app\'s replicas, releases and logs are deleted, and the backup schedules that it declares end. Its volumes are kept.', preview: deletedParts,
+  done(_, __, app) {
+    location.hash = '#/apps';
+    return `Deleting \`${app.name}\`.`;
+  },
+  command: (_, app) => ['app', 'delete', app.name, inNamespace(app)],
+});
+
+const newApp = test => can('PUT /v1/apps/{name}') && button('New app', { icon: 'plus', kind: 'primary', 'data-test': test, onclick: () => { location.hash = '#/new'; } });
+
+export function appList() {
+  return table({
+    id: 'apps', label: 'Apps', items: all('app'), isRead: isRead('app'), keyOf, href: app => appLink(app),
+    words: app => [app.name, app.namespace, app.image, appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
+    chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: needsLook }, { id: 'busy', name: 'In progress', fits: app => appState(app).tone === 'busy' }, { id: 'idle', name: 'Stopped', fits: app => app.stopped }, { id: 'asleep', name: 'Scaled to zero', fits: app => app.asleep }],
+    columns: [
+      { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' && h('small', app.namespace)] },
+      { id: 'state', name: 'State', width: '130px', narrow: '112px', by: app => ['bad', 'warn', 'busy', 'good', 'idle'].indexOf(appState(app).tone), cell: app => state(appState(app)) },
+      { id: 'replicas', name: 'Replicas', width: '90px', narrow: '56px', class: 'number', by: app => expected(app.replicas), cell: app => h('span', { class: app.replicas.ready < expected(app.replicas) && !app.stopped ? 'short-of' : '', title: answering(app.replicas) }, readyText(app.replicas)) },
+      { id: 'image', name: 'Image', width: 'minmax(120px, 2fr)', class: 'mono', by: app => app.image, cell: imageCell },
+      { id: 'ports', name: 'Ports', width: 'minmax(80px, 1fr)', by: app => app.ports[0]?.host_port ?? 0, cell: app => portLinks(app) },
+      { id: 'changed', name: 'Updated', width: '110px', by: app => app.updated_at, cell: app => when(app.updated_at) },
+    ],
+    tools: [button('Helm releases', { 'data-test': 'helm', onclick: () => { location.hash = '#/helm'; } }), newApp('deploy')],
+    none: empty('No apps yet.', h('p.dim', 'Deploy a git repository, a Compose file, an image or a template.'), newApp()),
+  });
+}
