@@ -224,6 +224,7 @@ let targets: [Target] = [
     ),
 
     // Tests.
+    module("Expectations", "../Tests/Expectations"),
     module("TestSupport", "../Tests/Support", [.optimized], uses: "Model Raft"),
     tests("ComposeTests", "Formats/Compose", uses: "Compose TestSupport"),
     tests("FormatTests", "Formats/Projects", uses: "Projects TestSupport"),
@@ -248,7 +249,7 @@ let targets: [Target] = [
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
     module("FuzzGenerator", "../Tests/Fuzz/Generator", [.optimized], uses: "TestSupport"),
-    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon FuzzGenerator HopsFeatures Projects GRPCCore"),
+    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Console Daemon FuzzGenerator HopsFeatures Projects GRPCCore"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.
@@ -328,7 +329,7 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
 }
 
 func tests(_ name: String, _ folder: String, _ traits: [Trait] = [], data: String? = nil, uses: String) -> Target {
-    let base = module(name, "../Tests/" + folder, traits, data: data, uses: uses)
+    let base = module(name, "../Tests/" + folder, traits, data: data, uses: uses + " Expectations")
     return .testTarget(
         name: name, dependencies: base.dependencies, path: base.path, exclude: base.exclude,
         swiftSettings: settings(traits), linkerSettings: [.unsafeFlags(["-use-ld=lld"])])

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import NIOCore
 import Testing
 
@@ -31,23 +32,23 @@ import Testing
         try store(&cache, 1, try question("a.example", payload: 1232).reply(ttl: 10, [1]))
         let later = cache.find(key(1), now: start + .seconds(4))
         let message = try DNSMessage.decode(try #require(later))
-        #expect(message.answers[0].ttl == 6)
-        #expect(message.additionals[0].ttl == 0)
+        expectEqual(message.answers[0].ttl, 6)
+        expectEqual(message.additionals[0].ttl, 0)
         let expired = cache.find(key(1), now: start + .seconds(10))
-        #expect(expired == nil)
-        #expect(cache.count == 0)
+        expectEqual(expired, nil)
+        expectEqual(cache.count, 0)
     }
 
     @Test func `lifetimes follow TTL and SOA and have caps`() throws {
-        #expect(AnswerCache.lifetime(try question("a.b").reply(ttl: 90000, [1])) == 300)
-        #expect(AnswerCache.lifetime(try question("a.b").reply(ttl: 0, [1])) == 0)
-        #expect(AnswerCache.lifetime(try question("a.b").reply(ttl: 1 << 31, [1])) == 0)
-        #expect(AnswerCache.lifetime(try question("a.b").reply([1], flags: DNSFlags.truncated)) == nil)
-        #expect(AnswerCache.lifetime(try question("a.b").reply([])) == nil)
-        #expect(AnswerCache.lifetime(try negative(DNSRcode.noSuchName, ttl: 900, minimum: 900)) == 60)
-        #expect(AnswerCache.lifetime(try negative(DNSRcode.noSuchName, ttl: 900, minimum: 7)) == 7)
-        #expect(AnswerCache.lifetime(try negative(DNSRcode.noError, ttl: 8, minimum: 900)) == 8)
-        #expect(AnswerCache.lifetime(try negative(DNSRcode.serverFailure, ttl: 8, minimum: 8)) == nil)
+        expectEqual(AnswerCache.lifetime(try question("a.b").reply(ttl: 90000, [1])), 300)
+        expectEqual(AnswerCache.lifetime(try question("a.b").reply(ttl: 0, [1])), 0)
+        expectEqual(AnswerCache.lifetime(try question("a.b").reply(ttl: 1 << 31, [1])), 0)
+        expectEqual(AnswerCache.lifetime(try question("a.b").reply([1], flags: DNSFlags.truncated)), nil)
+        expectEqual(AnswerCache.lifetime(try question("a.b").reply([])), nil)
+        expectEqual(AnswerCache.lifetime(try negative(DNSRcode.noSuchName, ttl: 900, minimum: 900)), 60)
+        expectEqual(AnswerCache.lifetime(try negative(DNSRcode.noSuchName, ttl: 900, minimum: 7)), 7)
+        expectEqual(AnswerCache.lifetime(try negative(DNSRcode.noError, ttl: 8, minimum: 900)), 8)
+        expectEqual(AnswerCache.lifetime(try negative(DNSRcode.serverFailure, ttl: 8, minimum: 8)), nil)
     }
 
     @Test func `it never grows above its bound and keeps the newest`() throws {
@@ -64,6 +65,6 @@ import Testing
     @Test func `a long answer is not kept`() throws {
         var cache = AnswerCache()
         try store(&cache, 1, try question("a.example").reply(Array(1...200)))
-        #expect(cache.count == 0)
+        expectEqual(cache.count, 0)
     }
 }

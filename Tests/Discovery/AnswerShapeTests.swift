@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import NIOCore
 import Testing
 
@@ -20,7 +21,7 @@ import Testing
 
     @Test func `an answer that fits the client's size is whole`() throws {
         let answer = try #require(try asker.ask("many.default.hive.internal", payload: 1232))
-        #expect(answer.addresses.count == 60)
+        expectEqual(answer.addresses.count, 60)
         #expect(!answer.isTruncated)
     }
 
@@ -32,16 +33,16 @@ import Testing
 
     @Test func `TCP gets everything`() throws {
         let answer = try #require(try asker.ask("huge.default.hive.internal", overTCP: true))
-        #expect(Set(answer.addresses).count == 400)
+        expectEqual(Set(answer.addresses).count, 400)
         #expect(!answer.isTruncated)
     }
 
     @Test func `OPT is answered with OPT and only then`() throws {
         for name in ["web.default.hive.internal", "nope.hive.internal"] {
             let extended = try asker.ask(name, payload: 4096)
-            #expect(extended?.isEDNS == true)
+            expectEqual(extended?.isEDNS, true)
             let plain = try asker.ask(name)
-            #expect(plain?.isEDNS == false)
+            expectEqual(plain?.isEDNS, false)
         }
     }
 
@@ -50,19 +51,19 @@ import Testing
         message.additionals[0].ttl = 1 << 16
         let answer = try DNSMessage.decode(try #require(asker.bytes(message)))
         #expect(answer.answers.isEmpty)
-        #expect(answer.additionals.first.map { $0.ttl >> 24 } == 1)
+        expectEqual(answer.additionals.first.map { $0.ttl >> 24 }, 1)
     }
 
     @Test func `other opcodes, classes and broken packets are refused`() throws {
         var notify = try question("web.default.hive.internal")
         notify.flags |= 4 << 11
         let refused = try DNSMessage.decode(try #require(asker.bytes(notify)))
-        #expect(refused.rcode == DNSRcode.notImplemented)
+        expectEqual(refused.rcode, DNSRcode.notImplemented)
 
         var chaos = try question("version.bind", 16)
         chaos.questions[0].dnsClass = 3
         let foreignClass = try DNSMessage.decode(try #require(asker.bytes(chaos)))
-        #expect(foreignClass.rcode == DNSRcode.refused)
+        expectEqual(foreignClass.rcode, DNSRcode.refused)
 
         let cut = Array(try question("web.default.hive.internal").encoded.dropLast())
         guard case .answer(let answer) = asker.outcome(cut) else {
@@ -70,8 +71,8 @@ import Testing
             return
         }
         let message = try DNSMessage.decode(Array(answer.readableBytesView))
-        #expect(message.rcode == DNSRcode.formatError)
-        #expect(message.id == 4711)
+        expectEqual(message.rcode, DNSRcode.formatError)
+        expectEqual(message.id, 4711)
     }
 
     @Test func `a response is never answered`() throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -79,12 +80,12 @@ enum ForeignClient: CaseIterable {
             try #require(replies.count == cases.count)
             for (reply, wanted) in zip(replies, cases) {
                 let fitting = reply.records.filter { $0.contains(wanted.part) }
-                #expect(reply.status == wanted.status, "\(wanted.question)")
+                expectEqual(reply.status, wanted.status, "\(wanted.question)")
                 #expect(fitting.count == wanted.count && fitting == reply.records, "\(wanted.question): \(reply)")
             }
             for client in [ForeignClient.kdig, .dnspython] {
                 let others = try await client.ask(questions, port: port)
-                #expect(others == replies, "\(client)")
+                expectEqual(others, replies, "\(client)")
             }
         }
     }
@@ -100,7 +101,7 @@ enum ForeignClient: CaseIterable {
             let wanted = some.map { ["app\($0).default.hive.internal. 5 IN A \(vips[$0])"] }
             for client in ForeignClient.allCases {
                 let found = try await client.ask(questions, port: port).map(\.records)
-                #expect(found == wanted, "\(client)")
+                expectEqual(found, wanted, "\(client)")
             }
         }
     }

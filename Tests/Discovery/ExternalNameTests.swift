@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import NIOCore
 import NIOPosix
@@ -26,7 +27,8 @@ import Testing
         ] as [(String, String?)])
     func `an address is found by everybody, as an app is`(name: String, client: String?) throws {
         let answer = try #require(try Asker(try Self.table()).ask(name, from: client))
-        #expect(answer.addresses == ["192.0.2.7"] && answer.isAuthoritative)
+        expectEqual(answer.addresses, ["192.0.2.7"])
+        #expect(answer.isAuthoritative)
     }
 
     @Test func `it has records of its own family alone`() throws {
@@ -35,15 +37,15 @@ import Testing
         #expect(none.rcode == DNSRcode.noError && none.answers.isEmpty && none.hasSOA)
         let six = try #require(try asker.ask("six.default.hive.internal", DNSType.aaaa))
         let address = try #require(IPv6Address("2001:db8::7"))
-        #expect(six.answers.map(\.data) == [.aaaa(address.bytes)])
-        #expect(try asker.ask("six.default.hive.internal")?.answers.isEmpty == true)
+        expectEqual(six.answers.map(\.data), [.aaaa(address.bytes)])
+        try expectEqual(asker.ask("six.default.hive.internal")?.answers.isEmpty, true)
     }
 
     @Test func `apps and strangers are as they were`() throws {
         let asker = Asker(try Self.table())
-        #expect(try asker.ask("web.default.hive.internal")?.addresses == ["10.211.0.1"])
+        try expectEqual(asker.ask("web.default.hive.internal")?.addresses, ["10.211.0.1"])
         // Of a service of its own app, and of another namespace.
-        #expect(try asker.ask("db", from: "10.210.0.20")?.addresses == ["10.211.0.2"])
+        try expectEqual(asker.ask("db", from: "10.210.0.20")?.addresses, ["10.211.0.2"])
         guard case .forward = asker.outcome(try question("nas").encoded, from: "10.210.9.1") else {
             Issue.record("a bare name of another namespace was not forwarded")
             return
@@ -54,19 +56,22 @@ import Testing
         let asker = Asker(try Self.table())
         for name in ["db.default.hive.internal", "_postgresql._tcp.db.default.hive.internal"] {
             let answer = try #require(try asker.ask(name, DNSType.srv))
-            #expect(try answer.locations() == ["5432 db.example.org."], "\(name)")
+            try expectEqual(answer.locations(), ["5432 db.example.org."], "\(name)")
         }
         let address = try #require(try asker.ask("_445._tcp.nas", DNSType.srv, from: "10.210.0.10", payload: 1232))
-        #expect(try address.locations() == ["445 nas.default.hive.internal."])
-        #expect(address.furtherAddresses == ["nas.default.hive.internal. 192.0.2.7"] && address.isEDNS)
-        #expect(try asker.ask("_http._tcp.nas.default.hive.internal", DNSType.srv)?.rcode == DNSRcode.noSuchName)
+        try expectEqual(address.locations(), ["445 nas.default.hive.internal."])
+        expectEqual(address.furtherAddresses, ["nas.default.hive.internal. 192.0.2.7"])
+        #expect(address.isEDNS)
+        try expectEqual(asker.ask("_http._tcp.nas.default.hive.internal", DNSType.srv)?.rcode, DNSRcode.noSuchName)
         let bare = try #require(try asker.ask("files.default.hive.internal", DNSType.srv))
-        #expect(bare.rcode == DNSRcode.noError && bare.answers.isEmpty)
+        expectEqual(bare.rcode, DNSRcode.noError)
+        #expect(bare.answers.isEmpty)
     }
 
     @Test func `of other kinds of records a host's name says where they are`() throws {
         let answer = try #require(try Asker(try Self.table()).ask("db.default.hive.internal", 16))
-        #expect(answer.answers.map(\.type) == [DNSType.cname] && answer.rcode == DNSRcode.noError)
+        expectEqual(answer.answers.map(\.type), [DNSType.cname])
+        expectEqual(answer.rcode, DNSRcode.noError)
     }
 
     /// What the upstream says of `db.example.org`, as the answer for `db`.
@@ -75,7 +80,7 @@ import Testing
         guard case .follow(let query, let host) = Asker(try Self.table()).outcome(bytes) else {
             throw DNSWireError.badName
         }
-        #expect(host.description == "db.example.org.")
+        expectEqual(host.description, "db.example.org.")
         let answer = Responder.followed(
             query, ByteBuffer(bytes: bytes), to: host, found.map { ByteBuffer(bytes: $0.encoded) },
             limit: Responder.limit(query, overTCP: false))
@@ -92,20 +97,21 @@ import Testing
             DNSMessage.Record(name: other, ttl: 30, data: .a(address("192.0.2.9").value)),
         ]
         let answer = try followed(found)
-        #expect(answer.id == 4711 && answer.questions.first?.name.description == "DB.default.hive.internal.")
-        #expect(answer.addresses == ["192.0.2.8", "192.0.2.9"])
+        expectEqual(answer.id, 4711)
+        expectEqual(answer.questions.first?.name.description, "DB.default.hive.internal.")
+        expectEqual(answer.addresses, ["192.0.2.8", "192.0.2.9"])
         let owners: [String] = answer.answers.map(\.name.description)
-        #expect(owners == ["DB.default.hive.internal.", "db.example.org.", "db.example.org."])
+        expectEqual(owners, ["DB.default.hive.internal.", "db.example.org.", "db.example.org."])
         #expect(answer.answers[0].data == .other(type: DNSType.cname, host.wire + [0]) && answer.answers[1].ttl == 30)
     }
 
     @Test func `what the upstream does not know is not there, and what it does not say is tried again`() throws {
         var none = try question("db.example.org")
         none.flags = DNSFlags.response | DNSRcode.noSuchName
-        #expect(try followed(none).rcode == DNSRcode.noSuchName)
+        try expectEqual(followed(none).rcode, DNSRcode.noSuchName)
         none.flags = DNSFlags.response | DNSRcode.refused
-        #expect(try followed(none).rcode == DNSRcode.serverFailure)
-        #expect(try followed(nil).rcode == DNSRcode.serverFailure)
+        try expectEqual(followed(none).rcode, DNSRcode.serverFailure)
+        try expectEqual(followed(nil).rcode, DNSRcode.serverFailure)
     }
 
     @Test(arguments: [nil, 1232] as [UInt16?])
@@ -116,7 +122,7 @@ import Testing
         found.answers = (0..<100).map { DNSMessage.Record(name: host, ttl: 30, data: .a(UInt32($0))) }
         let answer = try followed(found, payload: payload)
         #expect(answer.isTruncated && answer.addresses.count > (payload == nil ? 20 : 60))
-        #expect(answer.isEDNS == (payload != nil))
+        expectEqual(answer.isEDNS, (payload != nil))
     }
 
     @Test(arguments: [false, true])
@@ -131,8 +137,8 @@ import Testing
                 await server.publish(table)
                 let answer = try await exchange(
                     question("db.default.hive.internal"), port: port, overTCP: overTCP, on: group)
-                #expect(answer.addresses == ["192.0.2.8"])
-                #expect(upstream.questions.first?.questions.first?.name.description == "db.example.org.")
+                expectEqual(answer.addresses, ["192.0.2.8"])
+                expectEqual(upstream.questions.first?.questions.first?.name.description, "db.example.org.")
             }
         } catch {
             await upstream.stop()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -33,23 +34,25 @@ import Testing
             ("ring", ["10.210.0.1", "10.210.0.3"]), ("kube-dns.kube-system.svc.cluster.local", ["169.254.20.10"]),
         ] as [(String, [String])])
     func `replicas, headless names and kube-dns resolve`(name: String, expected: [String]) throws {
-        #expect(try asker.ask(name, from: "10.210.0.3")?.addresses.sorted() == expected)
+        try expectEqual(asker.ask(name, from: "10.210.0.3")?.addresses.sorted(), expected)
     }
 
     @Test func `full names resolve from other namespaces, short names and unknown replicas do not`() throws {
-        #expect(try asker.ask("db-0.peers.default.svc.cluster.local", from: "10.210.0.9")?.addresses == ["10.210.0.1"])
-        #expect(try asker.ask("sql.default.svc", from: "10.210.0.9")?.addresses == ["10.211.0.1"])
-        #expect(try asker.ask("db-0.peers", from: "10.210.0.9") == nil)
-        #expect(try asker.ask("db-2.peers", from: "10.210.0.3") == nil)
+        try expectEqual(
+            asker.ask("db-0.peers.default.svc.cluster.local", from: "10.210.0.9")?.addresses, ["10.210.0.1"])
+        try expectEqual(asker.ask("sql.default.svc", from: "10.210.0.9")?.addresses, ["10.211.0.1"])
+        try expectEqual(asker.ask("db-0.peers", from: "10.210.0.9"), nil)
+        try expectEqual(asker.ask("db-2.peers", from: "10.210.0.3"), nil)
     }
 
     @Test func `SRV queries find ports by their names, and replicas by their host names`() throws {
-        #expect(
-            try asker.ask("_wire._tcp.sql", DNSType.srv, from: "10.210.0.3")?.locations() == [
+        try expectEqual(
+            asker.ask("_wire._tcp.sql", DNSType.srv, from: "10.210.0.3")?.locations(),
+            [
                 "80 db.default.hive.internal."
             ])
-        #expect(
-            try asker.ask("_wire._tcp.peers", DNSType.srv, from: "10.210.0.3")?.locations().sorted()
-                == ["db-0", "db-1"].map { "5432 \($0).peers.default.svc.cluster.local." })
+        try expectEqual(
+            asker.ask("_wire._tcp.peers", DNSType.srv, from: "10.210.0.3")?.locations().sorted(),
+            ["db-0", "db-1"].map { "5432 \($0).peers.default.svc.cluster.local." })
     }
 }

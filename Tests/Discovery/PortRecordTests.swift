@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import NIOCore
 import Testing
@@ -29,29 +30,30 @@ import Testing
         _ name: String, _ client: String?, _ expected: [String]
     ) throws {
         let answer = try #require(try asker.ask(name, DNSType.srv, from: client))
-        #expect(try answer.locations().sorted() == expected)
+        try expectEqual(answer.locations().sorted(), expected)
         #expect(answer.isAuthoritative && !answer.isTruncated && answer.rcode == DNSRcode.noError)
     }
 
     @Test func `a service without an address of its own tells its replicas`() throws {
         let answer = try #require(try asker.ask("_7946._udp.ring.shop.default.hive.internal", DNSType.srv))
         let names = ["10-210-0-40", "10-210-0-41", "10-210-0-42"].map { "\($0).ring.shop.default.hive.internal." }
-        #expect(try answer.locations().sorted() == names.map { "7946 \($0)" })
+        try expectEqual(answer.locations().sorted(), names.map { "7946 \($0)" })
         #expect(answer.answers.allSatisfy { $0.ttl == Responder.endpointTTL })
     }
 
     @Test func `every target comes with its address, and can be asked for`() throws {
         let answer = try #require(try asker.ask("tasks.web.default.hive.internal", DNSType.srv, payload: 1232))
-        #expect(answer.answers.count == 6)
+        expectEqual(answer.answers.count, 6)
         let expected = [
             "10-210-0-10.web.default.hive.internal. 10.210.0.10", "10-210-0-11.web.default.hive.internal. 10.210.0.11",
             "10-210-0-12.web.default.hive.internal. 10.210.0.12",
         ]
-        #expect(answer.furtherAddresses.sorted() == expected)
-        #expect(answer.isEDNS && answer.additionals.count == 4)
+        expectEqual(answer.furtherAddresses.sorted(), expected)
+        #expect(answer.isEDNS)
+        expectEqual(answer.additionals.count, 4)
         for location in try answer.locations() {
             let target = try #require(location.split(separator: " ").last)
-            #expect(try asker.ask(String(target))?.addresses.count == 1)
+            try expectEqual(asker.ask(String(target))?.addresses.count, 1)
         }
     }
 
@@ -60,10 +62,10 @@ import Testing
         let twins = IPv6Twins(clusterID: "c1")
         table.twins = twins
         let answer = try #require(try Asker(table).ask("_http._tcp.web.default.hive.internal", DNSType.srv))
-        #expect(answer.furtherAddresses == ["web.default.hive.internal. 10.211.0.1"])
-        #expect(answer.additionals.last?.data == .aaaa(twins[address("10.211.0.1")].bytes))
+        expectEqual(answer.furtherAddresses, ["web.default.hive.internal. 10.211.0.1"])
+        expectEqual(answer.additionals.last?.data, .aaaa(twins[address("10.211.0.1")].bytes))
         let replica = try Asker(table).ask("10-210-0-10.web.default.hive.internal", DNSType.aaaa)
-        #expect(replica?.answers.map(\.data) == [.aaaa(twins[address("10.210.0.10")].bytes)])
+        expectEqual(replica?.answers.map(\.data), [.aaaa(twins[address("10.210.0.10")].bytes)])
     }
 
     @Test(
@@ -75,7 +77,7 @@ import Testing
         ] as [(String, UInt16)])
     func `a name that has no such records exists all the same`(_ name: String, _ type: UInt16) throws {
         let answer = try #require(try asker.ask(name, type))
-        #expect(answer.rcode == DNSRcode.noError)
+        expectEqual(answer.rcode, DNSRcode.noError)
         #expect(answer.answers.isEmpty && answer.hasSOA)
     }
 
@@ -92,7 +94,7 @@ import Testing
     func `ports and replicas that are not there do not exist`(_ name: String) throws {
         for type in [DNSType.srv, DNSType.a, DNSType.any] {
             let answer = try #require(try asker.ask(name, type))
-            #expect(answer.rcode == DNSRcode.noSuchName, "\(type)")
+            expectEqual(answer.rcode, DNSRcode.noSuchName, "\(type)")
             #expect(answer.answers.isEmpty && answer.hasSOA)
         }
     }
@@ -112,20 +114,20 @@ import Testing
         #expect(bytes.count <= min(max(Int(payload ?? 512), 512), Responder.udpBytesMax))
         let answer = try DNSMessage.decode(bytes)
         #expect(answer.isTruncated && !answer.answers.isEmpty)
-        #expect(answer.isEDNS == (payload != nil))
+        expectEqual(answer.isEDNS, (payload != nil))
     }
 
     @Test func `TCP gets all ports, and addresses as far as pointers reach`() throws {
         let answer = try #require(
             try asker.ask("_8080._tcp.huge.default.hive.internal", DNSType.srv, payload: 1232, overTCP: true))
-        #expect(Set(try answer.locations()).count == 400)
+        expectEqual(Set(try answer.locations()).count, 400)
         #expect(!answer.isTruncated)
         let further = answer.furtherAddresses
         #expect(further.count > 100 && further.count < 400)
         for line in further {
             let words: [String] = line.split(separator: " ").map(String.init)
             let label: String = words[1].replacing(".", with: "-")
-            #expect(words[0] == "\(label).huge.default.hive.internal.")
+            expectEqual(words[0], "\(label).huge.default.hive.internal.")
         }
     }
 
@@ -136,7 +138,8 @@ import Testing
         let bytes = try #require(Asker(table).bytes(query))
         let answer = try DNSMessage.decode(bytes)
         #expect(bytes.count <= 512)
-        #expect(answer.answers.count == 7 && !answer.isTruncated)
+        expectEqual(answer.answers.count, 7)
+        #expect(!answer.isTruncated)
         #expect(answer.furtherAddresses.count < 7)
     }
 
@@ -156,16 +159,16 @@ import Testing
         let answer = try DNSMessage.decode(bytes)
         #expect(!answer.isTruncated)
         let target = "10-210-255-255.\(labels.joined(separator: ".")).hive.internal."
-        #expect(try answer.locations() == ["65535 \(target)"])
-        #expect(try asker.ask(target)?.addresses == ["10.210.255.255"])
+        try expectEqual(answer.locations(), ["65535 \(target)"])
+        try expectEqual(asker.ask(target)?.addresses, ["10.210.255.255"])
     }
 
     @Test func `the case of the question is kept`() throws {
         let name = "_HTTP._Tcp.Web.default.HIVE.internal"
         let answer = try #require(try asker.ask(name, DNSType.srv))
-        #expect(answer.questions.first?.name.description == name + ".")
-        #expect(answer.answers.first?.name.description == name + ".")
-        #expect(try answer.locations() == ["80 web.default.hive.internal."])
+        expectEqual(answer.questions.first?.name.description, name + ".")
+        expectEqual(answer.answers.first?.name.description, name + ".")
+        try expectEqual(answer.locations(), ["80 web.default.hive.internal."])
     }
 
     @Test func `each replica comes first in its turn`() throws {
@@ -174,6 +177,6 @@ import Testing
             let answer = try #require(try asker.ask("_http._tcp.tasks.web.default.hive.internal", DNSType.srv))
             first.insert(try #require(try answer.locations().first))
         }
-        #expect(first.count == 3)
+        expectEqual(first.count, 3)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import NIOCore
 import TestSupport
 import Testing
@@ -19,14 +20,14 @@ import Testing
             nameserver 10.0.0.3
             """
         let servers = ResolverConfiguration.servers(text, port: 53, skipping: ["169.254.20.10"])
-        #expect(servers.map(\.ipAddress) == ["10.0.0.1", "::1", "10.0.0.2", "10.0.0.3"])
+        expectEqual(servers.map(\.ipAddress), ["10.0.0.1", "::1", "10.0.0.2", "10.0.0.3"])
     }
 
     @Test func `the last line with search domains counts`() {
-        #expect(
-            ResolverConfiguration.searchDomains("domain a.lan\nsearch Corp.example. lan . b..c # x\n")
-                == ["corp.example", "lan"])
-        #expect(ResolverConfiguration.searchDomains("search corp\ndomain a.lan b.lan\n") == ["a.lan"])
+        expectEqual(
+            ResolverConfiguration.searchDomains("domain a.lan\nsearch Corp.example. lan . b..c # x\n"),
+            ["corp.example", "lan"])
+        expectEqual(ResolverConfiguration.searchDomains("search corp\ndomain a.lan b.lan\n"), ["a.lan"])
         #expect(ResolverConfiguration.searchDomains("nameserver 10.0.0.1\nsearch\n").isEmpty)
     }
 
@@ -38,13 +39,13 @@ import Testing
                 ResolverConfiguration.read(stub, port: 53, skipping: [], behindStub: real)
             }
             let found = read()
-            #expect(found.servers.map(\.ipAddress) == ["127.0.0.53", "10.0.0.1", "10.0.0.2"])
-            #expect(found.searchDomains == ["lan"])
+            expectEqual(found.servers.map(\.ipAddress), ["127.0.0.53", "10.0.0.1", "10.0.0.2"])
+            expectEqual(found.searchDomains, ["lan"])
             #expect(found.isCurrent(stub))
             // The file of the stub itself never changes.
             _ = try directory.write("nameserver 10.0.0.3\n", to: "real")
             #expect(!found.isCurrent(stub))
-            #expect(read().servers.map(\.ipAddress) == ["127.0.0.53", "10.0.0.3"])
+            expectEqual(read().servers.map(\.ipAddress), ["127.0.0.53", "10.0.0.3"])
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -20,15 +21,15 @@ import Testing
         ("1.9.210.10", "web.prod.hive.internal."),
     ])
     func `an address of the cluster has the name that stands for it`(address: String, name: String) throws {
-        #expect(try names("\(address).in-addr.arpa") == [name])
-        #expect(try names("\(address).IN-ADDR.arpa") == [name])
+        try expectEqual(names("\(address).in-addr.arpa"), [name])
+        try expectEqual(names("\(address).IN-ADDR.arpa"), [name])
     }
 
     @Test func `other addresses are the host's name server's to know`() throws {
         for question in ["1.2.0.192", "99.0.210.10", "0.210.10", "1.1.0.211.10", "256.0.211.10"] {
-            #expect(try names("\(question).in-addr.arpa") == nil, "\(question)")
+            try expectEqual(names("\(question).in-addr.arpa"), nil, "\(question)")
         }
-        #expect(try names("web.default.hive.internal") == [])
+        try expectEqual(names("web.default.hive.internal"), [])
     }
 
     @Test func `an unused address of the cluster has no name, whatever is asked`() throws {
@@ -37,17 +38,17 @@ import Testing
         for type in [DNSType.ptr, DNSType.any, DNSType.a] {
             for unused in ["99.0.210.10", "99.0.211.10"] {
                 let answer = try Asker(table).ask("\(unused).in-addr.arpa", type)
-                #expect(answer?.rcode == DNSRcode.noSuchName, "\(unused)")
+                expectEqual(answer?.rcode, DNSRcode.noSuchName, "\(unused)")
             }
         }
-        #expect(try names("1.0.212.10.in-addr.arpa", table) == nil)
+        try expectEqual(names("1.0.212.10.in-addr.arpa", table), nil)
     }
 
     @Test func `the name of an address has one record and no other`() throws {
         let all = try #require(try Asker().ask("1.0.211.10.in-addr.arpa", DNSType.any))
-        #expect(all.answers.count == 1)
+        expectEqual(all.answers.count, 1)
         let other = try #require(try Asker().ask("1.0.211.10.in-addr.arpa", DNSType.a))
-        #expect(other.rcode == DNSRcode.noError)
+        expectEqual(other.rcode, DNSRcode.noError)
         #expect(other.answers.isEmpty)
         #expect(other.hasSOA)
     }
@@ -58,15 +59,15 @@ import Testing
         let asker = Asker(table)
         for name in ["2.web.default.hive.internal", "2.web.web.default.hive.internal", "2.web", "2.web.default"] {
             let answer = try asker.ask(name, from: "10.210.0.10")
-            #expect(answer?.addresses == ["10.210.0.11"], "\(name)")
+            expectEqual(answer?.addresses, ["10.210.0.11"], "\(name)")
         }
         for name in ["3.web.default.hive.internal", "02.web.default.hive.internal"] {
             let answer = try asker.ask(name)
-            #expect(answer?.rcode == DNSRcode.noSuchName, "\(name)")
+            expectEqual(answer?.rcode, DNSRcode.noSuchName, "\(name)")
         }
         let foreign = try asker.bytes(question("360.web"), from: "10.210.0.10")
-        #expect(foreign == nil)
-        #expect(try names("11.0.210.10.in-addr.arpa", table) == ["2.web.default.hive.internal."])
+        expectEqual(foreign, nil)
+        try expectEqual(names("11.0.210.10.in-addr.arpa", table), ["2.web.default.hive.internal."])
     }
 
     @Test func `a twin has the name of its origin, and no other server is asked for one`() throws {
@@ -77,11 +78,11 @@ import Testing
             return digits.reversed().map { String($0, radix: 16) }.joined(separator: ".") + ".ip6.arpa"
         }
         let web = question(twins[address("10.211.0.1")])
-        #expect(try names(web, table) == nil)
+        try expectEqual(names(web, table), nil)
         table.twins = twins
-        #expect(try names(web, table) == ["web.default.hive.internal."])
+        try expectEqual(names(web, table), ["web.default.hive.internal."])
         let unknown = try Asker(table).ask(question(twins[address("10.210.0.99")]), DNSType.ptr)
-        #expect(unknown?.rcode == DNSRcode.noSuchName)
-        #expect(try names(question(IPv6Address(high: 1, low: 1)), table) == nil)
+        expectEqual(unknown?.rcode, DNSRcode.noSuchName)
+        try expectEqual(names(question(IPv6Address(high: 1, low: 1)), table), nil)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import NIOCore
 import NIOPosix
@@ -39,28 +40,28 @@ func withServer(
             for overTCP in [false, true] {
                 let answer = try await exchange(
                     question("web.default.hive.internal"), port: port, overTCP: overTCP, on: group)
-                #expect(answer.addresses == ["10.211.0.1"])
-                #expect(answer.id == 4711)
+                expectEqual(answer.addresses, ["10.211.0.1"])
+                expectEqual(answer.id, 4711)
             }
             let cut = try await exchange(question("huge.default.hive.internal"), port: port, on: group)
             #expect(cut.isTruncated && !cut.answers.isEmpty)
             let whole = try await exchange(
                 question("huge.default.hive.internal"), port: port, overTCP: true, on: group)
-            #expect(whole.answers.count == 400)
+            expectEqual(whole.answers.count, 400)
         }
     }
 
     @Test func `a bare name means what the source address says`() async throws {
         try await withServer { server, port, _ in
             let own = try await exchange(question("db"), port: port, from: "127.0.0.20", on: group)
-            #expect(own.addresses == ["10.211.0.2"])
+            expectEqual(own.addresses, ["10.211.0.2"])
             let stranger = try await exchange(question("db"), port: port, from: "127.0.0.21", on: group)
-            #expect(stranger.rcode == DNSRcode.serverFailure)
+            expectEqual(stranger.rcode, DNSRcode.serverFailure)
             _ = try await exchange(question("bd"), port: port, from: "127.0.0.20", on: group)
             try await eventually("all questions are counted") { server.lookups().questions >= 3 }
             let lookups = server.lookups()
             #expect(lookups.failuresInRow >= 2 && lookups.upstreams.isEmpty)
-            #expect(lookups.misses == [NameLookups.Miss(app: ObjectKey(name: "shop"), name: "bd")])
+            expectEqual(lookups.misses, [NameLookups.Miss(app: ObjectKey(name: "shop"), name: "bd")])
         }
     }
 
@@ -76,7 +77,7 @@ func withServer(
                 }
                 return try await tasks.reduce(0, +)
             }
-            #expect(count == 100)
+            expectEqual(count, 100)
         }
     }
 
@@ -120,24 +121,24 @@ func withServer(
             let error = await #expect(throws: DNSServerError.self) {
                 try await second.start(address: "127.0.0.1", port: port)
             }
-            #expect(error?.reason.code == .networkFailed)
-            #expect(error?.reason.message.contains("127.0.0.1 port \(port)") == true)
+            expectEqual(error?.reason.code, .networkFailed)
+            expectEqual(error?.reason.message.contains("127.0.0.1 port \(port)"), true)
             let answer = try await exchange(question("web.default.hive.internal"), port: port, on: group)
-            #expect(answer.addresses == ["10.211.0.1"])
+            expectEqual(answer.addresses, ["10.211.0.1"])
         }
     }
 
     @Test func `a stopped server frees its port and starts again`() async throws {
         try await withServer { server, port, _ in
             await server.stop()
-            #expect(server.port == nil)
+            expectEqual(server.port, nil)
             // Whoever asks the kernel for any port may get this one for a moment.
             try await eventually("the server listens again") {
                 try await server.start(address: "127.0.0.1", port: port)
                 return true
             }
             let answer = try await exchange(question("web.default.hive.internal"), port: port, on: group)
-            #expect(answer.addresses == ["10.211.0.1"])
+            expectEqual(answer.addresses, ["10.211.0.1"])
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import NIOCore
 import Testing
@@ -36,8 +37,8 @@ import Testing
         ] as [(String, String?, [String])])
     func `a name means its service`(_ name: String, _ client: String?, _ expected: [String]) throws {
         let answer = try #require(try asker.ask(name, from: client))
-        #expect(answer.addresses.sorted() == expected)
-        #expect(answer.rcode == DNSRcode.noError)
+        expectEqual(answer.addresses.sorted(), expected)
+        expectEqual(answer.rcode, DNSRcode.noError)
         #expect(answer.isAuthoritative)
         let isEndpoints = name.hasPrefix("tasks.") || name.hasPrefix("ring.")
         #expect(answer.answers.allSatisfy { $0.ttl == (isEndpoints ? 1 : 5) })
@@ -67,14 +68,14 @@ import Testing
         ] as [(String, UInt16)])
     func `an existing name without such records is no data`(_ name: String, _ type: UInt16) throws {
         let answer = try #require(try asker.ask(name, type))
-        #expect(answer.rcode == DNSRcode.noError)
+        expectEqual(answer.rcode, DNSRcode.noError)
         #expect(answer.answers.isEmpty)
         #expect(answer.hasSOA)
     }
 
     @Test func `AAAA of a bare name is no data`() throws {
         let answer = try #require(try asker.ask("db", DNSType.aaaa, from: "10.210.0.20"))
-        #expect(answer.rcode == DNSRcode.noError)
+        expectEqual(answer.rcode, DNSRcode.noError)
         #expect(answer.answers.isEmpty && answer.hasSOA)
     }
 
@@ -85,7 +86,7 @@ import Testing
     func `a name of the zone that does not exist is refused with the SOA`(_ name: String) throws {
         for type in [DNSType.a, DNSType.aaaa] {
             let answer = try #require(try asker.ask(name, type, from: "10.210.0.10"))
-            #expect(answer.rcode == DNSRcode.noSuchName)
+            expectEqual(answer.rcode, DNSRcode.noSuchName)
             #expect(answer.answers.isEmpty && answer.hasSOA)
         }
     }
@@ -96,15 +97,15 @@ import Testing
             Issue.record("no SOA")
             return
         }
-        #expect(soa.serial == 7)
-        #expect(soa.primary == DNSName("ns.hive.internal"))
+        expectEqual(soa.serial, 7)
+        expectEqual(soa.primary, DNSName("ns.hive.internal"))
     }
 
     @Test func `case does not matter and is kept`() throws {
         let answer = try #require(try asker.ask("wEb.DEFAULT.Hive.Internal"))
-        #expect(answer.addresses == ["10.211.0.1"])
-        #expect(answer.questions.first?.name.description == "wEb.DEFAULT.Hive.Internal.")
-        #expect(answer.answers.first?.name.description == "wEb.DEFAULT.Hive.Internal.")
+        expectEqual(answer.addresses, ["10.211.0.1"])
+        expectEqual(answer.questions.first?.name.description, "wEb.DEFAULT.Hive.Internal.")
+        expectEqual(answer.answers.first?.name.description, "wEb.DEFAULT.Hive.Internal.")
     }
 
     @Test func `every endpoint comes first equally often, whatever else is asked between`() throws {
@@ -115,18 +116,18 @@ import Testing
             _ = try asker.ask("ring.shop.default.hive.internal")
             _ = try asker.ask("tasks.web.default.hive.internal", DNSType.aaaa)
         }
-        #expect(first == ["10.210.0.10": 100, "10.210.0.11": 100, "10.210.0.12": 100])
+        expectEqual(first, ["10.210.0.10": 100, "10.210.0.11": 100, "10.210.0.12": 100])
     }
 
     @Test func `a new table is what the next query sees`() throws {
         asker.responder.publish(.empty)
-        #expect(try asker.ask("web.default.hive.internal")?.rcode == DNSRcode.noSuchName)
+        try expectEqual(asker.ask("web.default.hive.internal")?.rcode, DNSRcode.noSuchName)
     }
 
     @Test func `before the first table our names fail and foreign ones are forwarded`() throws {
         let asker = Asker(nil)
-        #expect(try asker.ask("web.default.hive.internal")?.rcode == DNSRcode.serverFailure)
-        #expect(try asker.ask("db", from: "10.210.0.20")?.rcode == DNSRcode.serverFailure)
-        #expect(try asker.ask("example.com") == nil)
+        try expectEqual(asker.ask("web.default.hive.internal")?.rcode, DNSRcode.serverFailure)
+        try expectEqual(asker.ask("db", from: "10.210.0.20")?.rcode, DNSRcode.serverFailure)
+        try expectEqual(asker.ask("example.com"), nil)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -36,6 +37,6 @@ import Testing
     func `own names, host names and shared aliases resolve as in Docker`(
         name: String, client: Int, expected: [String]
     ) throws {
-        #expect(try asker.ask(name, from: "10.210.0.\(client)")?.addresses == expected)
+        try expectEqual(asker.ask(name, from: "10.210.0.\(client)")?.addresses, expected)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import NIOCore
 import NIOPosix
@@ -30,17 +31,17 @@ import Testing
 
     @Test(arguments: ["www.team", "WWW.Team", "tasks.www.team", "10-210-5-1.www.team", "pay.team", "example.com"])
     func `a tenant's name that could be a public domain is answered only in its namespace`(name: String) throws {
-        #expect(try asker().ask(name, from: Self.outsider) == nil, "it is forwarded")
-        #expect(try asker().ask(name, from: Self.insider)?.addresses.count == 1)
+        try expectEqual(asker().ask(name, from: Self.outsider), nil, "it is forwarded")
+        try expectEqual(asker().ask(name, from: Self.insider)?.addresses.count, 1)
     }
 
     @Test(arguments: ["www.team.hive.internal", "pay.team.hive.internal", "www.ops", "www.team-2", "www.default"])
     func `other names work across namespaces`(name: String) throws {
-        #expect(try asker().ask(name, from: Self.outsider)?.addresses.count == 1)
+        try expectEqual(asker().ask(name, from: Self.outsider)?.addresses.count, 1)
     }
 
     @Test func `an international top-level domain is protected too`() throws {
-        #expect(try asker().ask("www.xn--p1ai", from: Self.outsider) == nil)
+        try expectEqual(asker().ask("www.xn--p1ai", from: Self.outsider), nil)
     }
 
     @Test func `idle connections do not end DNS over TCP`() async throws {
@@ -51,7 +52,7 @@ import Testing
                 idle.append(try await ClientBootstrap(group: group).connect(host: "127.0.0.1", port: port).get())
             }
             let answer = try await exchange(question("web.default.hive.internal"), port: port, overTCP: true, on: group)
-            #expect(answer.addresses == ["10.211.0.1"])
+            expectEqual(answer.addresses, ["10.211.0.1"])
         }
     }
 
@@ -69,7 +70,7 @@ import Testing
                     question: Array(try question("a.example").encoded.dropFirst(12)), flags: 0, edns: nil,
                     overTCP: false, limit: 512, client: address(client).value)
                 for _ in 0..<20 { _ = forwarder.ask(request, on: group.next()) }
-                #expect(forwarder.outstanding == count)
+                expectEqual(forwarder.outstanding, count)
             }
         }
         await silent.stop()

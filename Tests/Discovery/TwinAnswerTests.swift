@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -23,11 +24,11 @@ import Testing
     private func twin(_ text: String) -> String { Self.twins[address(text)].description }
 
     @Test func `an app has the twin of its address, its replicas theirs`() throws {
-        #expect(try answers("web.default.hive.internal") == [twin("10.211.0.1")])
-        #expect(
-            try answers("tasks.web.default.hive.internal").sorted()
-                == ["10.210.0.10", "10.210.0.11", "10.210.0.12"].map(twin).sorted())
-        #expect(try asker.ask("web.default.hive.internal")?.addresses == ["10.211.0.1"])
+        try expectEqual(answers("web.default.hive.internal"), [twin("10.211.0.1")])
+        try expectEqual(
+            answers("tasks.web.default.hive.internal").sorted(),
+            ["10.210.0.10", "10.210.0.11", "10.210.0.12"].map(twin).sorted())
+        try expectEqual(asker.ask("web.default.hive.internal")?.addresses, ["10.211.0.1"])
     }
 
     @Test func `as many replicas as fit are told, and no empty answer is`() throws {
@@ -40,6 +41,6 @@ import Testing
     @Test func `without IPv6 a name that exists has no such address`() throws {
         let answer = try #require(try Asker().ask("web.default.hive.internal", DNSType.aaaa))
         #expect(answer.answers.isEmpty && answer.rcode == DNSRcode.noError && answer.hasSOA)
-        #expect(try asker.ask("empty.default.hive.internal", DNSType.aaaa)?.answers.isEmpty == true)
+        try expectEqual(asker.ask("empty.default.hive.internal", DNSType.aaaa)?.answers.isEmpty, true)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import NIOCore
@@ -43,13 +44,13 @@ import Testing
     @Test func `a foreign name is asked upstream once and then remembered`() async throws {
         try await withUpstream(answer: { query, _ in query.reply([0x0102_0304]) }) { port, upstream, _ in
             let first = try await exchange(question("Example.com", id: 1), port: port, on: group)
-            #expect(first.addresses == ["1.2.3.4"])
-            #expect(first.id == 1)
+            expectEqual(first.addresses, ["1.2.3.4"])
+            expectEqual(first.id, 1)
             let second = try await exchange(question("exAMPLE.com", id: 2), port: port, on: group)
-            #expect(second.addresses == ["1.2.3.4"])
-            #expect(second.id == 2)
-            #expect(second.questions.first?.name.description == "exAMPLE.com.")
-            #expect(upstream.questions.count == 1)
+            expectEqual(second.addresses, ["1.2.3.4"])
+            expectEqual(second.id, 2)
+            expectEqual(second.questions.first?.name.description, "exAMPLE.com.")
+            expectEqual(upstream.questions.count, 1)
         }
     }
 
@@ -66,11 +67,13 @@ import Testing
             for _ in 0..<2 {
                 let usual = try await exchange(question("example.com"), port: port, on: group)
                 let other = try await exchange(question("example.com"), port: port, from: "127.0.0.20", on: group)
-                #expect(usual.addresses == ["0.0.0.1"] && other.addresses == ["0.0.0.2"])
+                expectEqual(usual.addresses, ["0.0.0.1"])
+                expectEqual(other.addresses, ["0.0.0.2"])
             }
             let service = try await exchange(question("db"), port: port, from: "127.0.0.20", on: group)
-            #expect(service.addresses == ["10.211.0.2"])
-            #expect(host.questions.count == 1 && own.questions.count == 1)
+            expectEqual(service.addresses, ["10.211.0.2"])
+            expectEqual(host.questions.count, 1)
+            expectEqual(own.questions.count, 1)
         }
         await own.stop()
         await host.stop()
@@ -84,8 +87,8 @@ import Testing
         let first = shared.answer(key, for: "default", on: loop) { promise.futureResult }
         let second = shared.answer(key, for: "default", on: loop) { loop.makeSucceededFuture([2]) }
         promise.succeed([1])
-        #expect(try await first.get() == [1])
-        #expect(try await second.get() == [1])
+        try await expectEqual(first.get(), [1])
+        try await expectEqual(second.get(), [1])
     }
 
     @Test func `names of the zone and known bare names never leave`() async throws {
@@ -94,7 +97,7 @@ import Testing
             _ = try await exchange(question("db"), port: port, from: "127.0.0.20", on: group)
             #expect(upstream.questions.isEmpty)
             _ = try await exchange(question("other"), port: port, from: "127.0.0.20", on: group)
-            #expect(upstream.questions.count == 1)
+            expectEqual(upstream.questions.count, 1)
         }
     }
 
@@ -103,9 +106,10 @@ import Testing
             overTCP ? query.reply(Array(1...100)) : query.reply([1], flags: DNSFlags.truncated)
         }) { port, upstream, _ in
             let cut = try await exchange(question("big.example"), port: port, on: group)
-            #expect(cut.isTruncated && cut.answers.count == 1)
+            #expect(cut.isTruncated)
+            expectEqual(cut.answers.count, 1)
             let whole = try await exchange(question("big.example"), port: port, overTCP: true, on: group)
-            #expect(whole.answers.count == 100)
+            expectEqual(whole.answers.count, 100)
             let again = try await exchange(question("big.example"), port: port, on: group)
             #expect(again.isTruncated)
         }
@@ -116,8 +120,8 @@ import Testing
             _ = try await exchange(question("a.example"), port: port, on: group)
             let answer = try await exchange(question("a.example", payload: 4096), port: port, on: group)
             #expect(answer.isEDNS)
-            #expect(upstream.questions.map(\.isEDNS) == [false, true])
-            #expect(upstream.questions.last?.additionals.first?.dnsClass == Responder.ednsPayload)
+            expectEqual(upstream.questions.map(\.isEDNS), [false, true])
+            expectEqual(upstream.questions.last?.additionals.first?.dnsClass, Responder.ednsPayload)
         }
     }
 
@@ -134,7 +138,7 @@ import Testing
         ) { port, _, _ in
             for type in [DNSType.a, DNSType.aaaa] {
                 let answer = try await exchange(question("a.example", type), port: port, on: group)
-                #expect(answer.rcode == DNSRcode.serverFailure)
+                expectEqual(answer.rcode, DNSRcode.serverFailure)
                 #expect(answer.answers.isEmpty)
             }
         }
@@ -147,10 +151,10 @@ import Testing
         try await withUpstream(limits, answer: { _, _ in nil }) { port, upstream, _ in
             let start = ContinuousClock.now
             let answer = try await exchange(question("a.example"), port: port, on: group)
-            #expect(answer.rcode == DNSRcode.serverFailure)
+            expectEqual(answer.rcode, DNSRcode.serverFailure)
             #expect(ContinuousClock.now - start >= .seconds(2))
             #expect(ContinuousClock.now - start < .seconds(10))
-            #expect(upstream.questions.count == 2)
+            expectEqual(upstream.questions.count, 2)
         }
     }
 
@@ -176,7 +180,7 @@ import Testing
                 try await eventually("the silent one is left out") {
                     let before = silent.questions.count
                     let answer = try await exchange(question("a.example"), port: port, on: group)
-                    #expect(answer.addresses == ["0.0.0.7"])
+                    expectEqual(answer.addresses, ["0.0.0.7"])
                     return silent.questions.count == before
                 }
             }
@@ -204,10 +208,10 @@ import Testing
                 limit: 512)
             let loop = group.next()
             for _ in 0..<3 { _ = forwarder.ask(request, on: loop) }
-            #expect(forwarder.outstanding == 3)
+            expectEqual(forwarder.outstanding, 3)
             let refused = try await forwarder.ask(request, on: loop).get()
-            #expect(refused == nil)
-            #expect(forwarder.outstanding == 3)
+            expectEqual(refused, nil)
+            expectEqual(forwarder.outstanding, 3)
         }
         await upstream.stop()
     }
@@ -217,14 +221,14 @@ import Testing
         let resolvers = (96...99).map { "nameserver 127.0.0.\($0)\n" }.joined() + "nameserver 127.0.0.1\n"
         try await withUpstream(resolvers: resolvers, answer: { query, _ in query.reply([9]) }) { port, _, _ in
             let answer = try await exchange(question("a.example"), port: port, on: group)
-            #expect(answer.addresses == ["0.0.0.9"])
+            expectEqual(answer.addresses, ["0.0.0.9"])
         }
     }
 
     @Test func `without an upstream a foreign name fails at once`() async throws {
         try await withServer(resolvers: "# none\n") { _, port, _ in
             let answer = try await exchange(question("a.example"), port: port, on: group)
-            #expect(answer.rcode == DNSRcode.serverFailure)
+            expectEqual(answer.rcode, DNSRcode.serverFailure)
         }
     }
 
@@ -233,7 +237,7 @@ import Testing
         limits.checkInterval = .milliseconds(20)
         try await withUpstream(limits, resolvers: "", answer: { query, _ in query.reply([5]) }) { port, _, directory in
             let before = try await exchange(question("a.example"), port: port, on: group)
-            #expect(before.rcode == DNSRcode.serverFailure)
+            expectEqual(before.rcode, DNSRcode.serverFailure)
             _ = try directory.write(Self.resolvers, to: "resolv.conf")
             try await eventually("the new server is asked") {
                 try await exchange(question("a.example"), port: port, on: group).addresses == ["0.0.0.5"]
@@ -252,7 +256,7 @@ import Testing
             try FileManager.default.createSymbolicLink(
                 atPath: directory.file("resolv.conf"), withDestinationPath: "other.conf")
             let answer = try await exchange(question("a.example"), port: port, on: group)
-            #expect(answer.addresses == ["0.0.0.5"])
+            expectEqual(answer.addresses, ["0.0.0.5"])
         }
     }
 }

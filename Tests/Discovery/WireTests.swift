@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import NIOCore
 import TestSupport
 import Testing
@@ -23,7 +24,7 @@ import Testing
 
     @Test func `a message survives encoding and decoding`() throws {
         let message = try sample()
-        #expect(try DNSMessage.decode(message.encoded) == message)
+        try expectEqual(DNSMessage.decode(message.encoded), message)
     }
 
     @Test func `every cut message is refused`() throws {
@@ -37,7 +38,7 @@ import Testing
         let head: [UInt8] = [0, 1, 0x80, 0, 0, 2, 0, 0, 0, 0, 0, 0]
         let first: [UInt8] = [3, 119, 119, 119, 0, 0, 1, 0, 1]
         let back = try DNSMessage.decode(head + first + [1, 97, 0xc0, 12, 0, 1, 0, 1])
-        #expect(back.questions[1].name == DNSName("a.www"))
+        expectEqual(back.questions[1].name, DNSName("a.www"))
         for target: UInt8 in [21, 23, 40] {
             #expect(throws: DNSWireError.self) {
                 try DNSMessage.decode(head + first + [1, 97, 0xc0, target, 0, 1, 0, 1])
@@ -57,17 +58,17 @@ import Testing
             return bytes
         }
         let (longest, tooLong): ([UInt8], [UInt8]) = (chain(128), chain(129))
-        #expect(try DNSMessage.decode(longest).questions.count == 129)
+        try expectEqual(DNSMessage.decode(longest).questions.count, 129)
         #expect(throws: DNSWireError.badName) { try DNSMessage.decode(tooLong) }
     }
 
     @Test func `names have bounds`() throws {
         let label = String(repeating: "a", count: 63)
         #expect(DNSName(label) != nil)
-        #expect(DNSName(label + "a") == nil)
-        #expect(DNSName("a..b") == nil)
+        expectEqual(DNSName(label + "a"), nil)
+        expectEqual(DNSName("a..b"), nil)
         #expect(DNSName([label, label, label, String(repeating: "b", count: 61)].joined(separator: ".")) != nil)
-        #expect(DNSName([label, label, label, String(repeating: "b", count: 62)].joined(separator: ".")) == nil)
+        expectEqual(DNSName([label, label, label, String(repeating: "b", count: 62)].joined(separator: ".")), nil)
     }
 
     @Test func `a count without records allocates nothing and is refused`() {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -11,27 +12,28 @@ import Testing
     func `the zone names its name server, with its address`(_ payload: UInt16?) throws {
         let answer = try #require(try asker.ask("Hive.internal", DNSType.ns, payload: payload))
         let record = try #require(answer.answers.first)
-        #expect(answer.answers.count == 1 && answer.isAuthoritative)
-        #expect(record.name.description == "Hive.internal.")
-        #expect(record.data == .other(type: DNSType.ns, Table.nameServer.wire + [0]))
-        #expect(answer.furtherAddresses == ["ns.hive.internal. 169.254.20.10"])
-        #expect(answer.additionals.count == (payload == nil ? 1 : 2))
+        expectEqual(answer.answers.count, 1)
+        #expect(answer.isAuthoritative)
+        expectEqual(record.name.description, "Hive.internal.")
+        expectEqual(record.data, .other(type: DNSType.ns, Table.nameServer.wire + [0]))
+        expectEqual(answer.furtherAddresses, ["ns.hive.internal. 169.254.20.10"])
+        expectEqual(answer.additionals.count, (payload == nil ? 1 : 2))
     }
 
     @Test func `the name server is found, also beside a namespace of that name`() throws {
         var table = sampleTable()
         table.services.append(service("web", "web", namespace: "ns", isAppDefault: true, vip: "10.211.2.1"))
         for server in [Asker(), Asker(table)] {
-            #expect(try server.ask("ns.hive.internal")?.addresses == ["169.254.20.10"])
+            try expectEqual(server.ask("ns.hive.internal")?.addresses, ["169.254.20.10"])
             let other = try #require(try server.ask("ns.hive.internal", DNSType.aaaa))
             #expect(other.rcode == DNSRcode.noError && other.answers.isEmpty && other.hasSOA)
         }
-        #expect(try Asker(table).ask("web.ns.hive.internal")?.addresses == ["10.211.2.1"])
+        try expectEqual(Asker(table).ask("web.ns.hive.internal")?.addresses, ["10.211.2.1"])
     }
 
     @Test func `the name server's address has its name`() throws {
         let answer = try #require(try asker.ask("10.20.254.169.in-addr.arpa", DNSType.ptr))
-        #expect(answer.answers.map(\.data) == [.other(type: DNSType.ptr, Table.nameServer.wire + [0])])
+        expectEqual(answer.answers.map(\.data), [.other(type: DNSType.ptr, Table.nameServer.wire + [0])])
     }
 
     @Test(
@@ -40,7 +42,7 @@ import Testing
         ], [DNSType.ns, DNSType.soa])
     func `names below the zone are no zones`(_ name: String, _ type: UInt16) throws {
         let answer = try #require(try asker.ask(name, type))
-        #expect(answer.rcode == DNSRcode.noError)
+        expectEqual(answer.rcode, DNSRcode.noError)
         #expect(answer.answers.isEmpty && answer.hasSOA)
     }
 
@@ -52,26 +54,28 @@ import Testing
             Issue.record("no SOA")
             return
         }
-        #expect(record.name == Table.zone)
-        #expect(record.ttl == Responder.negativeTTL && soa.minimum == Responder.negativeTTL)
+        expectEqual(record.name, Table.zone)
+        expectEqual(record.ttl, Responder.negativeTTL)
+        expectEqual(soa.minimum, Responder.negativeTTL)
     }
 
     @Test func `ANY is answered with one kind of record that exists`() throws {
         let zone = try #require(try asker.ask("hive.internal", DNSType.any))
-        #expect(zone.answers.map(\.type) == [DNSType.soa])
+        expectEqual(zone.answers.map(\.type), [DNSType.soa])
         let web = try #require(try asker.ask("web.default.hive.internal", DNSType.any))
-        #expect(web.addresses == ["10.211.0.1"] && web.answers.count == 1)
+        expectEqual(web.addresses, ["10.211.0.1"])
+        expectEqual(web.answers.count, 1)
         let replica = try #require(try asker.ask("10-210-0-10.web.default.hive.internal", DNSType.any))
-        #expect(replica.addresses == ["10.210.0.10"])
+        expectEqual(replica.addresses, ["10.210.0.10"])
         let port = try #require(try asker.ask("_http._tcp.web.default.hive.internal", DNSType.any))
-        #expect(port.answers.map(\.type) == [DNSType.srv])
-        #expect(try asker.ask("nope.hive.internal", DNSType.any)?.rcode == DNSRcode.noSuchName)
+        expectEqual(port.answers.map(\.type), [DNSType.srv])
+        try expectEqual(asker.ask("nope.hive.internal", DNSType.any)?.rcode, DNSRcode.noSuchName)
     }
 
     @Test(arguments: [DNSType.axfr, DNSType.ixfr])
     func `nobody gets the whole zone`(_ type: UInt16) throws {
         let answer = try #require(try asker.ask("hive.internal", type, overTCP: true))
-        #expect(answer.rcode == DNSRcode.refused)
+        expectEqual(answer.rcode, DNSRcode.refused)
         #expect(answer.answers.isEmpty)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FuzzGenerator
 import TestSupport
 import Testing
@@ -26,7 +27,7 @@ import Testing
         let marks: [String] = try Grammar.text().split(separator: "\n").filter { $0.hasPrefix("# parser ") }.map {
             String($0.dropFirst("# parser ".count).prefix { $0 != ":" })
         }
-        #expect(marks.sorted() == FuzzTarget.all.map(\.name).sorted())
+        expectEqual(marks.sorted(), FuzzTarget.all.map(\.name).sorted())
     }
 
     private static func fuzz(

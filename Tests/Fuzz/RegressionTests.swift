@@ -2,6 +2,7 @@
 import BaseText
 import Compose
 import Dockerfiles
+import Expectations
 import FeatureAPI
 import FoundationEssentials
 import Glibc
@@ -48,7 +49,7 @@ extension Parsers {
         let text = String(repeating: "${A:-", count: 100_000)
         try Watchdog.run("nested variables") { _ in try accept(if: TemplateSyntax.references(in: text).count == 100_000)
         }
-        #expect(TemplateSyntax.references(in: "${A:-${B:-b}c} ${C:-{d}").map(\.text) == ["${B:-b}c", "b", "{d"])
+        expectEqual(TemplateSyntax.references(in: "${A:-${B:-b}c} ${C:-{d}").map(\.text), ["${B:-b}c", "b", "{d"])
     }
 
     @Test func `long lists take linear time`() throws {
@@ -67,14 +68,14 @@ extension Parsers {
         ]
         for input in inputs {
             let isValid: Bool = try error(of: input.parser, input.text) == nil
-            #expect(isValid == input.isValid, "\(input.parser)")
+            expectEqual(isValid, input.isValid, "\(input.parser)")
         }
     }
 
     @Test func `a missing path with many components is rejected in time`() throws {
         let path = String(repeating: "a/", count: 1_950)
         let message = try error(of: "project-upload", "\(path)\u{1e}\u{1e}\u{1e}0;compose.yaml;;;services: {}")
-        #expect(message?.contains("no Compose file") == true)
+        expectEqual(message?.contains("no Compose file"), true)
     }
 
     @Test func `a build secret of flag emojis takes linear time`() throws {
@@ -92,25 +93,25 @@ extension Parsers {
 
     @Test func `the arguments of a Dockerfile are expanded by their whole names`() {
         let text: String = "ARG A=x AB=y\nARG TAG=1\nFROM $A/$AB:${TAG}b\nCOPY --from=$ABC a b"
-        #expect(Dockerfile.images(in: text, arguments: ["TAG": "2"]) == ["x/y:2b"])
+        expectEqual(Dockerfile.images(in: text, arguments: ["TAG": "2"]), ["x/y:2b"])
     }
 
     @Test func `a schema compiles an item once, however its references spell the index`() throws {
         let references: String = Self.list(50) { ##"{"$ref":"#/anyOf/\##(String(repeating: "0", count: $0 + 1))"}"## }
         let schema: JSONSchema = try JSONSchema(FuzzTarget.json(#"{"anyOf":[{}],"allOf":[\#(references)]}"#))
-        #expect(schema.nodes.count == 52)
+        expectEqual(schema.nodes.count, 52)
     }
 
     @Test func `long names in a schema count towards its limits`() throws {
         let name: String = String(repeating: "n", count: 100_000)
         let children: String = Self.list(15_000) { _ in "{}" }
         let pointers: String = ##"{"x-a":{"\##(name)":{"allOf":[\##(children)]}},"$ref":"#/x-a/\##(name)"}"##
-        #expect(try error(of: "json-schema", pointers + "\u{1e}1")?.containsBytes("too large") == true)
+        try expectEqual(error(of: "json-schema", pointers + "\u{1e}1")?.containsBytes("too large"), true)
 
         let keyed: JSONValue = ["x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": [.text(name)]]
         let faults: [JSONSchema.Fault] = try JSONSchema(keyed).check(.array(Array(repeating: ["a": 1], count: 1000)))
             .faults
-        #expect(faults.first?.message.containsBytes("takes too long") == true)
+        expectEqual(faults.first?.message.containsBytes("takes too long"), true)
     }
 
     @Test func `the XML of a bucket takes linear time`() throws {
@@ -122,7 +123,7 @@ extension Parsers {
         // The search for a key's last slash takes quadratic time in a run of flag emojis.
         let flags: String = String(repeating: "\u{1f1e9}", count: 4_096)
         let key: String? = BucketAnswer([UInt8]("<Key>\(flags)</Key>".utf8)).text("Key")
-        #expect(key?.utf8.count == 8_192)
+        expectEqual(key?.utf8.count, 8_192)
     }
 
     @Test func `the search for a number that is out of range does not copy a long key for each number`() throws {
@@ -141,7 +142,7 @@ extension Parsers {
     @Test func `the parameters of a transformation take linear time`() throws {
         let parameters: String = Self.list(150_000) { "p\($0)=1" }
         let text: String = "\u{1e}\u{1e}\u{1e}\u{1e}\(parameters),p0=2"
-        #expect(try error(of: "hops-options", text)?.containsBytes("given twice") == true)
+        try expectEqual(error(of: "hops-options", text)?.containsBytes("given twice"), true)
     }
 
     @Test func `the features of a transformation take linear time`() throws {
@@ -164,29 +165,29 @@ extension Parsers {
     }
 
     @Test func `a JSON path descends at most three times`() throws {
-        #expect(try FieldPath("..a..b..c").values(in: ["a": ["b": ["c": 1]]]) == [1])
-        #expect((try? FieldPath("..a..b[?(@..c..d)]")) == nil)
+        try expectEqual(FieldPath("..a..b..c").values(in: ["a": ["b": ["c": 1]]]), [1])
+        expectEqual((try? FieldPath("..a..b[?(@..c..d)]")), nil)
     }
 
     @Test func `an image archive cannot multiply its metadata`() throws {
         let large: String = String(repeating: " ", count: 1 << 20)
         let images: String = Self.list(40) { _ in #"{"Config":"c","Layers":[]}"# }
         let configs: String = "0;c;;;\(large)\u{1e}0;manifest.json;;;[\(images)]"
-        #expect(try error(of: "image-import", configs)?.containsBytes("MiB of manifests") == true)
+        try expectEqual(error(of: "image-import", configs)?.containsBytes("MiB of manifests"), true)
 
         let links: String = Self.list(34, "\u{1e}") { "K;k;;;\(large)\u{1e}2;link\($0)" }
-        #expect(try error(of: "image-import", links)?.containsBytes("MiB of file names") == true)
+        try expectEqual(error(of: "image-import", links)?.containsBytes("MiB of file names"), true)
     }
 
     @Test func `the numbers of an image are limited before they are added up`() throws {
         let config: String = #"{"config":{"Healthcheck":{"Test":["CMD","true"],"Retries":9223372036854775807}}}"#
-        #expect(try ImageConfig(document: Data(config.utf8)).health?.retries == 1000)
+        try expectEqual(ImageConfig(document: Data(config.utf8)).health?.retries, 1000)
         let list: String = #"[{"path":"a","mediaType":"b","digest":"c","size":-9223372036854775808}]"#
-        #expect((try? LeftOutLayer.all(Array(list.utf8))) == nil)
+        expectEqual((try? LeftOutLayer.all(Array(list.utf8))), nil)
     }
 
     @Test func `a BuildKit client can end its list of files only once`() throws {
-        #expect(try error(of: "buildkit-context", "0\u{1e}3") == nil)
+        try expectEqual(error(of: "buildkit-context", "0\u{1e}3"), nil)
         #expect(try error(of: "buildkit-context", "0\u{1e}0\u{1e}3") != nil)
     }
 
@@ -219,6 +220,6 @@ extension Parsers {
             var info: stat = stat()
             return fstatat(root, path, &info, 0) == 0 ? info.st_mtim.tv_sec : -1
         }
-        #expect(times == [0, 7, 7])
+        expectEqual(times, [0, 7, 7])
     }
 }

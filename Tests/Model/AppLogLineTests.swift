@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -27,17 +28,17 @@ import Testing
         var line = Self.lines[1]
         line.partial = true
         let text = AppLogLine.text(of: [line])
-        #expect(Data(text.utf8.dropLast()) == (try JSON.encode(line)))
-        #expect(try AppLogLine.lines(of: text) == [line])
+        expectEqual(Data(text.utf8.dropLast()), (try JSON.encode(line)))
+        try expectEqual(AppLogLine.lines(of: text), [line])
     }
 
     @Test(arguments: lines)
     func `its JSON is that of the general coder, both ways`(line: AppLogLine) throws {
         var json: [UInt8] = []
         line.append(to: &json)
-        #expect(String(decoding: json, as: UTF8.self) == String(decoding: try JSON.encode(line), as: UTF8.self))
-        #expect(json.withUnsafeBytes { AppLogLine(plain: $0) } == line)
-        #expect(try AppLogLine.lines(of: AppLogLine.text(of: [line, line])) == [line, line])
+        expectEqual(String(decoding: json, as: UTF8.self), String(decoding: try JSON.encode(line), as: UTF8.self))
+        expectEqual(json.withUnsafeBytes { AppLogLine(plain: $0) }, line)
+        try expectEqual(AppLogLine.lines(of: AppLogLine.text(of: [line, line])), [line, line])
     }
 
     @Test(arguments: [
@@ -48,20 +49,20 @@ import Testing
         #"{"at":"2026-03-01T12:30:05.000Z","service":"x","stream":"stdout","task":"k","text":"\ud83d"}"#,
     ])
     func `other forms are left to the general decoder`(text: String) {
-        #expect(Array(text.utf8).withUnsafeBytes { AppLogLine(plain: $0) } == nil)
+        expectEqual(Array(text.utf8).withUnsafeBytes { AppLogLine(plain: $0) }, nil)
     }
 
     @Test func `a surrogate pair is read as the general decoder reads it`() throws {
         let text =
             #"{"at":"2026-03-01T12:30:05.000Z","service":"x","stream":"stdout","task":"k","text":"\ud83d\udc1d"}"#
         let line = try JSON.decode(AppLogLine.self, from: Data(text.utf8))
-        #expect(line.text == "🐝")
-        #expect(Array(text.utf8).withUnsafeBytes { AppLogLine(plain: $0) } == line)
+        expectEqual(line.text, "🐝")
+        expectEqual(Array(text.utf8).withUnsafeBytes { AppLogLine(plain: $0) }, line)
     }
 
     @Test func `a line is named as its task is on a command line, and gives back its bytes`() {
         #expect(Self.lines[0].name == "kaaaaaaaaaaa" && Self.lines[1].name == "shop/web.10")
-        #expect(AppLogLine.name(app: "web", service: "web", replica: 2, task: "k") == "web.2")
+        expectEqual(AppLogLine.name(app: "web", service: "web", replica: 2, task: "k"), "web.2")
         #expect(Self.lines[0].exact == [] && Self.lines[1].exact == [0x78, 0, 0xFF])
     }
 
@@ -70,6 +71,6 @@ import Testing
         let time = Timestamp(milliseconds: milliseconds)
         var text: [UInt8] = []
         time.append(to: &text)
-        #expect(String(decoding: text, as: UTF8.self) == time.description)
+        expectEqual(String(decoding: text, as: UTF8.self), time.description)
     }
 }

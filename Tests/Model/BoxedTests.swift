@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -11,18 +12,19 @@ import Testing
     }
 
     @Test func `the JSON of a spec has a boxed value under its plain name, and omits nil`() throws {
-        #expect(
-            String(decoding: try JSON.encode(bare), as: UTF8.self) == """
-                {"capabilities_add":[],"capabilities_drop":[],"endpoint_mode":"vip","environment":{},"image":"nginx",\
-                "labels":{},"mounts":[],"name":"web","ports":[],"read_only_root":false,"replicas":1,\
-                "resources":{"pids_max":4096},"restart":"always","stop_timeout_milliseconds":10000}
-                """)
+        expectEqual(
+            String(decoding: try JSON.encode(bare), as: UTF8.self),
+            """
+            {"capabilities_add":[],"capabilities_drop":[],"endpoint_mode":"vip","environment":{},"image":"nginx",\
+            "labels":{},"mounts":[],"name":"web","ports":[],"read_only_root":false,"replicas":1,\
+            "resources":{"pids_max":4096},"restart":"always","stop_timeout_milliseconds":10000}
+            """)
         var spec = bare
         spec.options = ContainerOptions()
         spec.options?.shmSize = 1024
         let json = try JSON.encode(spec)
         #expect(String(decoding: json, as: UTF8.self).contains(#","options":{"shm_size":1024},"#))
-        #expect(try JSON.decode(ServiceSpec.self, from: json) == spec)
+        try expectEqual(JSON.decode(ServiceSpec.self, from: json), spec)
     }
 
     @Test func `a change of a copy leaves the original as it is`() {
@@ -30,7 +32,7 @@ import Testing
         original.options = ContainerOptions()
         var copy = original
         copy.options?.privileged = true
-        #expect(original.options == ContainerOptions())
+        expectEqual(original.options, ContainerOptions())
         #expect(copy != original)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -18,7 +19,7 @@ import Testing
     ) throws {
         let access = BucketAccess(credentials: "keys", endpoint: endpoint, region: region)
         let host = try BucketHost(access.validated(), bucket: bucket)
-        #expect("\(host.isSecure ? "https" : "http") \(host.authority) \(host.path)" == expected)
+        expectEqual("\(host.isSecure ? "https" : "http") \(host.authority) \(host.path)", expected)
     }
 
     @Test(arguments: [
@@ -30,9 +31,10 @@ import Testing
 
     @Test func `a place has one spelling`() throws {
         let place = try BucketPlace("s3://b//shop/daily/")
-        #expect(place.description == "s3://b/shop/daily" && place.key("f") == "shop/daily/f")
+        expectEqual(place.description, "s3://b/shop/daily")
+        expectEqual(place.key("f"), "shop/daily/f")
         #expect(place.contains("s3://b/shop/daily/f") && !place.contains("s3://b/shop/daily-2/f"))
-        #expect(try BucketPlace("s3://b").key("f") == "f")
+        try expectEqual(BucketPlace("s3://b").key("f"), "f")
         for text in ["s3://", "s3:///x", "/mnt", "s3://b/../x", "s3://b/./x", "s3://ü/x", "s3://b/a\nb"] {
             #expect(throws: Problem.self, "\(text)") { try BucketPlace(text) }
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import Expectations
 import TestSupport
 import Testing
 
@@ -7,8 +8,8 @@ import Testing
 
 @Suite struct ByteTextTests {
     @Test func `punctuation is found next to combining and prepended characters`() {
-        #expect("a\u{600}'b'\u{301}".replacingBytes("'", with: "''") == "a\u{600}''b''\u{301}")
-        #expect("a\r\nb".splitBytes(at: "\n") == ["a\r", "b"])
+        expectEqual("a\u{600}'b'\u{301}".replacingBytes("'", with: "''"), "a\u{600}''b''\u{301}")
+        expectEqual("a\r\nb".splitBytes(at: "\n"), ["a\r", "b"])
         #expect("\u{600}/\u{301}".containsBytes("/") && "/\u{301}".hasBytePrefix("/") && "\u{600}/".hasByteSuffix("/"))
     }
 
@@ -16,7 +17,7 @@ import Testing
         let words = HostileText.samples(500, with: ["\r\n", "`", ";"])
         let output = try await Shell.run(
             ["sh"], input: "printf '%s|' " + words.map(\.singleQuoted).joined(separator: " "))
-        #expect(Array(output.stdout.utf8) == Array(words.map { $0 + "|" }.joined().utf8))
+        expectEqual(Array(output.stdout.utf8), Array(words.map { $0 + "|" }.joined().utf8))
     }
 
     @Test func `no accepted path contains a step to the parent directory`() {

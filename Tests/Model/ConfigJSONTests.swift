@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -30,7 +31,7 @@ struct ConfigJSONTests {
         }
         var view = ConfigView(name: text(), namespace: text(), data: text(), version: random.next())
         view.created = seed % 3 == 0 ? nil : seed % 3 == 1
-        #expect(view.json == Array(try JSON.encode(view)), "seed \(seed)")
+        expectEqual(view.json, Array(try JSON.encode(view)), "seed \(seed)")
     }
 
     @Test(arguments: UInt64(1)...200)
@@ -46,7 +47,7 @@ struct ConfigJSONTests {
         }
         let plain = bytes.withUnsafeBytes { PutConfigRequest(plain: $0) }
         if let plain {
-            #expect(try JSON.decode(PutConfigRequest.self, from: Data(bytes)) == plain, "seed \(seed)")
+            try expectEqual(JSON.decode(PutConfigRequest.self, from: Data(bytes)), plain, "seed \(seed)")
         } else if seed % 4 < 2 {
             #expect(bytes.contains(UInt8(ascii: "u")), "only \\u is left to the general decoder, seed \(seed)")
         }
@@ -57,6 +58,6 @@ struct ConfigJSONTests {
         "{\"data\":\"a\nb\"}", "{\"data\":\"\\",
     ])
     func `other forms are left to the general decoder`(text: String) {
-        #expect(Array(text.utf8).withUnsafeBytes { PutConfigRequest(plain: $0) } == nil)
+        expectEqual(Array(text.utf8).withUnsafeBytes { PutConfigRequest(plain: $0) }, nil)
     }
 }

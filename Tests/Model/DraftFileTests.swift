@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Glibc
 import Programs
@@ -11,10 +12,10 @@ import Testing
             let path = directory.file("key")
             try directory.write("the old content", to: "key")
             try replaceFile(path, with: "new".utf8)
-            #expect(try String(contentsOfFile: path, encoding: .utf8) == "new")
+            try expectEqual(String(contentsOfFile: path, encoding: .utf8), "new")
             let mode = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? UInt
-            #expect(mode == 0o600)
-            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["key"])
+            expectEqual(mode, 0o600)
+            try expectEqual(FileManager.default.contentsOfDirectory(atPath: directory.path), ["key"])
         }
     }
 
@@ -25,8 +26,8 @@ import Testing
             let folder = open(directory.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             defer { close(folder) }
             try replaceFile("key", with: "new".utf8, in: folder)
-            #expect(try String(contentsOfFile: directory.file("key"), encoding: .utf8) == "new")
-            #expect(try String(contentsOfFile: directory.file("other"), encoding: .utf8) == "other")
+            try expectEqual(String(contentsOfFile: directory.file("key"), encoding: .utf8), "new")
+            try expectEqual(String(contentsOfFile: directory.file("other"), encoding: .utf8), "other")
         }
     }
 
@@ -35,8 +36,8 @@ import Testing
             let path = directory.file("key")
             try #require(mkdir(path, 0o700) == 0)
             let fault = #expect(throws: FileFault.self) { try replaceFile(path, with: [1]) }
-            #expect(fault?.description == "cannot rename `\(path)`: Is a directory")
-            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["key"])
+            expectEqual(fault?.description, "cannot rename `\(path)`: Is a directory")
+            try expectEqual(FileManager.default.contentsOfDirectory(atPath: directory.path), ["key"])
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -10,12 +11,12 @@ import Testing
     ])
     func `hosts and addresses are read and written alike`(text: String) throws {
         let place = try ExternalPlace(text)
-        #expect(place.description == text)
-        #expect(try JSON.decodeExact([ExternalPlace].self, from: Data(try JSON.encodeExact([place]))) == [place])
+        expectEqual(place.description, text)
+        try expectEqual(JSON.decodeExact([ExternalPlace].self, from: Data(try JSON.encodeExact([place]))), [place])
     }
 
     @Test func `names of hosts are in lower case and end without a point`() throws {
-        #expect(try ExternalPlace("DB.Example.org.:5432/tcp").description == "db.example.org:5432")
+        try expectEqual(ExternalPlace("DB.Example.org.:5432/tcp").description, "db.example.org:5432")
     }
 
     @Test(arguments: [

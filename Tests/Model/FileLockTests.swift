@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Programs
 import TestSupport
@@ -44,7 +45,7 @@ import Testing
             defer { withExtendedLifetime(holder) {} }
             let start = ContinuousClock.now
             let fault = #expect(throws: FileFault.self) { try FileLock(directory.path, within: .milliseconds(20)) }
-            #expect(fault?.isTaken == true)
+            expectEqual(fault?.isTaken, true)
             #expect(start.duration(to: .now) >= .milliseconds(20))
         }
     }

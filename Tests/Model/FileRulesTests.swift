@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -19,15 +20,17 @@ import Testing
                 FileSpec(name: "db_password"), FileSpec(name: "a", target: "other/"),
                 FileSpec(name: "a", target: "/etc/a.key"), FileSpec(name: "a", variable: "A"),
             ], [FileSpec(name: "nginx/site.conf", target: "/etc/site.conf", version: 7)])
-        #expect(
-            service.secrets?.map(\.target) == ["/run/secrets/db_password", "/run/secrets/other", "/etc/a.key", nil])
-        #expect(service.configs == [FileSpec(name: "nginx/site.conf", target: "/etc/site.conf", version: 7)])
-        #expect(service.level == .level5)
+        expectEqual(
+            service.secrets?.map(\.target), ["/run/secrets/db_password", "/run/secrets/other", "/etc/a.key", nil])
+        expectEqual(service.configs, [FileSpec(name: "nginx/site.conf", target: "/etc/site.conf", version: 7)])
+        expectEqual(service.level, .level5)
     }
 
     @Test func `none is absent, and says nothing to an older node`() throws {
         let service = try checked([])
-        #expect(service.secrets == nil && service.configs == nil && service.level == .first)
+        expectEqual(service.secrets, nil)
+        expectEqual(service.configs, nil)
+        expectEqual(service.level, .first)
         #expect(!String(decoding: try JSON.encode(service), as: UTF8.self).contains("secrets"))
     }
 
@@ -54,14 +57,14 @@ import Testing
         ] as [([FileSpec], [FileSpec], String)])
     func `what cannot be is refused with why`(secrets: [FileSpec], configs: [FileSpec], why: String) {
         let problem = #expect(throws: Problem.self) { try checked(secrets, configs) }
-        #expect(problem?.detail.contains(why) == true, "\(String(describing: problem))")
+        expectEqual(problem?.detail.contains(why), true, "\(String(describing: problem))")
     }
 
     @Test func `a secret keeps every byte and tells nobody`() throws {
         let bytes = SecretBytes([0, 255, 10, 13, 10])
-        #expect(try JSON.decode(SecretBytes.self, from: JSON.encode(bytes)) == bytes)
-        #expect(try PutSecretRequest(bytes).content() == bytes)
-        #expect(try PutSecretRequest(data: Secret("pass\n")).content().bytes == Array("pass\n".utf8))
+        try expectEqual(JSON.decode(SecretBytes.self, from: JSON.encode(bytes)), bytes)
+        try expectEqual(PutSecretRequest(bytes).content(), bytes)
+        try expectEqual(PutSecretRequest(data: Secret("pass\n")).content().bytes, Array("pass\n".utf8))
         var dumped = ""
         dump(PutSecretRequest(data: Secret("sesame")), to: &dumped)
         dump(ContainerFile(kind: .secret, spec: FileSpec(name: "a"), content: SecretBytes([115, 101])), to: &dumped)
@@ -73,7 +76,8 @@ import Testing
         let large = #expect(throws: Problem.self) {
             try Validation.secretData(SecretBytes([UInt8](repeating: 1, count: 512_001)))
         }
-        #expect(large?.code == .payloadTooLarge && large?.detail.contains("512001 bytes") == true)
+        expectEqual(large?.code, .payloadTooLarge)
+        expectEqual(large?.detail.contains("512001 bytes"), true)
         #expect(throws: Never.self) { try Validation.secretData(SecretBytes([])) }
         #expect(throws: Problem.self) { try PutSecretRequest(data: Secret("?"), encoding: .base64).content() }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -14,8 +15,8 @@ import Testing
     ])
     func `each is written in one way`(text: String, shown: String) throws {
         let address = try #require(IPv6Address(text))
-        #expect("\(address)" == shown)
-        #expect(IPv6Address(shown) == address)
+        expectEqual("\(address)", shown)
+        expectEqual(IPv6Address(shown), address)
     }
 
     @Test(arguments: [
@@ -23,16 +24,19 @@ import Testing
         "12345::",
         "g::", "+1::", "::1%eth0", "[::1]", "1.2.3.4", "1.2.3.4::", "::1.2.3", "::1.2.3.4:5", "::٣",
     ])
-    func `what is none is refused`(text: String) { #expect(IPv6Address(text) == nil) }
+    func `what is none is refused`(text: String) { expectEqual(IPv6Address(text), nil) }
 
     @Test func `a range has all that begin as it does`() throws {
         let range = try #require(IPSubnet("2001:db8:ffff::/33"))
-        #expect("\(range)" == "2001:db8:8000::/33" && !range.isOneAddress)
+        expectEqual("\(range)", "2001:db8:8000::/33")
+        #expect(!range.isOneAddress)
         #expect(range.contains(try #require(IPAddress("2001:db8:8000::1"))))
         #expect(!range.contains(try #require(IPAddress("2001:db8:7fff::1"))))
         #expect(!IPSubnet.everywhere[0].contains(try #require(IPAddress("::1"))))
         #expect(IPSubnet.everywhere[1].contains(try #require(IPAddress("::1"))))
-        #expect(IPSubnet("::/129") == nil && IPSubnet("10.0.0.0/33") == nil && IPSubnet("::/-1") == nil)
+        expectEqual(IPSubnet("::/129"), nil)
+        expectEqual(IPSubnet("10.0.0.0/33"), nil)
+        expectEqual(IPSubnet("::/-1"), nil)
         #expect(try #require(IPSubnet("::1")).isOneAddress)
     }
 }

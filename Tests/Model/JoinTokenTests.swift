@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -16,8 +17,8 @@ import Testing
         let broken = text.dropFirst(4).uppercased().enumerated()
             .map { ($0.offset > 0 && $0.offset % 20 == 0 ? "-\n" : "") + String($0.element) }.joined()
         for variant in [text, text.uppercased(), "hmj_" + broken, text.replacingOccurrences("0", with: "O")] {
-            #expect(
-                try JoinToken(variant.lowercased().hasPrefix("hmj_") ? "hmj_" + variant.dropFirst(4) : variant) == token
+            try expectEqual(
+                JoinToken(variant.lowercased().hasPrefix("hmj_") ? "hmj_" + variant.dropFirst(4) : variant), token
             )
         }
     }
@@ -40,9 +41,9 @@ import Testing
     ])
     func `another thing is told by name`(_ given: String, _ what: String) {
         let problem = #expect(throws: Problem.self) { try JoinToken(given) }
-        #expect(problem?.code == .badRequest)
-        #expect(problem?.detail.contains(what) == true, "\(String(describing: problem))")
-        #expect(problem?.hint?.isEmpty == false)
+        expectEqual(problem?.code, .badRequest)
+        expectEqual(problem?.detail.contains(what), true, "\(String(describing: problem))")
+        expectEqual(problem?.hint?.isEmpty, false)
     }
 
     @Test func `the secret is in the text alone`() throws {
@@ -60,22 +61,22 @@ import Testing
         let identity = [UInt8](repeating: 0, count: 8), digest = [UInt8](repeating: 0, count: 32)
         let secret = [UInt8](repeating: 0, count: 20)
         for addresses in [[], [""], Array(repeating: "a:1", count: 6), [String(repeating: "a", count: 256)]] {
-            #expect(JoinToken(identity: identity, secret: secret, digest: digest, addresses: addresses) == nil)
+            expectEqual(JoinToken(identity: identity, secret: secret, digest: digest, addresses: addresses), nil)
         }
-        #expect(JoinToken(identity: [], secret: secret, digest: digest, addresses: ["a:1"]) == nil)
-        #expect(JoinToken(identity: identity, secret: [], digest: digest, addresses: ["a:1"]) == nil)
-        #expect(JoinToken(identity: identity, secret: secret, digest: [], addresses: ["a:1"]) == nil)
+        expectEqual(JoinToken(identity: [], secret: secret, digest: digest, addresses: ["a:1"]), nil)
+        expectEqual(JoinToken(identity: identity, secret: [], digest: digest, addresses: ["a:1"]), nil)
+        expectEqual(JoinToken(identity: identity, secret: secret, digest: [], addresses: ["a:1"]), nil)
     }
 
     @Test func `base32 gives back what it was given`() {
         var random = SystemRandomNumberGenerator()
         for count in 0..<40 {
             let bytes = (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
-            #expect(Base32.bytes(Base32.text(bytes)) == bytes)
+            expectEqual(Base32.bytes(Base32.text(bytes)), bytes)
         }
-        #expect(Base32.bytes("0") == nil)
-        #expect(Base32.bytes("zz") == nil)
-        #expect(Base32.bytes("u0") == nil)
+        expectEqual(Base32.bytes("0"), nil)
+        expectEqual(Base32.bytes("zz"), nil)
+        expectEqual(Base32.bytes("u0"), nil)
     }
 }
 

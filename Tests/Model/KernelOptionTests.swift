@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -25,16 +26,16 @@ import Testing
     ])
     func `a new option is valid, survives encoding and needs level 7`(json: String) throws {
         var spec = try Validation.service(service(json))
-        #expect(try JSON.decode(ServiceSpec.self, from: JSON.encode(spec)) == spec)
-        #expect(spec.level == .level7)
+        try expectEqual(JSON.decode(ServiceSpec.self, from: JSON.encode(spec)), spec)
+        expectEqual(spec.level, .level7)
         let removed = spec.removeLevel7Options()
         #expect(removed.count == 1 && spec.level < .level7)
     }
 
     @Test func `a schedule for image updates needs level 8 and is rejected by name`() throws {
         let spec = try service(#""automation": {"auto_update": "@daily"}"#)
-        #expect(spec.level == .level8)
-        #expect(Validation.faults(of: spec).map(\.field) == ["automation.auto_update"])
+        expectEqual(spec.level, .level8)
+        expectEqual(Validation.faults(of: spec).map(\.field), ["automation.auto_update"])
     }
 
     @Test(arguments: [
@@ -48,7 +49,7 @@ import Testing
         #""mounts": [{"type": "volume", "source": "a", "target": "/a", "propagation": "rshared"}]"#,
     ])
     func `a wrong option is rejected`(json: String) throws {
-        #expect(Validation.faults(of: try service(json)).count == 1)
+        expectEqual(Validation.faults(of: try service(json)).count, 1)
     }
 
     @Test func `an IPC namespace must exist in the app and be shareable`() throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -14,10 +15,10 @@ import Testing
     @Test func `references to variables cannot expand to gigabytes`() {
         let value = String(repeating: "a", count: 120_000)
         let references = VariableReferences(["A"], environment: ["A=\(value)"])
-        #expect(references.expand(["$(A)"])?.first?.count == value.count)
-        #expect(references.expand([String(repeating: "$(A)", count: 30_000)])?.count == nil)
-        #expect(references.expand(Array(repeating: "$(A)", count: 26_000))?.count == nil)
-        #expect(SubPath.expanded(String(repeating: "$(A)", count: 250), with: ["A": value])?.count == value.count)
+        expectEqual(references.expand(["$(A)"])?.first?.count, value.count)
+        expectEqual(references.expand([String(repeating: "$(A)", count: 30_000)])?.count, nil)
+        expectEqual(references.expand(Array(repeating: "$(A)", count: 26_000))?.count, nil)
+        expectEqual(SubPath.expanded(String(repeating: "$(A)", count: 250), with: ["A": value])?.count, value.count)
     }
 
     @Test func `faults do not repeat a long name`() throws {
@@ -46,7 +47,7 @@ import Testing
 
     @Test func `a long schedule that an earlier version stored still runs`() throws {
         let stored = try Schedule(String(repeating: "1,", count: 600) + "1 * * * *")
-        #expect(stored.next(after: Timestamp(milliseconds: 0), in: .utc)?.milliseconds == 60_000)
+        expectEqual(stored.next(after: Timestamp(milliseconds: 0), in: .utc)?.milliseconds, 60_000)
     }
 
     @Test func `dependencies and the addresses of a port have limits`() throws {

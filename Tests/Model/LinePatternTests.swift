@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -23,7 +24,7 @@ import Testing
             ("[[:digit:]]x", "4x", true), ("(a|b|)c", "c", true), ("Grüße", "Viele Grüße", true),
         ] as [(String, String, Bool)])
     func `an expression means what it does elsewhere`(pattern: String, line: String, isFound: Bool) throws {
-        #expect(try Self.matches(pattern, line) == isFound)
+        try expectEqual(Self.matches(pattern, line), isFound)
     }
 
     @Test(arguments: [
@@ -32,7 +33,7 @@ import Testing
     ])
     func `what is not an expression, or too large, is refused with advice`(pattern: String) {
         let flaw = #expect(throws: LinePattern.Flaw.self) { try LinePattern(pattern) }
-        #expect(flaw?.hint.isEmpty == false)
+        expectEqual(flaw?.hint.isEmpty, false)
     }
 
     /// More states than are remembered.
@@ -45,7 +46,7 @@ import Testing
             line.append(number >> 31 == 0 ? UInt8(ascii: "a") : UInt8(ascii: "b"))
         }
         for length in (line.count - 50)..<line.count {
-            #expect(matcher.matches(line[..<length]) == (line[length - 13] == UInt8(ascii: "a")))
+            expectEqual(matcher.matches(line[..<length]), (line[length - 13] == UInt8(ascii: "a")))
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -7,14 +8,14 @@ import Testing
     @Test(arguments: ["shop", "shop/db", "shop/db:5432", "shop:80", "shop/dns:53/udp"])
     func `what a policy guards is read and written alike`(text: String) throws {
         let target = try PolicyTarget(text)
-        #expect(target.description == text)
+        expectEqual(target.description, text)
         let spec = NetworkPolicySpec(to: target, from: [.namespace("ops"), .app("web", service: nil)])
-        #expect(try JSON.decodeExact(NetworkPolicySpec.self, from: Data(try JSON.encodeExact(spec))) == spec)
+        try expectEqual(JSON.decodeExact(NetworkPolicySpec.self, from: Data(try JSON.encodeExact(spec))), spec)
     }
 
     @Test func `the protocol of a port is tcp when nothing is said`() throws {
-        #expect(try PolicyTarget("shop:80/tcp") == PolicyTarget("shop:80"))
-        #expect(try PolicyTarget("shop:80").port == HostPort(80, protocol: .tcp))
+        try expectEqual(PolicyTarget("shop:80/tcp"), PolicyTarget("shop:80"))
+        try expectEqual(PolicyTarget("shop:80").port, HostPort(80, protocol: .tcp))
     }
 
     @Test(arguments: [
@@ -27,13 +28,13 @@ import Testing
     }
 
     @Test func `callers are apps, services, namespaces and ranges of addresses`() throws {
-        #expect(try PolicyCaller("web") == .app("web", service: nil))
-        #expect(try PolicyCaller("web/api") == .app("web", service: "api"))
-        #expect(try PolicyCaller("namespace:ops") == .namespace("ops"))
-        #expect(try PolicyCaller("10.1.2.3/8").description == "10.0.0.0/8")
-        #expect(try PolicyCaller("192.0.2.7").description == "192.0.2.7")
-        #expect(try PolicyCaller("2001:DB8:1::7/32").description == "2001:db8::/32")
-        #expect(try PolicyCaller("2001:db8::7").description == "2001:db8::7")
+        try expectEqual(PolicyCaller("web"), .app("web", service: nil))
+        try expectEqual(PolicyCaller("web/api"), .app("web", service: "api"))
+        try expectEqual(PolicyCaller("namespace:ops"), .namespace("ops"))
+        try expectEqual(PolicyCaller("10.1.2.3/8").description, "10.0.0.0/8")
+        try expectEqual(PolicyCaller("192.0.2.7").description, "192.0.2.7")
+        try expectEqual(PolicyCaller("2001:DB8:1::7/32").description, "2001:db8::/32")
+        try expectEqual(PolicyCaller("2001:db8::7").description, "2001:db8::7")
         for text in ["", "namespace:", "namespace:a/b", "10.0.0.0/33", "10.0.0/8", "a/b/c", "web:80", "*", "::1/129"] {
             #expect(throws: Problem.self, "\(text)") { try PolicyCaller(text) }
         }
@@ -45,12 +46,12 @@ import Testing
     ])
     func `what was meant to be a range of addresses is refused as one`(text: String, words: String) {
         let problem = #expect(throws: Problem.self) { try PolicyCaller(text) }
-        #expect(problem?.detail.contains(words) == true, "\(problem?.detail ?? "")")
+        expectEqual(problem?.detail.contains(words), true, "\(problem?.detail ?? "")")
     }
 
     @Test func `each caller is named once, and not too many are`() throws {
         let spec = try NetworkPolicySpec(to: "db", from: ["web", "api", "web"])
-        #expect(spec.from.map(\.description) == ["api", "web"])
+        expectEqual(spec.from.map(\.description), ["api", "web"])
         #expect(throws: Problem.self) { try NetworkPolicySpec(to: "db", from: []) }
         #expect(throws: Problem.self) { try NetworkPolicySpec(to: "db", from: (0...100).map { "a\($0)" }) }
     }
@@ -61,11 +62,11 @@ import Testing
     ])
     func `what an app may call is read and written alike`(text: String) throws {
         let goal = try PolicyGoal(text)
-        #expect(goal.description == text)
+        expectEqual(goal.description, text)
         let whole = ["db", "shop/db", "namespace:ops", "192.0.2.0/24", "2001:db8::/32"]
-        #expect((goal.port == nil) == whole.contains(text))
+        expectEqual((goal.port == nil), whole.contains(text))
         let spec = EgressPolicySpec(from: PolicyTarget(app: "shop", service: "api"), to: [goal])
-        #expect(try JSON.decodeExact(EgressPolicySpec.self, from: Data(try JSON.encodeExact(spec))) == spec)
+        try expectEqual(JSON.decodeExact(EgressPolicySpec.self, from: Data(try JSON.encodeExact(spec))), spec)
     }
 
     @Test(arguments: [
@@ -78,7 +79,7 @@ import Testing
 
     @Test func `whoever calls has no port, and calls somebody`() throws {
         let spec = try EgressPolicySpec(from: "shop/api", to: ["db:5432", "cache", "db:5432"])
-        #expect(spec.to.map(\.description) == ["cache", "db:5432"])
+        expectEqual(spec.to.map(\.description), ["cache", "db:5432"])
         for (from, to) in [("shop:80", ["db"]), ("shop", []), ("a/b/c", ["db"])] as [(String, [String])] {
             #expect(throws: Problem.self, "\(from)") { try EgressPolicySpec(from: from, to: to) }
         }
@@ -91,8 +92,8 @@ import Testing
             if let mode { spec.options = ContainerOptions(network: mode) }
             return try Validation.app(AppSpec(key: ObjectKey(name: "web"), services: [spec])).services[0].networks
         }
-        #expect(try checked(["shop_b", "a.1-x", "shop_b"]) == ["a.1-x", "shop_b"])
-        #expect(try checked([]) == nil)
+        try expectEqual(checked(["shop_b", "a.1-x", "shop_b"]), ["a.1-x", "shop_b"])
+        try expectEqual(checked([]), nil)
         for bad in ["", "_a", "a b", "ä", String(repeating: "a", count: 201)] {
             #expect(throws: (any Error).self, "\(bad)") { try checked([bad]) }
         }

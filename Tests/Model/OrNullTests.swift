@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -15,6 +16,6 @@ import Testing
     ])
     func `the key may be missing when read, and is always written`(read: String, written: String) throws {
         let view = try JSON.decode(View.self, from: Data(read.utf8))
-        #expect(String(decoding: try JSON.encode(view), as: UTF8.self) == written)
+        expectEqual(String(decoding: try JSON.encode(view), as: UTF8.self), written)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -7,8 +8,9 @@ import Testing
 
     @Test func `comments, empty lines and Windows line ends are accepted`() {
         let parsed = file("# staff\r\n\r\nann:$2y$05$x\r\nbob:$6$salt$x:Bob\ncy:$y$j9T$s$x\ndi:$5$rounds=9000$s$x")
-        #expect(parsed.fault == nil && parsed.users.map(\.name) == ["ann", "bob", "cy", "di"])
-        #expect(parsed.users.map(\.hash).prefix(2) == ["$2y$05$x", "$6$salt$x"])
+        expectEqual(parsed.fault, nil)
+        expectEqual(parsed.users.map(\.name), ["ann", "bob", "cy", "di"])
+        expectEqual(parsed.users.map(\.hash).prefix(2), ["$2y$05$x", "$6$salt$x"])
     }
 
     @Test(arguments: [
@@ -17,8 +19,8 @@ import Testing
     ])
     func `a hash that would stall the proxy is left out`(hash: String) {
         let parsed = file("ann:$2b$12$x\nbob:\(hash)\n")
-        #expect(parsed.users.map(\.name) == ["ann"])
-        #expect(parsed.fault?.message == "line 2 has a hash that takes too much CPU time to check")
+        expectEqual(parsed.users.map(\.name), ["ann"])
+        expectEqual(parsed.fault?.message, "line 2 has a hash that takes too much CPU time to check")
     }
 
     @Test(arguments: ["open-sesame", "open:sesame", "a:$apr1$sesame$x", "a:$7$sesame$x", "a\u{600} b:$1$sesame$x"])
@@ -30,7 +32,8 @@ import Testing
 
     @Test func `many hashes together have a limit`() {
         let costly = file((1...17).map { "u\($0):$2b$12$x\n" }.joined())
-        #expect(costly.users.count == 16 && costly.fault?.message.hasPrefix("line 17 exceeds") == true)
-        #expect(file((1...2_000).map { "u\($0):$2y$05$x\n" }.joined()).fault == nil)
+        expectEqual(costly.users.count, 16)
+        expectEqual(costly.fault?.message.hasPrefix("line 17 exceeds"), true)
+        expectEqual(file((1...2_000).map { "u\($0):$2y$05$x\n" }.joined()).fault, nil)
     }
 }

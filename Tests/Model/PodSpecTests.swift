@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -23,23 +24,27 @@ import Testing
 
     @Test func `each container gets its own mounts and files, and the network of the pod`() throws {
         let spec = try Self.checked(Self.pod)
-        #expect(spec == Self.pod && spec.level == .level6 && spec.containerNames == ["web", "proxy", "prep"])
-        #expect(spec.containers.map(\.mounts) == [[Self.work], [Self.work], []])
-        #expect(spec.containers.map { $0[.secret].map(\.name) } == [[], ["key"], []])
+        expectEqual(spec, Self.pod)
+        expectEqual(spec.level, .level6)
+        expectEqual(spec.containerNames, ["web", "proxy", "prep"])
+        expectEqual(spec.containers.map(\.mounts), [[Self.work], [Self.work], []])
+        expectEqual(spec.containers.map { $0[.secret].map(\.name) }, [[], ["key"], []])
         #expect(spec.containers.allSatisfy { $0.options?.dnsSearch == ["lan"] && $0.pod == nil })
-        #expect(try JSON.decode(ServiceSpec.self, from: try JSON.encode(spec)) == spec)
+        try expectEqual(JSON.decode(ServiceSpec.self, from: try JSON.encode(spec)), spec)
     }
 
     @Test func `a pod reserves what its containers need at the same time`() {
         let total = Self.pod.totalResources
-        #expect(total.reservedCpuMillis == 520 && total.reservedMemoryBytes == 11 && total.memoryBytes == nil)
+        expectEqual(total.reservedCpuMillis, 520)
+        expectEqual(total.reservedMemoryBytes, 11)
+        expectEqual(total.memoryBytes, nil)
     }
 
     @Test func `a volume that several containers mount is listed once`() {
         let data = MountSpec(source: .volume("data-{replica}"), target: "/data")
         var spec = ServiceSpec(name: "db", image: "db", mounts: [data])
         spec.add(ServiceSpec(name: "prep", image: "db", mounts: [data]), as: .initial)
-        #expect(spec.volumes(of: [1, 2]) == ["data-1", "data-2"])
+        expectEqual(spec.volumes(of: [1, 2]), ["data-1", "data-2"])
     }
 
     @Test func `a change of another container is listed without the values of its variables`() throws {
@@ -67,13 +72,14 @@ import Testing
             var spec = Self.pod
             edit(&spec)
             let problem = #expect(throws: Problem.self) { try Self.checked(spec) }
-            #expect(problem?.detail.contains(words) == true, "\(words): \(problem?.detail ?? "")")
+            expectEqual(problem?.detail.contains(words), true, "\(words): \(problem?.detail ?? "")")
         }
     }
 
     @Test func `a subpath expression needs all of its variables`() {
-        #expect(SubPath.expanded("logs/$(POD)-$$(POD)", with: ["POD": "a"]) == "logs/a-$(POD)")
-        #expect(SubPath.expanded("$(POD)", with: ["POD": ""]) == nil && SubPath.expanded("$(X)", with: [:]) == nil)
+        expectEqual(SubPath.expanded("logs/$(POD)-$$(POD)", with: ["POD": "a"]), "logs/a-$(POD)")
+        expectEqual(SubPath.expanded("$(POD)", with: ["POD": ""]), nil)
+        expectEqual(SubPath.expanded("$(X)", with: [:]), nil)
         // A combining mark after a slash does not hide the next name.
         #expect(SubPath.fault("a\u{600}/../\u{301}b") != nil && SubPath.fault("a..b/./c") == nil)
     }

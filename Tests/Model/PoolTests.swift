@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -13,21 +14,21 @@ import Testing
     @Test func `a token leaves slots for its namespace, and a namespace for the others`() {
         var pool = SharedPool(capacity: 512)
         let first = SharedPool.Client.user(group: "team", member: "a")
-        #expect(fill(&pool, first) == 96)
-        #expect(fill(&pool, .user(group: "team", member: "b")) == 32)
-        #expect(pool.take(for: .user(group: "team", member: "c")) == .share(held: 128))
-        #expect(fill(&pool, .user(group: "shop", member: "d")) == 96)
+        expectEqual(fill(&pool, first), 96)
+        expectEqual(fill(&pool, .user(group: "team", member: "b")), 32)
+        expectEqual(pool.take(for: .user(group: "team", member: "c")), .share(held: 128))
+        expectEqual(fill(&pool, .user(group: "shop", member: "d")), 96)
         pool.release(for: first)
-        #expect(fill(&pool, first) == 1)
+        expectEqual(fill(&pool, first), 1)
     }
 
     @Test(arguments: [2, 4, 16, 256, 512])
     func `no number of users takes the reserve`(capacity: Int) {
         var pool = SharedPool(capacity: capacity)
         for number in 0..<capacity { _ = fill(&pool, .user(group: "\(number)", member: "a")) }
-        #expect(pool.take(for: .user(group: "late", member: "a")) == .full)
-        #expect(fill(&pool, .administrator) == max(1, capacity / 8))
-        #expect(pool.count == capacity)
+        expectEqual(pool.take(for: .user(group: "late", member: "a")), .full)
+        expectEqual(fill(&pool, .administrator), max(1, capacity / 8))
+        expectEqual(pool.count, capacity)
     }
 
     @Test func `one namespace gets the unreserved part of a limit, and many leave some for the next`() {
@@ -39,7 +40,7 @@ import Testing
             while limit.allows(own: own, used: others + own) { own += 1 }
             amounts.append(own)
         }
-        #expect(amounts.prefix(3) == [1_000, 818, 743])
+        expectEqual(amounts.prefix(3), [1_000, 818, 743])
         #expect(amounts.allSatisfy { $0 >= 20 })
     }
 
@@ -53,11 +54,11 @@ import Testing
 
     @Test func `a flood evicts only its own items, oldest first`() {
         var pool = EvictingPool<Int>(capacity: 4)
-        #expect(pool.add(0, of: "quiet") == nil)
-        #expect((1...10).compactMap { pool.add($0, of: "flood") } == Array(1...7))
-        #expect(pool.add(11, of: "other") == 8)
+        expectEqual(pool.add(0, of: "quiet"), nil)
+        expectEqual((1...10).compactMap { pool.add($0, of: "flood") }, Array(1...7))
+        expectEqual(pool.add(11, of: "other"), 8)
         pool.remove(0)
-        #expect(pool.add(12, of: "other") == nil)
-        #expect(pool.count == 4)
+        expectEqual(pool.add(12, of: "other"), nil)
+        expectEqual(pool.count, 4)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Programs
 import Testing
@@ -21,21 +22,22 @@ import Testing
         let lines = outcome.text.split(separator: "\n")
         #expect(outcome.status == 0 && lines.first == "b", "\(outcome.text)")
         // 3 is the directory that `ls` reads.
-        #expect(lines.last == "0 1 2 3 5 7 /etc", "\(outcome.text)")
+        expectEqual(lines.last, "0 1 2 3 5 7 /etc", "\(outcome.text)")
     }
 
     @Test func `what a program writes is bounded, and its end is told`() throws {
         let outcome = try #require(try shell("echo abcdef; exit 3").run(bytesMax: 4, within: .seconds(30)))
-        #expect(outcome.status == 3 && outcome.text == "abcd")
+        expectEqual(outcome.status, 3)
+        expectEqual(outcome.text, "abcd")
         let killed = try #require(try shell("kill -9 $$").run(bytesMax: 4, within: .seconds(30)))
-        #expect(killed.status == 128 + SIGKILL)
+        expectEqual(killed.status, 128 + SIGKILL)
         let fault = #expect(throws: ProgramFault.self) { try ProgramStart("/nowhere", []).begin() }
-        #expect(fault?.number == ENOENT)
+        expectEqual(fault?.number, ENOENT)
     }
 
     @Test func `a program that takes too long ends with all that it has started`() throws {
         let begun = ContinuousClock.now
-        #expect(try shell("sleep 60 & wait").run(bytesMax: 4, within: .milliseconds(200)) == nil)
+        try expectEqual(shell("sleep 60 & wait").run(bytesMax: 4, within: .milliseconds(200)), nil)
         #expect(ContinuousClock.now - begun < .seconds(30))
     }
 
@@ -54,7 +56,7 @@ import Testing
         }
         let path = String(cString: try #require(getenv("PATH")))
         let standardInput = String(decoding: input.prefix(max(0, count)), as: UTF8.self)
-        #expect(outcome.text == "\(path)\n/etc\n\(standardInput)\n\(getpgrp())\n")
+        expectEqual(outcome.text, "\(path)\n/etc\n\(standardInput)\n\(getpgrp())\n")
     }
 
     @Test func `only a command inherits ignored signals, and no program inherits blocked ones`() throws {
@@ -71,13 +73,13 @@ import Testing
                 .map { $0 >> UInt64(SIGVTALRM - 1) & 1 }
         }
         let arguments = ["-E", "^Sig(Blk|Ign)", "/proc/self/status"]
-        #expect(try signals(.command(["grep"] + arguments)) == [0, 1])
-        #expect(try signals(ProgramStart("grep", arguments)) == [0, 0])
+        try expectEqual(signals(.command(["grep"] + arguments)), [0, 1])
+        try expectEqual(signals(ProgramStart("grep", arguments)), [0, 0])
     }
 
     @Test func `a command that takes too long is killed without its process group`() throws {
         let begun = ContinuousClock.now
-        #expect(try ProgramStart.command(["sleep", "60"]).run(bytesMax: 4, within: .milliseconds(100)) == nil)
+        try expectEqual(ProgramStart.command(["sleep", "60"]).run(bytesMax: 4, within: .milliseconds(100)), nil)
         #expect(ContinuousClock.now - begun < .seconds(30))
     }
 
@@ -92,6 +94,6 @@ import Testing
         input.closeReader()
         output.closeWriter()
         input.send(Array("ab".utf8))
-        #expect(output.receive(bytesMax: 5, drains: false, until: .now + .seconds(30)) == Array("ab\nab".utf8))
+        expectEqual(output.receive(bytesMax: 5, drains: false, until: .now + .seconds(30)), Array("ab\nab".utf8))
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -41,26 +42,26 @@ import Testing
         for (quota, before, after, words, flag) in cases {
             let problem = try #require(quota.refusal(in: "team", before: before, after: after))
             #expect(problem.code == .conflict && problem.detail.contains(words), "\(problem)")
-            #expect(problem.hint?.hasSuffix("hivemind quota set team \(flag)") == true, "\(problem)")
+            expectEqual(problem.hint?.hasSuffix("hivemind quota set team \(flag)"), true, "\(problem)")
         }
     }
 
     @Test func `what does not grow is never refused, however much there is`() {
         let quota = NamespaceQuota(cpuMillis: 1, memoryBytes: 1, apps: 0, tasks: 1, volumes: 0)
         let large = Self.use(9, volumes: ["a", "b"])
-        #expect(quota.refusal(in: "team", before: large, after: large) == nil)
-        #expect(quota.refusal(in: "team", before: large, after: Self.use(8)) == nil)
+        expectEqual(quota.refusal(in: "team", before: large, after: large), nil)
+        expectEqual(quota.refusal(in: "team", before: large, after: Self.use(8)), nil)
         let open = Self.use(9, cpu: nil, memory: nil)
-        #expect(quota.refusal(in: "team", before: open, after: open) == nil, "it says nothing, and never did")
-        #expect(NamespaceQuota().refusal(in: "team", before: NamespaceUse(), after: large) == nil)
+        expectEqual(quota.refusal(in: "team", before: open, after: open), nil, "it says nothing, and never did")
+        expectEqual(NamespaceQuota().refusal(in: "team", before: NamespaceUse(), after: large), nil)
     }
 
     @Test func `a service that does not say what it needs gets no more tasks where that counts`() throws {
         let open = Self.use(2, memory: nil), more = Self.use(3, memory: nil)
         let problem = try #require(NamespaceQuota(memoryBytes: 1 << 40).refusal(in: "team", before: open, after: more))
         #expect(problem.detail.contains("service `web` of app `shop` has no memory reservation or limit"), "\(problem)")
-        #expect(problem.hint?.contains("--reserve-memory 256m") == true)
-        #expect(NamespaceQuota(cpuMillis: 9_000).refusal(in: "team", before: open, after: more) == nil)
+        expectEqual(problem.hint?.contains("--reserve-memory 256m"), true)
+        expectEqual(NamespaceQuota(cpuMillis: 9_000).refusal(in: "team", before: open, after: more), nil)
         #expect(NamespaceQuota(memoryBytes: 9 << 40).refusal(in: "team", before: Self.use(2), after: open) != nil)
     }
 
@@ -69,15 +70,15 @@ import Testing
         func most(_ quota: NamespaceQuota, upTo wanted: Int = 10) -> Int {
             quota.tasksMost(of: "web", app: "shop", upTo: wanted, in: use)
         }
-        #expect(most(NamespaceQuota()) == 10)
-        #expect(most(NamespaceQuota(cpuMillis: 2_600, tasks: 7)) == 5)
-        #expect(most(NamespaceQuota(tasks: 1)) == 2, "what there is stays")
-        #expect(most(NamespaceQuota(tasks: 1), upTo: 1) == 2)
+        expectEqual(most(NamespaceQuota()), 10)
+        expectEqual(most(NamespaceQuota(cpuMillis: 2_600, tasks: 7)), 5)
+        expectEqual(most(NamespaceQuota(tasks: 1)), 2, "what there is stays")
+        expectEqual(most(NamespaceQuota(tasks: 1), upTo: 1), 2)
     }
 
     @Test func `amounts beyond all memory are no crash`() {
         let endless = Self.use(1_000_000, memory: 1 << 60)
-        #expect(endless.memoryBytes == .max)
+        expectEqual(endless.memoryBytes, .max)
         let quota = NamespaceQuota(memoryBytes: 1 << 60)
         #expect(quota.refusal(in: "team", before: NamespaceUse(), after: endless) != nil)
     }

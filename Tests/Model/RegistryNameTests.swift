@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -10,13 +11,14 @@ import Testing
         ("registry.example/team", "registry.example"),
     ])
     func `a registry has one name, however it is written`(text: String, name: String) throws {
-        #expect(try RegistryName.named(text) == name)
+        try expectEqual(RegistryName.named(text), name)
     }
 
     @Test(arguments: ["", "https://", "a b", "reg.example:0", "reg.example:99999", "-a.example", "a_b", "ftp://a"])
     func `what is not a host is refused with an example`(text: String) {
         let problem = #expect(throws: Problem.self) { try RegistryName.named(text) }
-        #expect(problem?.code == .invalidName && problem?.hint?.contains("registry.example:5000") == true)
+        expectEqual(problem?.code, .invalidName)
+        expectEqual(problem?.hint?.contains("registry.example:5000"), true)
     }
 
     @Test(arguments: [
@@ -24,7 +26,7 @@ import Testing
         ("ghcr.io/a/b@sha256:00", "ghcr.io"), ("localhost/app", "localhost"), ("host:5000/app:1", "host:5000"),
     ])
     func `an image says which registry it is of`(image: String, registry: String) {
-        #expect(RegistryName.of(image: image) == registry)
+        expectEqual(RegistryName.of(image: image), registry)
     }
 
     @Test func `mirrors are asked in their order, then the registry, each by its own name`() {
@@ -33,15 +35,16 @@ import Testing
             mirrors: [
                 "docker.io": ["https://mirror.example", "http://10.0.0.5:5000"], "ghcr.io": ["https://cache.example"],
             ])
-        #expect(
-            settings.sources(of: "index.docker.io") == [
+        expectEqual(
+            settings.sources(of: "index.docker.io"),
+            [
                 .init(host: "mirror.example", scheme: .https, isMirror: true),
                 .init(host: "10.0.0.5:5000", scheme: .http, isMirror: true), .init(host: "docker.io", scheme: .https),
             ])
-        #expect(settings.sources(of: "ghcr.io").map(\.host) == ["cache.example", "ghcr.io"])
-        #expect(settings.sources(of: "quay.io") == [.init(host: "quay.io", scheme: .https)])
+        expectEqual(settings.sources(of: "ghcr.io").map(\.host), ["cache.example", "ghcr.io"])
+        expectEqual(settings.sources(of: "quay.io"), [.init(host: "quay.io", scheme: .https)])
         // TLS first, then plain http: to be found out.
-        #expect(settings.sources(of: "10.0.0.5:5000") == [.init(host: "10.0.0.5:5000", scheme: nil)])
+        expectEqual(settings.sources(of: "10.0.0.5:5000"), [.init(host: "10.0.0.5:5000", scheme: nil)])
     }
 
     @Test(arguments: [
@@ -50,7 +53,7 @@ import Testing
     ])
     func `certificates count but on loopback and where people said so`(host: String, isChecked: Bool) {
         let settings = RegistrySettings(insecure: ["own.example"], authorities: ["localhost:6000": "/ca.pem"])
-        #expect(settings.isChecked(host) == isChecked)
+        expectEqual(settings.isChecked(host), isChecked)
     }
 }
 
@@ -65,7 +68,7 @@ import Testing
             #expect(!text.contains("sesame"), "\(text)")
         }
         let json = String(decoding: try JSON.encode(login), as: UTF8.self)
-        #expect(json == #"{"secret":"open sesame","username":"ada"}"#)
-        #expect(try JSON.decode(RegistryLogin.self, from: try JSON.encode(login)) == login)
+        expectEqual(json, #"{"secret":"open sesame","username":"ada"}"#)
+        try expectEqual(JSON.decode(RegistryLogin.self, from: try JSON.encode(login)), login)
     }
 }

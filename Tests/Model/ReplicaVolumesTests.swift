@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -12,14 +13,15 @@ import Testing
     @Test func `each replica has its own volume and shares the others`() throws {
         let spec = try Validation.service(service("data-{replica}", "common"))
         #expect(spec.hasReplicaVolumes && !service("data").hasReplicaVolumes)
-        #expect(spec.replica(2).mounts.map(\.source) == [.volume("data-2"), .volume("common")])
-        #expect(spec.volumes(of: 1...3) == ["data-1", "data-2", "data-3", "common"])
-        #expect(Array(ReplicaVolumes.numbers(of: 3)) == [1, 2, 3] && ReplicaVolumes.numbers(of: 0).isEmpty)
+        expectEqual(spec.replica(2).mounts.map(\.source), [.volume("data-2"), .volume("common")])
+        expectEqual(spec.volumes(of: 1...3), ["data-1", "data-2", "data-3", "common"])
+        expectEqual(Array(ReplicaVolumes.numbers(of: 3)), [1, 2, 3])
+        #expect(ReplicaVolumes.numbers(of: 0).isEmpty)
     }
 
     @Test func `a container knows its number unless it was told something else`() {
-        #expect(service().replica(7).environment == ["HIVEMIND_REPLICA": "7"])
-        #expect(service(environment: ["HIVEMIND_REPLICA": "x"]).replica(7).environment == ["HIVEMIND_REPLICA": "x"])
+        expectEqual(service().replica(7).environment, ["HIVEMIND_REPLICA": "7"])
+        expectEqual(service(environment: ["HIVEMIND_REPLICA": "x"]).replica(7).environment, ["HIVEMIND_REPLICA": "x"])
     }
 
     @Test(
@@ -28,8 +30,8 @@ import Testing
             ("data-0", nil), ("data--1", nil), ("more-data-2", nil),
         ] as [(String, Int?)])
     func `a volume tells whose it is`(volume: String, replica: Int?) {
-        #expect(ReplicaVolumes.replica(of: volume, named: "data-{replica}") == replica)
-        #expect(ReplicaVolumes.replica(of: volume, named: "data") == nil)
+        expectEqual(ReplicaVolumes.replica(of: volume, named: "data-{replica}"), replica)
+        expectEqual(ReplicaVolumes.replica(of: volume, named: "data"), nil)
     }
 
     @Test(arguments: [
@@ -43,14 +45,14 @@ import Testing
 
     @Test func `a refusal says what may stand in braces`() {
         let problem = #expect(throws: Problem.self) { try Validation.service(service("data-{node}")) }
-        #expect(problem?.detail.contains("only one `{replica}` is allowed") == true)
-        #expect(problem?.hint == "use a name such as data-{replica}, which gives replica 2 the volume data-2")
+        expectEqual(problem?.detail.contains("only one `{replica}` is allowed"), true)
+        expectEqual(problem?.hint, "use a name such as data-{replica}, which gives replica 2 the volume data-2")
     }
 
     @Test func `two replicas never have one volume by two names`() throws {
         for names in [("data-{replica}", "data-2"), ("a-{replica}-2", "a-1-{replica}")] {
             let problem = #expect(throws: Problem.self) { try Validation.service(service(names.0, names.1)) }
-            #expect(problem?.detail.contains("two replicas would share the volume") == true)
+            expectEqual(problem?.detail.contains("two replicas would share the volume"), true)
         }
         _ = try Validation.service(service("data-{replica}", "log-{replica}", "data", "data-{replica}-log"))
         _ = try Validation.service(service("disk1-{replica}", "disk2-{replica}", "disk-{replica}", "disk-2026"))

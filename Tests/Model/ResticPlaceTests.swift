@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -12,10 +13,10 @@ import Testing
     ])
     func `a repository is spelled as restic does, in one way`(text: String, expected: String) throws {
         let order = try VolumeBackupOrder(directory: text).validated()
-        #expect(order.directory == expected)
+        expectEqual(order.directory, expected)
         let file = VolumeBackupFile(at: Timestamp(milliseconds: 0), path: "\(expected)/f.tar", node: "n", bytes: 1)
-        #expect(file.place == expected, "its backups lie below it")
-        #expect(file.isRemote == !expected.hasPrefix("restic:/"))
+        expectEqual(file.place, expected, "its backups lie below it")
+        expectEqual(file.isRemote, !expected.hasPrefix("restic:/"))
     }
 
     @Test(

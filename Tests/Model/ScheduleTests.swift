@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -39,29 +40,29 @@ import Testing
             ("5,10 0 1 1 ?", "2026-01-01T00:05", ["2026-01-01T00:10"]),
         ] as [(String, String, [String])])
     func `a schedule means what crontab says`(_ text: String, _ after: String, _ expected: [String]) throws {
-        #expect(try times(text, "UTC0", after: after, count: max(1, expected.count)) == expected)
+        try expectEqual(times(text, "UTC0", after: after, count: max(1, expected.count)), expected)
     }
 
     @Test func `a time that clocks leave out comes when they go on, and one they show twice comes once`() throws {
-        #expect(
-            try times("30 2 * * *", Self.berlin, after: "2026-03-28T12:00", count: 2)
-                == ["2026-03-29T01:00", "2026-03-30T00:30"])
-        #expect(
-            try times("30 2 * * *", Self.berlin, after: "2026-10-24T12:00", count: 2)
-                == ["2026-10-25T00:30", "2026-10-26T01:30"])
-        #expect(
-            try times("0 * * * *", Self.berlin, after: "2026-10-24T23:30", count: 3)
-                == ["2026-10-25T00:00", "2026-10-25T01:00", "2026-10-25T02:00"], "every hour goes on")
-        #expect(
-            try times("10,20,40 2 * * *", Self.berlin, after: "2026-03-28T12:00", count: 2)
-                == ["2026-03-29T01:00", "2026-03-30T00:10"], "once at its end")
-        #expect(
-            try times("0 12 * * *", Self.sydney, after: "2026-04-04T12:00", count: 2)
-                == ["2026-04-05T02:00", "2026-04-06T02:00"])
-        #expect(try times("0 12 * * *", Self.sydney, after: "2026-01-04T12:00") == ["2026-01-05T01:00"])
-        #expect(try times("0 12 * * *", "<+0545>-5:45", after: "2026-01-04T12:00") == ["2026-01-05T06:15"])
-        #expect(
-            try times("0 12 * * *", "IST-1GMT0,M10.5.0,M3.5.0/1", after: "2026-07-04T12:00") == ["2026-07-05T11:00"])
+        try expectEqual(
+            times("30 2 * * *", Self.berlin, after: "2026-03-28T12:00", count: 2),
+            ["2026-03-29T01:00", "2026-03-30T00:30"])
+        try expectEqual(
+            times("30 2 * * *", Self.berlin, after: "2026-10-24T12:00", count: 2),
+            ["2026-10-25T00:30", "2026-10-26T01:30"])
+        try expectEqual(
+            times("0 * * * *", Self.berlin, after: "2026-10-24T23:30", count: 3),
+            ["2026-10-25T00:00", "2026-10-25T01:00", "2026-10-25T02:00"], "every hour goes on")
+        try expectEqual(
+            times("10,20,40 2 * * *", Self.berlin, after: "2026-03-28T12:00", count: 2),
+            ["2026-03-29T01:00", "2026-03-30T00:10"], "once at its end")
+        try expectEqual(
+            times("0 12 * * *", Self.sydney, after: "2026-04-04T12:00", count: 2),
+            ["2026-04-05T02:00", "2026-04-06T02:00"])
+        try expectEqual(times("0 12 * * *", Self.sydney, after: "2026-01-04T12:00"), ["2026-01-05T01:00"])
+        try expectEqual(times("0 12 * * *", "<+0545>-5:45", after: "2026-01-04T12:00"), ["2026-01-05T06:15"])
+        try expectEqual(
+            times("0 12 * * *", "IST-1GMT0,M10.5.0,M3.5.0/1", after: "2026-07-04T12:00"), ["2026-07-05T11:00"])
     }
 
     /// A file as the zone database has it: times of the second part, from which on clocks are so many hours east of UTC.
@@ -94,21 +95,21 @@ import Testing
         let zone = table.rule(from: try #require(Timestamp("2026-01-01T00:00:00Z"))).description
         #expect(zone.hasPrefix("<+01>-1 1771120800:3600 1774144800:0 "))
         func daily(_ after: String) throws -> [String] { try times("30 2 * * *", zone, after: after, count: 3) }
-        #expect(
-            try daily("2026-02-13T12:00") == ["2026-02-14T01:30", "2026-02-15T01:30", "2026-02-16T02:30"],
+        try expectEqual(
+            daily("2026-02-13T12:00"), ["2026-02-14T01:30", "2026-02-15T01:30", "2026-02-16T02:30"],
             "once where it is shown twice")
-        #expect(
-            try daily("2026-03-20T12:00") == ["2026-03-21T02:30", "2026-03-22T02:00", "2026-03-23T01:30"],
+        try expectEqual(
+            daily("2026-03-20T12:00"), ["2026-03-21T02:30", "2026-03-22T02:00", "2026-03-23T01:30"],
             "at the end of the hour that is left out")
-        #expect(try times("0 8 * * *", zone, after: "2027-02-20T12:00") == ["2027-02-21T08:00"])
-        #expect(try times("0 8 * * *", zone, after: "2028-02-20T12:00") == ["2028-02-21T07:00"], "nobody knows yet")
+        try expectEqual(times("0 8 * * *", zone, after: "2027-02-20T12:00"), ["2027-02-21T08:00"])
+        try expectEqual(times("0 8 * * *", zone, after: "2028-02-20T12:00"), ["2028-02-21T07:00"], "nobody knows yet")
     }
 
     @Test func `changes that the rule of a zone says itself are not written down`() throws {
         let changes = [("2026-03-29T01:00", 2), ("2026-10-25T01:00", 1), ("2027-03-28T01:00", 2)]
         let table = try #require(ZoneTable(try file(changes, rule: Self.berlin)))
         let time = try #require(Timestamp("2026-05-01T00:00:00Z"))
-        #expect(table.rule(from: time).description == Self.berlin)
+        expectEqual(table.rule(from: time).description, Self.berlin)
         #expect(ZoneTable(Array("TZif2".utf8)) == nil && ZoneTable([]) == nil)
     }
 
@@ -120,12 +121,13 @@ import Testing
     ])
     func `what is not a schedule says which field is wrong`(text: String) {
         let fault = #expect(throws: Schedule.Fault.self) { try Schedule(text) }
-        #expect(fault?.message.isEmpty == false && fault?.hint.isEmpty == false)
+        expectEqual(fault?.message.isEmpty, false)
+        expectEqual(fault?.hint.isEmpty, false)
     }
 
     @Test(arguments: [
         "", "CET", "C-1", "CET-1CEST", "CET-1CEST,M3.5.0", "CET-1CEST,M13.5.0,M10.5.0", "CET-1CEST,M3.5.0,M10.5.0,x",
         "CET-1 ", "CET-1 5", "CET-1 5:x", "CET-1 5:99999999", "CET-1 5:0 5:0",
     ])
-    func `what is not a rule of a zone is none`(text: String) { #expect(ZoneRule(text) == nil) }
+    func `what is not a rule of a zone is none`(text: String) { expectEqual(ZoneRule(text), nil) }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -13,7 +14,7 @@ import Testing
     ])
     func `a secret is found in the forms that shells and runtimes give it`(secret: String, text: String, shown: String)
     {
-        #expect(filter(secret).hide(in: text) == shown)
+        expectEqual(filter(secret).hide(in: text), shown)
     }
 
     @Test(arguments: [12, 64, 150])
@@ -33,14 +34,14 @@ import Testing
 
     @Test func `a task without secrets keeps its text, except for its API token`() {
         let long = "…" + String(repeating: "a", count: 500)
-        #expect(SecretFilter().hide(in: long, isCut: true) == long)
+        expectEqual(SecretFilter().hide(in: long, isCut: true), long)
         let token = "hmt_task1_1800000000_" + String(repeating: "k7", count: 26)
-        #expect(SecretFilter().hide(in: "Bearer \(token) hmt_table") == "Bearer <redacted> hmt_table")
+        expectEqual(SecretFilter().hide(in: "Bearer \(token) hmt_table"), "Bearer <redacted> hmt_table")
     }
 
     @Test func `unknown secrets hide the whole text`() {
         var all = filter("sesame")
         all.add(.hidingAll)
-        #expect(all.hide(in: "anything") == "<redacted>")
+        expectEqual(all.hide(in: "anything"), "<redacted>")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -10,10 +11,10 @@ import Testing
 
     @Test func `a plain check keeps its encoding and its feature level`() throws {
         let check = HealthCheck(.http(path: "/", port: 80))
-        #expect(
-            String(decoding: try JSON.encode(check), as: UTF8.self)
-                == #"{"http":{"path":"/","port":80},"interval":"10s","retries":3,"start_period":"1m","timeout":"5s"}"#)
-        #expect(Self.service(check).level == .level5)
+        expectEqual(
+            String(decoding: try JSON.encode(check), as: UTF8.self),
+            #"{"http":{"path":"/","port":80},"interval":"10s","retries":3,"start_period":"1m","timeout":"5s"}"#)
+        expectEqual(Self.service(check).level, .level5)
     }
 
     @Test(arguments: [
@@ -28,7 +29,7 @@ import Testing
                 startup: RestartProbe(.grpc(port: 1, service: ""), retries: 30))),
     ])
     func `new probes survive JSON and validation, and need level 6`(check: HealthCheck) throws {
-        #expect(try JSON.decode(HealthCheck.self, from: try JSON.encode(check)) == check)
+        try expectEqual(JSON.decode(HealthCheck.self, from: try JSON.encode(check)), check)
         let app = try Validation.app(AppSpec(key: ObjectKey(name: "a"), services: [Self.service(check)]))
         #expect(app.services[0].health == check && app.services[0].level == .level6)
     }
@@ -48,7 +49,7 @@ import Testing
 
     @Test func `only the named variables are expanded, once and by bytes`() {
         let references = VariableReferences(["IP", "KEY"], environment: ["IP=10.0.0.1", "KEY=a=$(IP)", "HOME=/"])
-        #expect(references.expand(["$(IP):$(KEY) $(HOME) $(IP $()"]) == ["10.0.0.1:a=$(IP) $(HOME) $(IP $()"])
-        #expect(references.expand(["\u{600}$(IP)\u{301}"]) == ["\u{600}10.0.0.1\u{301}"])
+        expectEqual(references.expand(["$(IP):$(KEY) $(HOME) $(IP $()"]), ["10.0.0.1:a=$(IP) $(HOME) $(IP $()"])
+        expectEqual(references.expand(["\u{600}$(IP)\u{301}"]), ["\u{600}10.0.0.1\u{301}"])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -37,22 +38,25 @@ import Testing
         }
         #expect(model.faults.isEmpty, "\(model.faults)")
         let spec = try Validation.service(try model.service())
-        #expect(spec.command?.joined(separator: " ") == row.command)
-        #expect(spec.mounts == [MountSpec(source: .volume("model-qwen"), target: "/models", readOnly: true)])
+        expectEqual(spec.command?.joined(separator: " "), row.command)
+        expectEqual(spec.mounts, [MountSpec(source: .volume("model-qwen"), target: "/models", readOnly: true)])
         #expect(!spec.mustStopFirst, "a new version may load beside the old one")
-        #expect(spec.health?.probe == .http(path: row.health, port: UInt16(row.port)))
+        expectEqual(spec.health?.probe, .http(path: row.health, port: UInt16(row.port)))
         let label = try #require(ServedModelLabel(spec))
-        #expect(Int(label.port) == row.port && label.called == row.called && label.volume == "model-qwen")
+        expectEqual(Int(label.port), row.port)
+        expectEqual(label.called, row.called)
+        expectEqual(label.volume, "model-qwen")
     }
 
     @Test func `Ollama fetches its model before anybody reaches it, and is asked by the name it has there`() throws {
         let model = chat("ollama") { ($0.fetch, $0.cache, $0.context) = ("llama3.2:3b", "ollama", 4096) }
         #expect(model.faults.isEmpty, "\(model.faults)")
         let spec = try Validation.service(try model.service())
-        #expect(spec.entrypoint?.last?.contains("ollama pull \"$0\"") == true && spec.command == ["llama3.2:3b"])
-        #expect(spec.environment == ["OLLAMA_CONTEXT_LENGTH": "4096"])
-        #expect(spec.mounts == [MountSpec(source: .volume("ollama"), target: "/root/.ollama")])
-        #expect(ServedModelLabel(spec)?.called == "llama3.2:3b")
+        expectEqual(spec.entrypoint?.last?.contains("ollama pull \"$0\""), true)
+        expectEqual(spec.command, ["llama3.2:3b"])
+        expectEqual(spec.environment, ["OLLAMA_CONTEXT_LENGTH": "4096"])
+        expectEqual(spec.mounts, [MountSpec(source: .volume("ollama"), target: "/root/.ollama")])
+        expectEqual(ServedModelLabel(spec)?.called, "llama3.2:3b")
     }
 
     @Test func `a runtime of one's own is what the file says`() throws {
@@ -63,24 +67,25 @@ import Testing
         }
         #expect(model.faults.isEmpty, "\(model.faults)")
         let spec = try Validation.service(try model.service())
-        #expect(spec.command == ["serve", "/weights", "--as", "chat", "--port", "9000"] && spec.image == "mine:1")
-        #expect(spec.secrets == [FileSpec(name: "hub", variable: "HF_TOKEN")])
-        #expect(spec.volumes(of: [1, 2]) == ["w-1", "w-2"])
+        expectEqual(spec.command, ["serve", "/weights", "--as", "chat", "--port", "9000"])
+        expectEqual(spec.image, "mine:1")
+        expectEqual(spec.secrets, [FileSpec(name: "hub", variable: "HF_TOKEN")])
+        expectEqual(spec.volumes(of: [1, 2]), ["w-1", "w-2"])
     }
 
     @Test func `the image fits the devices`() throws {
         let model = chat("llama.cpp") { ($0.fetch, $0.devices) = ("a/b", ["nvidia.com/gpu=all"]) }
-        #expect(try model.service().image == "ghcr.io/ggml-org/llama.cpp:server-cuda")
+        try expectEqual(model.service().image, "ghcr.io/ggml-org/llama.cpp:server-cuda")
         let own = chat("llama.cpp") { ($0.fetch, $0.devices, $0.image) = ("a/b", ["nvidia.com/gpu=all"], "mine") }
-        #expect(try own.service().image == "mine")
+        try expectEqual(own.service().image, "mine")
     }
 
     @Test func `GPUs of its own are reserved, and choose the image, too`() throws {
         let model = chat("llama.cpp") { ($0.fetch, $0.gpus) = ("a/b", 2) }
         let spec = try Validation.service(try model.service())
-        #expect(spec.resources.reservedDevices == [DeviceReservation(kind: "nvidia.com/gpu", count: 2)])
-        #expect(spec.image == "ghcr.io/ggml-org/llama.cpp:server-cuda")
-        #expect(chat("vllm") { ($0.weights, $0.gpus) = ("a", 0) }.faults.map(\.key) == ["resources"])
+        expectEqual(spec.resources.reservedDevices, [DeviceReservation(kind: "nvidia.com/gpu", count: 2)])
+        expectEqual(spec.image, "ghcr.io/ggml-org/llama.cpp:server-cuda")
+        expectEqual(chat("vllm") { ($0.weights, $0.gpus) = ("a", 0) }.faults.map(\.key), ["resources"])
     }
 
     @Test(arguments: ["vllm", "llama.cpp", "tgi", "ollama"], ["amd.com/gpu=0", "amd.com/gpu=all", "/dev/kfd"])
@@ -91,27 +96,27 @@ import Testing
     @Test(arguments: [(4000, "4"), (2500, "2"), (250, "1")])
     func `a CPU limit sets the thread count`(millis: Int, threads: String) throws {
         var model = chat("llama.cpp") { ($0.fetch, $0.cpuMillis) = ("a/b", millis) }
-        #expect(try model.service().command?.suffix(2) == ["--threads", threads])
+        try expectEqual(model.service().command?.suffix(2), ["--threads", threads])
         model.runtime = "ollama"
-        #expect(try model.service().environment == ["HIVEMIND_MODEL_THREADS": threads])
+        try expectEqual(model.service().environment, ["HIVEMIND_MODEL_THREADS": threads])
     }
 
     @Test func `a model is split over all of its GPUs`() throws {
         var model = chat("vllm") { ($0.fetch, $0.gpus) = ("a/b", 2) }
-        #expect(try model.service().command?.suffix(2) == ["--tensor-parallel-size", "2"])
+        try expectEqual(model.service().command?.suffix(2), ["--tensor-parallel-size", "2"])
         (model.runtime, model.gpus, model.devices) = ("tgi", nil, ["amd.com/gpu=0", "amd.com/gpu=1"])
-        #expect(try model.service().command?.suffix(2) == ["--num-shard", "2"])
+        try expectEqual(model.service().command?.suffix(2), ["--num-shard", "2"])
         (model.gpus, model.devices) = (1, [])
-        #expect(try model.service().command?.contains("--num-shard") == false)
+        try expectEqual(model.service().command?.contains("--num-shard"), false)
     }
 
     @Test func `a definition's own thread count or GPU split is kept`() throws {
         var model = chat("llama.cpp") { ($0.fetch, $0.cpuMillis, $0.arguments) = ("a/b", 4000, ["-t", "3"]) }
-        #expect(try model.service().command?.contains("--threads") == false)
+        try expectEqual(model.service().command?.contains("--threads"), false)
         (model.arguments, model.environment) = ([], ["LLAMA_ARG_THREADS": "3"])
-        #expect(try model.service().command?.contains("--threads") == false)
+        try expectEqual(model.service().command?.contains("--threads"), false)
         (model.runtime, model.gpus, model.arguments) = ("vllm", 2, ["--pipeline_parallel_size=2"])
-        #expect(try model.service().command?.contains("--tensor-parallel-size") == false)
+        try expectEqual(model.service().command?.contains("--tensor-parallel-size"), false)
     }
 
     @Test func `vLLM does not depend on the entrypoint of its image`() throws {
@@ -123,7 +128,7 @@ import Testing
         var model = chat("vllm") { $0.weights = "qwen" }
         let before = try model.service()
         (model.replicas, model.order) = (3, .stopFirst)
-        #expect(try model.service().taskFields == before.taskFields)
+        try expectEqual(model.service().taskFields, before.taskFields)
         model.context = 4096
         #expect(try model.service().taskFields != before.taskFields)
     }
@@ -156,7 +161,7 @@ import Testing
     }
 
     @Test func `a label that somebody wrote by hand makes no model`() {
-        #expect(ServedModelLabel(ServiceSpec(name: "a", image: "a", labels: [ServedModelLabel.key: "true"])) == nil)
-        #expect(ServedModelLabel(ServiceSpec(name: "a", image: "a")) == nil)
+        expectEqual(ServedModelLabel(ServiceSpec(name: "a", image: "a", labels: [ServedModelLabel.key: "true"])), nil)
+        expectEqual(ServedModelLabel(ServiceSpec(name: "a", image: "a")), nil)
     }
 }

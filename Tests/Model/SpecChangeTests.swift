@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -23,15 +24,16 @@ import Testing
 
     @Test func `a change is told in few words, without a value of the environment`() throws {
         let words = try SpecChange.words(from: [old], to: [new])
-        #expect(
-            words == [
+        expectEqual(
+            words,
+            [
                 "image web:1 -> web:2", "replicas 1 -> 3", "env GONE, LEVEL, NEW", "command", "health", "ports",
                 "resources", "volumes",
             ])
         #expect(try SpecChange.words(from: [new], to: [new]).isEmpty)
         var moved = old
         moved.imageDigest = "sha256:9"
-        #expect(try SpecChange.words(from: [old], to: [moved]) == ["image web:1 (new digest)"])
+        try expectEqual(SpecChange.words(from: [old], to: [moved]), ["image web:1 (new digest)"])
     }
 
     @Test func `services that come and go are named`() throws {
@@ -39,20 +41,20 @@ import Testing
         other.name = "db"
         var changed = other
         changed.replicas = 2
-        #expect(try SpecChange.words(from: [old], to: [old, other]) == ["service db added"])
-        #expect(
-            try SpecChange.words(from: [old, other], to: [changed]) == ["db: replicas 1 -> 2", "service web removed"])
+        try expectEqual(SpecChange.words(from: [old], to: [old, other]), ["service db added"])
+        try expectEqual(
+            SpecChange.words(from: [old, other], to: [changed]), ["db: replicas 1 -> 2", "service web removed"])
     }
 
     @Test func `each field has its value before and after`() throws {
         let changes = try SpecChange.between([old], [new])
         func change(_ field: String) -> [String?]? { changes.first { $0.field == field }.map { [$0.from, $0.to] } }
-        #expect(change("env GONE") == ["secret1", nil])
-        #expect(change("env KEPT") == nil)
-        #expect(change("command") == ["serve --fast", "serve"])
-        #expect(change("port 80/tcp") == [nil, "8080:80/tcp"])
-        #expect(change("volume /data") == [nil, "data, read only"])
-        #expect(change("resources.memory_bytes") == [nil, "1048576"])
-        #expect(changes.filter(\.isOfEnvironment).map(\.field) == ["env GONE", "env LEVEL", "env NEW"])
+        expectEqual(change("env GONE"), ["secret1", nil])
+        expectEqual(change("env KEPT"), nil)
+        expectEqual(change("command"), ["serve --fast", "serve"])
+        expectEqual(change("port 80/tcp"), [nil, "8080:80/tcp"])
+        expectEqual(change("volume /data"), [nil, "data, read only"])
+        expectEqual(change("resources.memory_bytes"), [nil, "1048576"])
+        expectEqual(changes.filter(\.isOfEnvironment).map(\.field), ["env GONE", "env LEVEL", "env NEW"])
     }
 }

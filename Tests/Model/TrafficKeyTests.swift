@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -7,10 +8,12 @@ import Testing
     @Test func `a key is text outside, and nothing but 32 bytes is one`() throws {
         let text = "hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo="
         let key = try #require(TrafficKey(text))
-        #expect(key.bytes.count == 32 && key.bytes.first == 0x85 && key.description == text)
+        expectEqual(key.bytes.count, 32)
+        expectEqual(key.bytes.first, 0x85)
+        expectEqual(key.description, text)
         let end = EncryptedEnd(key: key)
-        #expect(try JSON.decodeExact(EncryptedEnd.self, from: JSON.encodeExact(end)) == end)
-        for wrong in ["", "x", "hSDwCYk=", text + text] { #expect(TrafficKey(wrong) == nil, "\(wrong)") }
+        try expectEqual(JSON.decodeExact(EncryptedEnd.self, from: JSON.encodeExact(end)), end)
+        for wrong in ["", "x", "hSDwCYk=", text + text] { expectEqual(TrafficKey(wrong), nil, "\(wrong)") }
         #expect(throws: (any Error).self) {
             try JSON.decodeExact(EncryptedEnd.self, from: Data(#"{"key":"aa","port":4486}"#.utf8))
         }

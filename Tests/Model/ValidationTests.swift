@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -20,9 +21,9 @@ import Testing
     @Test(arguments: ["", "-a", "a-", "Web", "a_b", "a.b", "a/b", "ü", "a\n", String(repeating: "x", count: 41)])
     func `anything else is refused as a name`(text: String) {
         let problem = #expect(throws: Problem.self) { try Validation.name(text, kind: "app") }
-        #expect(problem?.code == .invalidName)
+        expectEqual(problem?.code, .invalidName)
         #expect(problem?.hint != nil)
-        #expect(problem?.detail.contains("\n") == false)
+        expectEqual(problem?.detail.contains("\n"), false)
     }
 
     @Test func `a config name may have slashes, dots and capitals but no spaces`() throws {
@@ -37,7 +38,7 @@ import Testing
         let problem = #expect(throws: Problem.self) {
             try Validation.configData(String(repeating: "a", count: 1 << 20 + 1))
         }
-        #expect(problem?.status == 413)
+        expectEqual(problem?.status, 413)
     }
 
     static let faults: [(String, @Sendable (inout ServiceSpec) -> Void)] = [
@@ -164,11 +165,11 @@ import Testing
     func `a fault of a service is refused with its field`(index: Int) {
         let (field, change) = Self.faults[index]
         var service = ServiceSpec(name: "web", image: "nginx")
-        #expect(refusal(of: service) == nil)
+        expectEqual(refusal(of: service), nil)
         change(&service)
         let problem = refusal(of: service)
-        #expect(problem?.code == .invalidSpec)
-        #expect(problem?.detail.contains("services.\(service.name).\(field): ") == true, "\(problem?.detail ?? "-")")
+        expectEqual(problem?.code, .invalidSpec)
+        expectEqual(problem?.detail.contains("services.\(service.name).\(field): "), true, "\(problem?.detail ?? "-")")
     }
 
     @Test func `all faults are told at once`() {
@@ -183,7 +184,7 @@ import Testing
         service.ports = [
             PortSpec(hostPort: 53, containerPort: 53), PortSpec(hostPort: 53, containerPort: 53, protocol: .udp),
         ]
-        #expect(refusal(of: service) == nil)
+        expectEqual(refusal(of: service), nil)
     }
 
     @Test func `two services of an app cannot publish one port`() {
@@ -197,7 +198,7 @@ import Testing
                         ServiceSpec(name: "b", image: "x", ports: [port]),
                     ]))
         }
-        #expect(problem?.detail.contains("`a` and `b` both publish 80/tcp") == true)
+        expectEqual(problem?.detail.contains("`a` and `b` both publish 80/tcp"), true)
     }
 
     @Test func `an app has 1 to 100 services with names of their own`() {
@@ -206,7 +207,7 @@ import Testing
         #expect(throws: Problem.self) { try Validation.app(AppSpec(key: key, services: many)) }
         let same = [ServiceSpec(name: "a", image: "x"), ServiceSpec(name: "a", image: "y")]
         let problem = #expect(throws: Problem.self) { try Validation.app(AppSpec(key: key, services: same)) }
-        #expect(problem?.detail.contains("two services are named `a`") == true)
+        expectEqual(problem?.detail.contains("two services are named `a`"), true)
     }
 
     @Test func `services that wait for one another are refused`() throws {
@@ -219,7 +220,7 @@ import Testing
         }
         _ = try app(nil)
         let problem = #expect(throws: Problem.self) { try app([ServiceDependency(service: "a")]) }
-        #expect(problem?.detail.contains("have a dependency cycle") == true)
+        expectEqual(problem?.detail.contains("have a dependency cycle"), true)
         #expect(throws: Problem.self) { try app([ServiceDependency(service: "c")]) }
     }
 
@@ -235,20 +236,22 @@ import Testing
         service.aliases = ["Web_Server", "web_server"]
         service.dependsOn = []
         let result = try Validation.service(service)
-        #expect(result.options == nil && result.aliases == ["web_server"] && result.dependsOn == nil)
-        #expect(result.capabilitiesAdd == ["CAP_CHOWN", "CAP_NET_ADMIN"])
-        #expect(result.capabilitiesDrop == ["ALL"])
-        #expect(result.stopSignal == "SIGQUIT")
-        #expect(result.workingDirectory == "/srv")
-        #expect(result.mounts.first?.target == "/data")
-        #expect(result.resources == Resources())
-        #expect(try Validation.service(result) == result)
+        expectEqual(result.options, nil)
+        expectEqual(result.aliases, ["web_server"])
+        expectEqual(result.dependsOn, nil)
+        expectEqual(result.capabilitiesAdd, ["CAP_CHOWN", "CAP_NET_ADMIN"])
+        expectEqual(result.capabilitiesDrop, ["ALL"])
+        expectEqual(result.stopSignal, "SIGQUIT")
+        expectEqual(result.workingDirectory, "/srv")
+        expectEqual(result.mounts.first?.target, "/data")
+        expectEqual(result.resources, Resources())
+        try expectEqual(Validation.service(result), result)
     }
 
     @Test func `what nodes of 0.1.0 would drop from a spec needs their successors`() {
         var service = ServiceSpec(name: "web", image: "nginx", ports: [PortSpec(hostPort: 80, containerPort: 80)])
         service.mounts = [MountSpec(source: .tmpfs(sizeBytes: nil), target: "/t")]
-        #expect(service.level == .first)
+        expectEqual(service.level, .first)
         let changes: [(inout ServiceSpec) -> Void] = [
             { $0.noNewPrivileges = true }, { $0.mounts[0].mode = "700" },
             { $0.ports[0].hostAddress = IPAddress("127.0.0.1") },
@@ -259,7 +262,7 @@ import Testing
         for change in changes {
             var changed = service
             change(&changed)
-            #expect(changed.level == .level5)
+            expectEqual(changed.level, .level5)
         }
     }
 
@@ -273,12 +276,12 @@ import Testing
             return self.refusal(of: service)?.detail
         }
         let longest = String(repeating: "x", count: 131_072 - "BIG=".utf8.count - 1)
-        #expect(refusal(["BIG": longest]) == nil)
-        #expect(refusal(["BIG": longest + "x"])?.contains("`BIG` has 131072 bytes including its name") == true)
+        expectEqual(refusal(["BIG": longest]), nil)
+        expectEqual(refusal(["BIG": longest + "x"])?.contains("`BIG` has 131072 bytes including its name"), true)
         let many = Dictionary(uniqueKeysWithValues: (10..<26).map { ("B\($0)", longest) })
-        #expect(refusal(many)?.contains("the environment variables and the command total") == true)
-        #expect(refusal(many, stack: -1) == nil, "a program with more room for its stack takes more")
-        #expect(refusal(["BIG": longest], stack: 65_536)?.contains("more than the Linux limit of 131072") == true)
+        expectEqual(refusal(many)?.contains("the environment variables and the command total"), true)
+        expectEqual(refusal(many, stack: -1), nil, "a program with more room for its stack takes more")
+        expectEqual(refusal(["BIG": longest], stack: 65_536)?.contains("more than the Linux limit of 131072"), true)
     }
 
     @Test(arguments: [
@@ -286,11 +289,11 @@ import Testing
         ("37", "SIGRTMIN+3"), ("34", "SIGRTMIN"), ("rtmax-1", "SIGRTMIN+29"), ("64", "SIGRTMIN+30"), ("cld", "SIGCHLD"),
     ])
     func `signals are known by name and number`(text: String, name: String) {
-        #expect(SignalName.normalised(text) == name)
+        expectEqual(SignalName.normalised(text), name)
     }
 
     @Test(arguments: ["", "0", "32", "65", "SIG", "SIGRTMAX-31", "SIGRTMAX+1", "SIGRTMIN+31", "SIGRTMIN-1", "TERM "])
     func `other words are no signals`(text: String) {
-        #expect(SignalName.normalised(text) == nil)
+        expectEqual(SignalName.normalised(text), nil)
     }
 }

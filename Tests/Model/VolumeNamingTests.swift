@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -10,7 +11,8 @@ import Testing
         let second = OldCopyName.make(for: volume, at: time) { $0 == first }
         #expect(first.hasSuffix("-old-2612270948") && second.hasSuffix("-old-2612270949"))
         try Validation.name(first, kind: "volume")
-        #expect(OldCopyName.origin(of: first) == String(volume.prefix(25)) && OldCopyName.origin(of: volume) == nil)
+        expectEqual(OldCopyName.origin(of: first), String(volume.prefix(25)))
+        expectEqual(OldCopyName.origin(of: volume), nil)
     }
 
     @Test func `a one-shot service gets no automatic volume, and keeps one that it has`() {
@@ -24,8 +26,8 @@ import Testing
             ImageVolumes.paths(["/data/"], for: service, among: [migrate, database, web], kept: kept)
         }
         #expect(paths(migrate).isEmpty)
-        #expect(paths(database) == ["/data/"], "`restart: no` is the default of Compose")
+        expectEqual(paths(database), ["/data/"], "`restart: no` is the default of Compose")
         let kept = ImageVolumes.mounts(["/data/"], for: migrate, of: "shop")
-        #expect(ImageVolumes.mounts(paths(migrate, kept: kept), for: migrate, of: "shop", kept: kept) == kept)
+        expectEqual(ImageVolumes.mounts(paths(migrate, kept: kept), for: migrate, of: "shop", kept: kept), kept)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -11,7 +12,7 @@ import Testing
         ("localhost", "localhost"), ("xn--bcher-kva.example", "xn--bcher-kva.example"),
     ])
     func `an address is taken as people copy it`(text: String, meant: String) throws {
-        #expect(try WebAddress(text).description == meant)
+        try expectEqual(WebAddress(text).description, meant)
     }
 
     @Test(arguments: [
@@ -32,10 +33,10 @@ import Testing
         ] as [(String, String)])
     func `headers are a part of a route's name, and come back from it`(text: String, meant: String) throws {
         let address = try WebAddress(text)
-        #expect(address.description == meant)
-        #expect(WebAddress(domain: address.domain, path: address.storedPath) == address)
-        #expect(WebAddress(described: meant) == address)
-        #expect(try JSON.decodeExact(WebAddress.self, from: try JSON.encodeExact(address)) == address)
+        expectEqual(address.description, meant)
+        expectEqual(WebAddress(domain: address.domain, path: address.storedPath), address)
+        expectEqual(WebAddress(described: meant), address)
+        try expectEqual(JSON.decodeExact(WebAddress.self, from: try JSON.encodeExact(address)), address)
         #expect(address.matching(nil).description == meant.prefix { $0 != "#" })
     }
 
@@ -48,8 +49,8 @@ import Testing
 
     @Test func `what people write of headers is text, with a sign for anything at its ends`() throws {
         let match = try HeaderMatch([("X-Canary", " always "), ("Accept", "text/*"), ("X-Any", ""), ("Q", "a*b&c=1")])
-        #expect(match.description == "accept=text%2F*&q=a%2Ab%26c%3D1&x-any&x-canary=always")
-        #expect(match.fields.map(\.value) == [.beginning("text/"), .exactly("a*b&c=1"), .any, .exactly("always")])
+        expectEqual(match.description, "accept=text%2F*&q=a%2Ab%26c%3D1&x-any&x-canary=always")
+        expectEqual(match.fields.map(\.value), [.beginning("text/"), .exactly("a*b&c=1"), .any, .exactly("always")])
         let (one, two) = (try HeaderMatch("x=1"), try HeaderMatch("x=1&y"))
         #expect(two.isTried(before: one) && !one.isTried(before: two), "who says more comes first")
         let (ending, present) = (try HeaderMatch("a=*1"), try HeaderMatch("a"))
@@ -75,14 +76,18 @@ import Testing
         (spec.weight, spec.shares, spec.sticky) = (
             80, [WebShare(app: "a", weight: 5), WebShare(app: "b", weight: 15)], true
         )
-        #expect(spec.without("c") == spec)
+        expectEqual(spec.without("c"), spec)
         let heir = spec.without("web")
-        #expect(heir?.goals == [WebShare(app: "b", weight: 15), WebShare(app: "a", weight: 5)] && heir?.sticky == true)
+        expectEqual(heir?.goals, [WebShare(app: "b", weight: 15), WebShare(app: "a", weight: 5)])
+        expectEqual(heir?.sticky, true)
         let alone = heir?.without("a")
-        #expect(alone?.app == "b" && alone?.shares == nil && alone?.weight == nil && alone?.service == nil)
-        #expect(alone?.without("b") == nil)
+        expectEqual(alone?.app, "b")
+        expectEqual(alone?.shares, nil)
+        expectEqual(alone?.weight, nil)
+        expectEqual(alone?.service, nil)
+        expectEqual(alone?.without("b"), nil)
         spec.shares = [WebShare(app: "a", weight: 0), WebShare(app: "b", weight: 0)]
-        #expect(spec.without("web")?.goals.map(\.weight) == [1, 0], "somebody has to answer")
+        expectEqual(spec.without("web")?.goals.map(\.weight), [1, 0], "somebody has to answer")
     }
 
     @Test func `a route in JSON is one object, and comes back`() throws {
@@ -95,16 +100,18 @@ import Testing
             createdAt: Timestamp(milliseconds: 1000), version: 7)
         let data = try JSON.encode(view)
         let object = try #require(try JSONSerialization.jsonObject(with: data) as? [String: Any])
-        #expect(object["app"] as? String == "shop" && object["domain"] as? String == "a.example")
-        #expect(object["path"] as? String == "/b" && object["port"] as? Int == 8080)
-        #expect(object["match"] as? String == "x-team")
-        #expect(try JSON.decode(WebRouteView.self, from: data) == view)
+        expectEqual(object["app"] as? String, "shop")
+        expectEqual(object["domain"] as? String, "a.example")
+        expectEqual(object["path"] as? String, "/b")
+        expectEqual(object["port"] as? Int, 8080)
+        expectEqual(object["match"] as? String, "x-team")
+        try expectEqual(JSON.decode(WebRouteView.self, from: data), view)
     }
 
     @Test func `ranges that were stored as those of IPv4 are read, and those of IPv6 beside them`() throws {
         let stored = Data(#"{"app":"shop","allow":["10.0.0.0/8","192.168.1.1/32","2001:db8::/32"]}"#.utf8)
         let spec = try JSON.decodeExact(WebRouteSpec.self, from: stored)
-        #expect(spec.allow?.map(\.description) == ["10.0.0.0/8", "192.168.1.1/32", "2001:db8::/32"])
+        expectEqual(spec.allow?.map(\.description), ["10.0.0.0/8", "192.168.1.1/32", "2001:db8::/32"])
     }
 
     @Test func `every fault of a route is named at once`() {
@@ -114,7 +121,7 @@ import Testing
         spec.timeoutMilliseconds = 1
         let problem = #expect(throws: Problem.self) { try spec.validate() }
         for field in ["app", "port", "headers", "redirect", "timeout_milliseconds"] {
-            #expect(problem?.detail.contains(field) == true, "\(field)")
+            expectEqual(problem?.detail.contains(field), true, "\(field)")
         }
     }
 }

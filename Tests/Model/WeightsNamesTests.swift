@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -12,7 +13,9 @@ import Testing
         _ row: (text: String, address: String, host: String, takesToken: Bool)
     ) throws {
         let hub = try HubAddress(row.text)
-        #expect(hub.description == row.address && hub.host == row.host && hub.takesToken == row.takesToken)
+        expectEqual(hub.description, row.address)
+        expectEqual(hub.host, row.host)
+        expectEqual(hub.takesToken, row.takesToken)
     }
 
     @Test(arguments: [
@@ -32,7 +35,7 @@ import Testing
     func `a redirect is followed as browsers do, but never to where everybody can listen`(
         _ row: (location: String, next: String?)
     ) {
-        #expect(HubAddress.next(row.location, from: "https://hub.example/a/b?c=/d") == row.next)
+        expectEqual(HubAddress.next(row.location, from: "https://hub.example/a/b?c=/d"), row.next)
     }
 
     @Test func `only the hub itself is its origin`() throws {
@@ -48,10 +51,10 @@ import Testing
         ("a/a-very-long-name-of-a-model-that-goes-on", "a-very-long-name-of-a-model-th"),
     ])
     func `a model gets a name that volumes can have`(id: String, name: String) throws {
-        #expect(HubModelName.short(id) == name)
+        expectEqual(HubModelName.short(id), name)
         try HubModelName.check(name: name)
         for volume in HubModelName.volumes(of: name, count: 100) { try Validation.name(volume, kind: "volume") }
-        #expect(HubModelName.volumes(of: name, count: 1) == ["model-\(name)"])
+        expectEqual(HubModelName.volumes(of: name, count: 1), ["model-\(name)"])
     }
 
     @Test(arguments: ["", "a/b/c", "/a", "a/", "a/..", "a b", "a/b?c", "../a", ".git/a"])
@@ -70,7 +73,7 @@ import Testing
             #expect(throws: Problem.self) { try FileSelection(include: [row.pattern]) }
             return
         }
-        #expect(try FileSelection(include: [row.pattern]).contains(row.path) == row.isWanted)
+        try expectEqual(FileSelection(include: [row.pattern]).contains(row.path), row.isWanted)
         #expect(try FileSelection(exclude: [row.pattern]).contains(row.path) != row.isWanted)
     }
 
@@ -89,6 +92,6 @@ import Testing
 
     @Test(arguments: ["config.json", "onnx/model.onnx", ".gitattributes", "a..b", "größe.txt"])
     func `other files may lie where the hub has them`(path: String) {
-        #expect(WeightsFile.fault(ofPath: path) == nil)
+        expectEqual(WeightsFile.fault(ofPath: path), nil)
     }
 }

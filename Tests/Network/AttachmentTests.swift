@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -22,13 +23,13 @@ extension RealNetwork {
                 let a = try await node.attach(networking, "a", 5)
                 let server = try EchoServer("a", in: a.namespace, 80)
                 _ = try ask(from: node.inside, a.address, 80)
-                #expect(try node.links().count == links.count + 1)
+                try expectEqual(node.links().count, links.count + 1)
                 #expect(try node.flows(a.address) > 0)
                 try await networking.detach(task: "a")
-                #expect(try node.links() == links)
-                #expect(try node.routes() == routes)
+                try expectEqual(node.links(), links)
+                try expectEqual(node.routes(), routes)
                 #expect(try node.handles().isEmpty)
-                #expect(try node.flows(a.address) == 0)
+                try expectEqual(node.flows(a.address), 0)
                 #expect(access(a.namespace, F_OK) != 0)
                 withExtendedLifetime(server) {}
             }
@@ -85,20 +86,20 @@ extension RealNetwork {
                     try make()
                     #expect(try await networking.attachedTasks().contains(id), "\(what)")
                     let a = try await node.attach(networking, id, 5)
-                    #expect(try ask(from: a.namespace, other.address, 80).client == "\(a.address)", "\(what)")
+                    try expectEqual(ask(from: a.namespace, other.address, 80).client, "\(a.address)", "\(what)")
                     try await networking.detach(task: id)
-                    #expect(try await networking.attachedTasks() == ["other"], "\(what)")
+                    try await expectEqual(networking.attachedTasks(), ["other"], "\(what)")
                 }
                 // Somebody else's, called in our way.
                 try node.ip("link add hm0 type veth peer name other0")
-                #expect(try await networking.attachedTasks() == ["other"])
+                try await expectEqual(networking.attachedTasks(), ["other"])
                 try node.ip("link delete hm0")
                 // Detached without having been completed.
                 for (what, make) in steps {
                     try make()
                     try await networking.detach(task: id)
                     try await networking.detach(task: "zzz")
-                    #expect(try await networking.attachedTasks() == ["other"], "\(what)")
+                    try await expectEqual(networking.attachedTasks(), ["other"], "\(what)")
                 }
                 withExtendedLifetime(server) {}
             }
@@ -109,7 +110,7 @@ extension RealNetwork {
                 _ = try await node.attach(networking, "a", 5)
                 let moved = try await node.attach(networking, "a", 6)
                 let server = try EchoServer("a", in: moved.namespace, 80)
-                #expect(try ask(from: node.inside, moved.address, 80).server == "a")
+                try expectEqual(ask(from: node.inside, moved.address, 80).server, "a")
                 #expect(throws: NetworkError.self) { try ask(from: node.inside, node.network.subnet[5], 80) }
                 withExtendedLifetime(server) {}
             }
@@ -120,10 +121,10 @@ extension RealNetwork {
                 try node.ip("route add 10.211.7.0/24 via \(TestNode.outsideAddress)")
                 let (links, routes) = (try node.links(), try node.routes())
                 let error = await #expect(throws: NetworkError.self) { try await networking.prepare(node.network) }
-                #expect(error?.code == .overlap)
-                #expect(error?.message.contains("10.211.7.0/24 dev up0") == true)
-                #expect(try node.links() == links)
-                #expect(try node.routes() == routes)
+                expectEqual(error?.code, .overlap)
+                expectEqual(error?.message.contains("10.211.7.0/24 dev up0"), true)
+                try expectEqual(node.links(), links)
+                try expectEqual(node.routes(), routes)
                 #expect(try !node.hasTable())
             }
         }
@@ -142,7 +143,7 @@ extension RealNetwork {
             await #expect(throws: NetworkError.self) { try await networking.prepare(node) }
             await #expect(throws: NetworkError.self) { try await networking.tearDown() }
             let port = PublishedPort(hostPort: 1, containerPort: 1, protocol: .tcp)
-            #expect(await networking.portsInUse([port]) == [port])
+            await expectEqual(networking.portsInUse([port]), [port])
         }
 
         @Test func `tear down leaves the node as it was`() async throws {
@@ -152,8 +153,8 @@ extension RealNetwork {
                 _ = try await node.attach(networking, "a", 5)
                 #expect(try node.hasTable())
                 try await networking.tearDown()
-                #expect(try node.links() == links)
-                #expect(try node.routes() == routes)
+                try expectEqual(node.links(), links)
+                try expectEqual(node.routes(), routes)
                 #expect(try !node.hasTable())
                 #expect(try node.handles().isEmpty)
             }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -33,12 +34,12 @@ private func subnet(_ text: String) -> IPv4Subnet {
         let peer = WireGuardDevice.Peer(
             endpoint: WireGuardDevice.Endpoint(address: address("192.0.2.2"), port: StandardPorts.encrypted),
             allowed: [subnet("10.210.2.0/32")])
-        #expect(plan.peers == [key: peer])
+        expectEqual(plan.peers, [key: peer])
         // Encapsulated packets are for that address, which only the link that encrypts leads to.
-        #expect(plan.entries.forwardings == [HardwareAddress.overlay(b.subnet): .to(address("10.210.2.0"))])
+        expectEqual(plan.entries.forwardings, [HardwareAddress.overlay(b.subnet): .to(address("10.210.2.0"))])
         let way = Route(destination: subnet("10.210.2.0/32"), target: .link(8), source: address("10.210.1.0"))
-        #expect(plan.encryptedRoutes == [way])
-        #expect(plan.entriesOfIPv4.routes == plan.entries.routes.union([way]))
+        expectEqual(plan.encryptedRoutes, [way])
+        expectEqual(plan.entriesOfIPv4.routes, plan.entries.routes.union([way]))
     }
 
     @Test func `peers follow who joins, leaves, moves and has another key`() throws {
@@ -53,10 +54,10 @@ private func subnet(_ text: String) -> IPv4Subnet {
         ]
         for (nodes, count) in zip(memberships, [0, 1, 1, 1, 2, 1, 1]) {
             let changes = device.changes(to: peers(nodes))
-            #expect(changes.count == count, "\(nodes.map(\.name))")
+            expectEqual(changes.count, count, "\(nodes.map(\.name))")
             // As the kernel carries them out.
             for change in changes { device.peers[change.key] = change.peer }
-            #expect(device.peers == peers(nodes))
+            expectEqual(device.peers, peers(nodes))
         }
     }
 
@@ -64,8 +65,9 @@ private func subnet(_ text: String) -> IPv4Subnet {
         var silent = try remote(2)
         silent.encrypted = nil
         let plan = OverlayPlan(try node(), device: 9, encrypted: 8, [silent])
-        #expect(plan.entries == OverlayEntries() && plan.peers.isEmpty)
-        #expect(plan.refused.first?.reason.message.contains("n2") == true)
+        expectEqual(plan.entries, OverlayEntries())
+        #expect(plan.peers.isEmpty)
+        expectEqual(plan.refused.first?.reason.message.contains("n2"), true)
         // The link that encrypts is gone: what is left leads to no address of a machine.
         let broken = OverlayPlan(try node(), device: 9, [try remote(2)])
         #expect(broken.entries.forwardings.values.allSatisfy { $0 == .to(address("10.210.2.0")) })
@@ -78,8 +80,9 @@ private func subnet(_ text: String) -> IPv4Subnet {
         let encrypted = Link(
             index: 8, name: EncryptedLink.name, peer: 0, hardware: nil, mtu: 1440, isUp: true, tunnel: nil)
         let device = try OverlayDevice(end, subnet: node.subnet, underlay: up0, encrypted: encrypted)
-        #expect(device.mtu == 1390)
-        #expect(device.tunnel.underlay == 8 && device.tunnel.local == address("10.210.1.0"))
+        expectEqual(device.mtu, 1390)
+        expectEqual(device.tunnel.underlay, 8)
+        expectEqual(device.tunnel.local, address("10.210.1.0"))
     }
 }
 
@@ -129,16 +132,16 @@ extension RealNetwork {
                 var network = node.network
                 network.overlay?.encryption = try TestKeys.encryption(0)
                 let error = await #expect(throws: NetworkError.self) { try await node.networking.prepare(network) }
-                #expect(error?.code == .unsupported)
+                expectEqual(error?.code, .unsupported)
                 // The device it had before sent what could be read.
                 #expect(try !node.links().contains(OverlayDevice.name))
                 await #expect(throws: NetworkError.self) { try await node.networking.connect(cluster.others(0)) }
                 #expect(try !node.links().contains(OverlayDevice.name))
-                #expect(try await node.networking.handshakes() == [:])
+                try await expectEqual(node.networking.handshakes(), [:])
                 // Its own containers are served all the same.
                 let a = try await cluster.attach(0, "a", 5)
                 let server = try EchoServer("a", in: a.namespace, 80)
-                #expect(try ask(from: node.inside, a.address, 80).server == "a")
+                try expectEqual(ask(from: node.inside, a.address, 80).server, "a")
                 withExtendedLifetime(server) {}
             }
         }
@@ -149,13 +152,13 @@ extension RealNetwork {
             try await JoinedNodes.with(2, encryption: keys) { cluster in
                 let (a, b) = (try await cluster.attach(0, "a", 5), try await cluster.attach(1, "b", 6))
                 let server = try EchoServer("b", in: b.namespace, 80)
-                #expect(try ask(from: a.namespace, b.address, 80).client == "\(a.address)")
+                try expectEqual(ask(from: a.namespace, b.address, 80).client, "\(a.address)")
                 let node = cluster.nodes[0]
-                #expect(try await node.networking.handshakes().keys.sorted() == ["n2"])
+                try await expectEqual(node.networking.handshakes().keys.sorted(), ["n2"])
                 for damage in ["link del hm.wg", "link set hm.wg down", "link del hm.vx", "route del 10.210.2.0/32"] {
                     try node.ip(damage)
-                    #expect(try await node.networking.connect(cluster.others(0)) == [], "\(damage)")
-                    #expect(try ask(from: a.namespace, b.address, 80).server == "b", "\(damage)")
+                    try await expectEqual(node.networking.connect(cluster.others(0)), [], "\(damage)")
+                    try expectEqual(ask(from: a.namespace, b.address, 80).server, "b", "\(damage)")
                 }
                 withExtendedLifetime(server) {}
             }

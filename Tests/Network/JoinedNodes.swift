@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Testing
@@ -73,7 +74,7 @@ final class JoinedNodes {
 
     func connect() async throws {
         for index in nodes.indices {
-            #expect(try await nodes[index].networking.connect(others(index)) == [])
+            try await expectEqual(nodes[index].networking.connect(others(index)), [])
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Synchronization
@@ -21,14 +22,14 @@ import Testing
             ProxyKeeping.changes(among: asked, from: before, to: now)
         }
         #expect(changes([before[0], before[1], Self.service(2)]).isEmpty)
-        #expect(changes([before[0], Self.service(1, 8, 10), before[2]]) == [Self.addresses[1]])
-        #expect(changes([before[1]]) == [Self.addresses[0]])
+        expectEqual(changes([before[0], Self.service(1, 8, 10), before[2]]), [Self.addresses[1]])
+        expectEqual(changes([before[1]]), [Self.addresses[0]])
         #expect(changes(before.reversed()).isEmpty)
         let grown = [before[0], Self.service(1, 8, 10), before[2]]
-        #expect(ProxyKeeping.changes(among: nil, from: before, to: grown) == [Self.addresses[1]])
-        #expect(ProxyKeeping.changes(among: asked, from: nil, to: before) == asked.sorted())
+        expectEqual(ProxyKeeping.changes(among: nil, from: before, to: grown), [Self.addresses[1]])
+        expectEqual(ProxyKeeping.changes(among: asked, from: nil, to: before), asked.sorted())
         let commands = ProxyKeeping.commands(resting: (1...250).map { IPv4Address(value: $0) })
-        #expect(commands.map { $0.split(separator: ";").count } == [100, 100, 50])
+        expectEqual(commands.map { $0.split(separator: ";").count }, [100, 100, 50])
     }
 
     @Test func `a proxy that does not answer is told again`() async throws {
@@ -42,7 +43,7 @@ import Testing
         let rest = ProxyRest(pause: .milliseconds(1), ask: ask, warn: { _ in })
         await rest.follow([Self.service(0, 7)])
         try await eventually("it has taken the line") { lines.all.withLock { $0.count } == 3 }
-        #expect(lines.all.withLock { Set($0) } == Set(ProxyKeeping.commands(resting: [Self.addresses[0]])))
+        expectEqual(lines.all.withLock { Set($0) }, Set(ProxyKeeping.commands(resting: [Self.addresses[0]])))
     }
 
     @Test func `a proxy that stays silent for long is reported once, and told until it answers`() async throws {
@@ -58,7 +59,7 @@ import Testing
         }
         await rest.follow([Self.service(0, 7)])
         try await eventually("the proxy has answered") { asked.all.withLock { $0.count } == 40 }
-        #expect(warnings.all.withLock { $0 } == ["\(Self.addresses[0])"])
+        expectEqual(warnings.all.withLock { $0 }, ["\(Self.addresses[0])"])
     }
 
     private final class Lines: Sendable {
@@ -69,7 +70,7 @@ import Testing
         let plain = WebTarget(
             address: try WebAddress("a.example"), spec: WebRouteSpec(app: "web"), servers: [Self.addresses[0]], port: 80
         )
-        #expect(ProxyKeeping.address(of: plain) == Self.addresses[0])
+        expectEqual(ProxyKeeping.address(of: plain), Self.addresses[0])
         let changes: [(inout WebTarget) -> Void] = [
             { $0.spec.proxyProtocol = true }, { $0.spec.http2 = true }, { $0.spec.sticky = true },
             { $0.spec.balance = .leastConnections }, { $0.isOnNodes = true }, { $0.servers = [] },
@@ -78,7 +79,7 @@ import Testing
         for change in changes {
             var target = plain
             change(&target)
-            #expect(ProxyKeeping.address(of: target) == nil)
+            expectEqual(ProxyKeeping.address(of: target), nil)
         }
     }
 }
@@ -124,7 +125,7 @@ extension RealNetwork {
                 }
                 func program(_ endpoint: Container, _ index: UInt64) async throws {
                     let service = BalancedService(vip: node.vip(2), endpoints: [endpoint.address], ports: [])
-                    #expect(try await networking.program(table(service, index: index)) == [])
+                    try await expectEqual(networking.program(table(service, index: index)), [])
                 }
                 for (container, name) in [(a, "a"), (b, "b")] {
                     try await eventually("\(name) listens") { try await ask(1, at: container.address) == ["\(name) 1"] }
@@ -137,16 +138,16 @@ extension RealNetwork {
                     address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: [node.vip(2)], port: 80
                 )
                 #expect(try await networking.serve(WebTable(targets: [target])).isEmpty)
-                #expect(try await ask(3) == ["a 1", "a 1", "a 1"], "it is not busy")
+                try await expectEqual(ask(3), ["a 1", "a 1", "a 1"], "it is not busy")
 
                 let uses = try await ask(250).compactMap { Int($0.dropFirst(2)) }
                 #expect(uses.count == 250 && uses.contains { $0 > 1 }, "\(uses)")
-                #expect(try await ask(20, "-X", "POST") == Array(repeating: "a 1", count: 20))
+                try await expectEqual(ask(20, "-X", "POST"), Array(repeating: "a 1", count: 20))
                 try await eventually("all are counted") { await networking.webTraffic().map(\.forwarded) == [273] }
 
-                #expect(try await ask(20).count == 20)
+                try await expectEqual(ask(20).count, 20)
                 try await program(b, 2)
-                #expect(try await ask(20) == Array(repeating: "b 1", count: 20))
+                try await expectEqual(ask(20), Array(repeating: "b 1", count: 20))
                 #expect(try await networking.serve(.empty).isEmpty)
             }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Synchronization
@@ -17,8 +18,9 @@ extension RealNetwork {
                 ]
                 for kind in [Socket.Kind.tcp, .udp] {
                     let answer = try ask(kind, from: a.namespace, b.address, 80)
-                    #expect(answer.server == "b" && answer.client == "\(a.address)")
-                    #expect(try ask(kind, from: node.inside, b.address, 80).client == "\(node.network.subnet[1])")
+                    expectEqual(answer.server, "b")
+                    expectEqual(answer.client, "\(a.address)")
+                    try expectEqual(ask(kind, from: node.inside, b.address, 80).client, "\(node.network.subnet[1])")
                 }
                 withExtendedLifetime(servers) {}
             }
@@ -44,14 +46,14 @@ extension RealNetwork {
                     for kind in [Socket.Kind.tcp, .udp] {
                         for port in [UInt16(80), 9999] {
                             let found = try answers(12, kind, from: namespace, node.vip(2), port)
-                            #expect(found == ["s5": 4, "s6": 4, "s7": 4], "\(kind) \(port) from \(namespace)")
+                            expectEqual(found, ["s5": 4, "s6": 4, "s7": 4], "\(kind) \(port) from \(namespace)")
                         }
                     }
                 }
                 // With this many clients, random source ports would almost certainly repeat and break the order.
                 let turns = try (0..<900).map { _ in try ask(.udp, from: client.namespace, node.vip(2), 80).server }
-                #expect(zip(turns, turns.dropFirst(3)).count { $0 != $1 } == 0)
-                #expect(try ask(from: client.namespace, node.vip(2), 80).client == "\(client.address)")
+                expectEqual(zip(turns, turns.dropFirst(3)).count { $0 != $1 }, 0)
+                try expectEqual(ask(from: client.namespace, node.vip(2), 80).client, "\(client.address)")
                 withExtendedLifetime(servers) {}
             }
         }
@@ -71,7 +73,7 @@ extension RealNetwork {
                     ports: [published(8080, 80), published(8080, 80, .udp)])
                 for (mode, replicas) in [(BalanceMode.source, 1...1), (.random, 2...3), (.roundRobin, 3...3)] {
                     service.balance = mode
-                    #expect(try await networking.program(table(service)) == [])
+                    try await expectEqual(networking.program(table(service)), [])
                     for kind in [Socket.Kind.tcp, .udp] {
                         let inside = try answers(30, kind, from: client.namespace, node.vip(2), 80)
                         #expect(replicas.contains(inside.count), "\(mode) \(kind): \(inside)")
@@ -94,7 +96,7 @@ extension RealNetwork {
                 try socket.connect(node.vip(2), 0)
                 // Echo request; the kernel fills in identifier and checksum.
                 try socket.send("\u{8}\u{0}\u{0}\u{0}\u{0}\u{0}\u{0}\u{1}")
-                #expect(try socket.receive().utf8.first == 0)
+                try expectEqual(socket.receive().utf8.first, 0)
             }
         }
 
@@ -103,9 +105,9 @@ extension RealNetwork {
                 let a = try await node.attach(networking, "a", 5)
                 let server = try EchoServer("a", in: a.namespace, 80)
                 let service = BalancedService(vip: node.vip(2), endpoints: [a.address], ports: [published(8080, 80)])
-                #expect(try await networking.program(table(service)) == [])
-                #expect(try ask(from: a.namespace, node.vip(2), 80).client == "\(node.network.subnet[1])")
-                #expect(try ask(from: a.namespace, TestNode.nodeAddress, 8080).server == "a")
+                try await expectEqual(networking.program(table(service)), [])
+                try expectEqual(ask(from: a.namespace, node.vip(2), 80).client, "\(node.network.subnet[1])")
+                try expectEqual(ask(from: a.namespace, TestNode.nodeAddress, 8080).server, "a")
                 withExtendedLifetime(server) {}
             }
         }
@@ -126,7 +128,7 @@ extension RealNetwork {
                     endpoints: [a.address, b.address],
                     ports: [published(8080, 80, transport)]
                 )
-                #expect(try await networking.program(table(service)) == [])
+                try await expectEqual(networking.program(table(service)), [])
                 let namespaces: [(String, IPv4Address)] = [
                     (node.outside, TestNode.nodeAddress), (node.inside, TestNode.nodeAddress), (node.inside, loopback),
                     (other.namespace, TestNode.nodeAddress), (other.namespace, node.network.subnet[1]),
@@ -134,18 +136,19 @@ extension RealNetwork {
                 ]
                 for (namespace, address) in namespaces {
                     let found = try answers(6, kind, from: namespace, address, 8080)
-                    #expect(found == ["a": 3, "b": 3], "\(address) from \(namespace)")
+                    expectEqual(found, ["a": 3, "b": 3], "\(address) from \(namespace)")
                 }
                 let client = try ask(kind, from: node.outside, TestNode.nodeAddress, 8080).client
-                #expect(client == "\(TestNode.outsideAddress)")
+                expectEqual(client, "\(TestNode.outsideAddress)")
 
                 // All of them were counted, and those to the VIP are others.
                 let came = try #require(await networking.portTraffic().first)
-                #expect(came.port == HostPort(8080, protocol: transport) && came.refused == 0)
+                expectEqual(came.port, HostPort(8080, protocol: transport))
+                expectEqual(came.refused, 0)
                 let least = transport == .tcp ? Int64(6 * namespaces.count + 1) : 1
                 #expect(came.led >= least, "\(came)")
                 _ = try ask(kind, from: other.namespace, node.vip(2), 80)
-                #expect(await networking.portTraffic() == [came])
+                await expectEqual(networking.portTraffic(), [came])
                 withExtendedLifetime(servers) {}
             }
         }
@@ -161,11 +164,12 @@ extension RealNetwork {
                 for (name, endpoint) in [("a", a.address), ("b", b.address)] {
                     let pin = PinnedPort(port: published(8080, 80, transport), endpoint: endpoint)
                     let wanted = BalancingTable(index: 1, services: [], pinned: [pin])
-                    #expect(try await networking.program(wanted) == [])
+                    try await expectEqual(networking.program(wanted), [])
                     // Flows are cut before the next call is served, and a client may take a port again.
                     _ = try await networking.addresses()
                     for (namespace, address) in [(node.outside, TestNode.nodeAddress), (node.inside, loopback)] {
-                        #expect(try answers(4, kind, from: namespace, address, 8080) == [name: 4], "from \(namespace)")
+                        try expectEqual(
+                            answers(4, kind, from: namespace, address, 8080), [name: 4], "from \(namespace)")
                     }
                 }
                 withExtendedLifetime(servers) {}
@@ -186,27 +190,27 @@ extension RealNetwork {
                     return try await networking.program(
                         table(BalancedService(vip: node.vip(2), endpoints: endpoints, ports: [port])))
                 }
-                #expect(try await program(loopback, endpoints: [a.address]) == [])
-                #expect(try answers(2, kind, from: node.inside, loopback, 8080) == ["a": 2])
+                try await expectEqual(program(loopback, endpoints: [a.address]), [])
+                try expectEqual(answers(2, kind, from: node.inside, loopback, 8080), ["a": 2])
                 for namespace in [node.outside, node.inside, a.namespace] {
-                    #expect(
-                        try refusal(kind, from: namespace, TestNode.nodeAddress, 8080).errno == ECONNREFUSED,
+                    try expectEqual(
+                        refusal(kind, from: namespace, TestNode.nodeAddress, 8080).errno, ECONNREFUSED,
                         "\(namespace)")
                 }
                 do {
                     let host = try EchoServer("host", kind, in: node.inside, 8080, address: TestNode.nodeAddress)
-                    #expect(try answers(2, kind, from: node.outside, TestNode.nodeAddress, 8080) == ["host": 2])
-                    #expect(try answers(2, kind, from: node.inside, loopback, 8080) == ["a": 2])
+                    try expectEqual(answers(2, kind, from: node.outside, TestNode.nodeAddress, 8080), ["host": 2])
+                    try expectEqual(answers(2, kind, from: node.inside, loopback, 8080), ["a": 2])
                     #expect(try await !program(TestNode.nodeAddress, endpoints: [a.address]).isEmpty)
                     withExtendedLifetime(host) {}
                 }
                 try await eventually { try await program(TestNode.nodeAddress, endpoints: [a.address]).isEmpty }
-                #expect(try answers(2, kind, from: node.outside, TestNode.nodeAddress, 8080) == ["a": 2])
-                #expect(try refusal(kind, from: node.inside, loopback, 8080).errno == ECONNREFUSED)
-                #expect(try await program(loopback, endpoints: []) == [])
-                #expect(try refusal(kind, from: node.inside, loopback, 8080).errno == ECONNREFUSED)
-                #expect(try await program(nil, endpoints: [a.address]) == [])
-                #expect(try answers(2, kind, from: node.outside, TestNode.nodeAddress, 8080) == ["a": 2])
+                try expectEqual(answers(2, kind, from: node.outside, TestNode.nodeAddress, 8080), ["a": 2])
+                try expectEqual(refusal(kind, from: node.inside, loopback, 8080).errno, ECONNREFUSED)
+                try await expectEqual(program(loopback, endpoints: []), [])
+                try expectEqual(refusal(kind, from: node.inside, loopback, 8080).errno, ECONNREFUSED)
+                try await expectEqual(program(nil, endpoints: [a.address]), [])
+                try expectEqual(answers(2, kind, from: node.outside, TestNode.nodeAddress, 8080), ["a": 2])
                 withExtendedLifetime(server) {}
             }
         }
@@ -219,7 +223,7 @@ extension RealNetwork {
                     endpoints: [],
                     ports: [published(8080, 80), published(8080, 80, .udp)]
                 )
-                #expect(try await networking.program(table(service)) == [])
+                try await expectEqual(networking.program(table(service)), [])
                 var times: [Duration] = []
                 for kind in [Socket.Kind.tcp, .udp] {
                     let tries: [(String, IPv4Address, UInt16)] = [
@@ -233,8 +237,8 @@ extension RealNetwork {
                         let (errno, time) = try refusal(kind, from: namespace, address, port)
                         // A datagram refused where it was sent never leaves `send`: the kernel says so in this way.
                         let isLocalDatagram = kind == .udp && namespace == node.inside && address == node.vip(2)
-                        #expect(
-                            errno == (isLocalDatagram ? EPERM : ECONNREFUSED),
+                        expectEqual(
+                            errno, (isLocalDatagram ? EPERM : ECONNREFUSED),
                             "\(kind) \(address):\(port) from \(namespace)")
                         times.append(time)
                     }
@@ -261,10 +265,10 @@ extension RealNetwork {
                 try client.connect(node.vip(2), 80)
                 let connection = try listener.accepted()
                 shutdown(client.raw, Int32(SHUT_WR))
-                #expect(try connection.receive() == "")
+                try expectEqual(connection.receive(), "")
                 try await Task.sleep(for: .milliseconds(1500))
                 try connection.send("late")
-                #expect(try client.receive() == "late")
+                try expectEqual(client.receive(), "late")
             }
         }
 
@@ -273,7 +277,7 @@ extension RealNetwork {
                 let setting = try NetworkNamespace.run(in: node.inside) { () throws(NetworkError) in
                     try Sysctl.read("netfilter/nf_conntrack_tcp_be_liberal")
                 }
-                #expect(setting == "1")
+                expectEqual(setting, "1")
             }
         }
 
@@ -285,7 +289,7 @@ extension RealNetwork {
                 let forged = try Socket(.tcp, in: a.namespace)
                 try forged.bind(node.network.subnet[77], 0)
                 #expect(throws: NetworkError.self) { try forged.connect(b.address, 80) }
-                #expect(try ask(from: a.namespace, b.address, 80).client == "\(a.address)")
+                try expectEqual(ask(from: a.namespace, b.address, 80).client, "\(a.address)")
                 withExtendedLifetime(server) {}
             }
         }
@@ -297,9 +301,9 @@ extension RealNetwork {
                     try EchoServer("out", in: node.outside, 80), try EchoServer("out", .udp, in: node.outside, 80),
                 ]
                 for kind in [Socket.Kind.tcp, .udp] {
-                    #expect(
-                        try ask(kind, from: a.namespace, TestNode.outsideAddress, 80).client
-                            == "\(TestNode.nodeAddress)")
+                    try expectEqual(
+                        ask(kind, from: a.namespace, TestNode.outsideAddress, 80).client,
+                        "\(TestNode.nodeAddress)")
                 }
                 withExtendedLifetime(servers) {}
             }
@@ -312,8 +316,8 @@ extension RealNetwork {
                     vip: node.vip(2), endpoints: [a.address], ports: [published(53, 53, .udp)])
                 let names = try EchoServer("names", .udp, in: node.inside, 53, address: AddressRanges.nameServer)
                 #expect(try await networking.program(table(service)).isEmpty, "nothing is published on that address")
-                #expect(try ask(.udp, from: a.namespace, AddressRanges.nameServer, 53).server == "names")
-                #expect(try ask(.udp, from: a.namespace, AddressRanges.nameServer, 53).client == "\(a.address)")
+                try expectEqual(ask(.udp, from: a.namespace, AddressRanges.nameServer, 53).server, "names")
+                try expectEqual(ask(.udp, from: a.namespace, AddressRanges.nameServer, 53).client, "\(a.address)")
                 let overTCP = try EchoServer("names", in: node.inside, 53, address: AddressRanges.nameServer)
                 for kind in [Socket.Kind.udp, .tcp] {
                     let answer = try ask(kind, from: a.namespace, DockerNameServer.address, 53)
@@ -344,10 +348,10 @@ extension RealNetwork {
                 }
                 do {
                     let neighbour = try EchoServer("neighbour", kind, in: node.inside, 53)
-                    #expect(try hear(a.namespace, AddressRanges.nameServer) == "names")
-                    #expect(try hear(node.inside, AddressRanges.nameServer) == "names")
-                    #expect(try hear(node.outside, TestNode.nodeAddress) == "neighbour")
-                    #expect(try hear(node.inside, loopback) == "neighbour")
+                    try expectEqual(hear(a.namespace, AddressRanges.nameServer), "names")
+                    try expectEqual(hear(node.inside, AddressRanges.nameServer), "names")
+                    try expectEqual(hear(node.outside, TestNode.nodeAddress), "neighbour")
+                    try expectEqual(hear(node.inside, loopback), "neighbour")
                     withExtendedLifetime(neighbour) {}
                 }
                 // As systemd-resolved, which is there while the app is.
@@ -357,11 +361,11 @@ extension RealNetwork {
                 let service = BalancedService(
                     vip: node.vip(1), endpoints: [b.address], ports: [published(53, 53, kind == .tcp ? .tcp : .udp)])
                 try await eventually { try await networking.program(table(service)).isEmpty }
-                #expect(try hear(a.namespace, AddressRanges.nameServer) == "names")
-                #expect(try hear(node.inside, AddressRanges.nameServer) == "names")
-                #expect(try hear(node.outside, TestNode.nodeAddress) == "app")
-                #expect(try hear(node.inside, loopback) == "app")
-                #expect(try hear(node.inside, stub) == "resolver")
+                try expectEqual(hear(a.namespace, AddressRanges.nameServer), "names")
+                try expectEqual(hear(node.inside, AddressRanges.nameServer), "names")
+                try expectEqual(hear(node.outside, TestNode.nodeAddress), "app")
+                try expectEqual(hear(node.inside, loopback), "app")
+                try expectEqual(hear(node.inside, stub), "resolver")
                 withExtendedLifetime((names, resolver, app)) {}
             }
         }
@@ -374,14 +378,14 @@ extension RealNetwork {
                 let service = BalancedService(vip: node.vip(2), endpoints: [a.address], ports: ports)
                 do {
                     let host = try EchoServer("host", in: node.inside, 8080, address: loopback)
-                    #expect(await networking.portsInUse(ports) == [published(8080, 80)])
-                    #expect(try await networking.program(table(service)) == [published(8080, 80)])
-                    #expect(try ask(from: node.inside, loopback, 8080).server == "host")
-                    #expect(try ask(from: node.outside, TestNode.nodeAddress, 8081).server == "a")
+                    await expectEqual(networking.portsInUse(ports), [published(8080, 80)])
+                    try await expectEqual(networking.program(table(service)), [published(8080, 80)])
+                    try expectEqual(ask(from: node.inside, loopback, 8080).server, "host")
+                    try expectEqual(ask(from: node.outside, TestNode.nodeAddress, 8081).server, "a")
                     withExtendedLifetime(host) {}
                 }
                 try await eventually { try await networking.program(table(service)).isEmpty }
-                #expect(try ask(from: node.outside, TestNode.nodeAddress, 8080).server == "a")
+                try expectEqual(ask(from: node.outside, TestNode.nodeAddress, 8080).server, "a")
                 // Ours now: nobody else gets it, and it is free again when it is not published any more.
                 #expect(throws: NetworkError.self) { try Socket(.tcp, in: node.inside).bind(loopback, 8080) }
                 _ = try await networking.program(.empty)
@@ -430,10 +434,10 @@ extension RealNetwork {
                     for index in 0..<25 {
                         let next = try node.makeNetworking()
                         try await next.prepare(node.network)
-                        #expect(try await next.attachedTasks() == ["a", "client"])
+                        try await expectEqual(next.attachedTasks(), ["a", "client"])
                         let extra = try await next.attach(
                             AttachmentRequest(task: "extra", address: node.network.subnet[20]))
-                        #expect(extra.interface == "eth0")
+                        expectEqual(extra.interface, "eth0")
                         let other = BalancedService(
                             vip: node.vip(3), endpoints: index % 2 == 0 ? [a.address] : [], ports: [])
                         _ = try await next.program(table(service, other, index: UInt64(index)))
@@ -441,8 +445,8 @@ extension RealNetwork {
                     }
                     try await eventually { tally.counts.withLock { $0.tries } > 100 }
                 }
-                #expect(tally.counts.withLock { $0.failures } == [])
-                #expect(try open.exchange("still").server == "a")
+                expectEqual(tally.counts.withLock { $0.failures }, [])
+                try expectEqual(open.exchange("still").server, "a")
                 _ = try await networking.program(table(service))
                 withExtendedLifetime(server) {}
             }
@@ -475,7 +479,7 @@ extension RealNetwork {
                 try node.run("/usr/sbin/nft", ["delete", "table", "inet", "hivemind"])
                 let more = BalancedService(vip: node.vip(3), endpoints: [a.address], ports: [])
                 _ = try await networking.program(table(service, more))
-                #expect(try ask(from: node.inside, node.vip(2), 80).server == "a")
+                try expectEqual(ask(from: node.inside, node.vip(2), 80).server, "a")
                 withExtendedLifetime(server) {}
             }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Synchronization
@@ -21,13 +22,13 @@ extension RealNetwork {
                 func program(_ guards: NetworkGuards?) async throws {
                     var table = table(BalancedService(vip: node.vip(2), endpoints: [guarded.address], ports: [port]))
                     table.guards = guards
-                    #expect(try await networking.program(table) == [])
+                    try await expectEqual(networking.program(table), [])
                 }
                 func isOpen(_ from: String, _ address: IPv4Address, _ port: UInt16) -> Bool {
                     switch Result(catching: { try ask(from: from, address, port) }) {
                     case .success(let answer): return answer.server == "g"
                     case .failure(let error):
-                        #expect((error as? NetworkError)?.errno == ECONNREFUSED)
+                        expectEqual((error as? NetworkError)?.errno, ECONNREFUSED)
                         return false
                     }
                 }
@@ -69,13 +70,13 @@ extension RealNetwork {
                 func program(_ limits: [NetworkLimit]) async throws {
                     var table = table(BalancedService(vip: node.vip(2), endpoints: [b.address], ports: []))
                     table.guards = NetworkGuards(guards: [], limits: limits)
-                    #expect(try await networking.program(table) == [])
+                    try await expectEqual(networking.program(table), [])
                 }
                 func isOpen(_ from: Container, _ address: IPv4Address, _ port: UInt16 = 80) -> Bool {
                     switch Result(catching: { try ask(from: from.namespace, address, port) }) {
                     case .success: return true
                     case .failure(let error):
-                        #expect((error as? NetworkError)?.errno == ECONNREFUSED, "\(address):\(port)")
+                        expectEqual((error as? NetworkError)?.errno, ECONNREFUSED, "\(address):\(port)")
                         return false
                     }
                 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -23,7 +24,7 @@ extension RealNetwork {
                 let ports = [published(8080, 80), published(8080, 80, .udp)]
                 func program(_ endpoints: [IPv4Address], _ index: UInt64) async throws {
                     let service = BalancedService(vip: node.vip(2), endpoints: endpoints, ports: ports)
-                    #expect(try await networking.program(table(service, index: index)) == [])
+                    try await expectEqual(networking.program(table(service, index: index)), [])
                     // Flows are cut before the next call is served.
                     _ = try await networking.addresses()
                 }
@@ -40,18 +41,18 @@ extension RealNetwork {
                     }
                 }
                 let (streams, datagrams) = (try open(.tcp), try open(.udp))
-                for socket in streams + datagrams { #expect(try socket.exchange("1").server == "a") }
+                for socket in streams + datagrams { try expectEqual(socket.exchange("1").server, "a") }
 
                 try await program([b.address], 2)
-                for socket in streams { #expect(try socket.exchange("2").server == "a") }
-                for socket in datagrams { #expect(try socket.exchange("2").server == "b") }
+                for socket in streams { try expectEqual(socket.exchange("2").server, "a") }
+                for socket in datagrams { try expectEqual(socket.exchange("2").server, "b") }
                 for (namespace, address, port) in goals {
-                    #expect(try answers(4, from: namespace, address, port) == ["b": 4])
+                    try expectEqual(answers(4, from: namespace, address, port), ["b": 4])
                 }
 
                 #expect(try node.flows(a.address) > 0)
                 try await networking.detach(task: a.task)
-                #expect(try node.flows(a.address) == 0)
+                try expectEqual(node.flows(a.address), 0)
                 for socket in streams { #expect(throws: (any Error).self) { try socket.exchange("3") } }
                 withExtendedLifetime(servers) {}
             }
@@ -63,7 +64,7 @@ extension RealNetwork {
                 let (a, b) = (try await node.attach(networking, "a", 5), try await node.attach(networking, "b", 6))
                 func program(_ endpoint: Container, _ index: UInt64) async throws {
                     let service = BalancedService(vip: node.vip(2), endpoints: [endpoint.address], ports: [])
-                    #expect(try await networking.program(table(service, index: index)) == [])
+                    try await expectEqual(networking.program(table(service, index: index)), [])
                 }
                 let full = try Socket(.tcp, in: a.namespace)
                 try full.bind(IPv4Address(value: 0), 80)
@@ -85,7 +86,7 @@ extension RealNetwork {
                     return poll(&entry, 1, 0) == 1
                 }
                 _ = fcntl(waiting.raw, F_SETFL, flags)
-                #expect(try waiting.exchange("hello").server == "b")
+                try expectEqual(waiting.exchange("hello").server, "b")
                 withExtendedLifetime(server) {}
             }
         }
@@ -95,7 +96,7 @@ extension RealNetwork {
                 let a = try await node.attach(networking, "a", 5)
                 let ports = [published(8080, 80)]
                 let service = BalancedService(vip: node.vip(2), endpoints: [a.address], ports: ports)
-                #expect(try await networking.program(table(service)) == [])
+                try await expectEqual(networking.program(table(service)), [])
                 let server = try Socket(.tcp, in: a.namespace)
                 try server.bind(IPv4Address(value: 0), 80)
                 listen(server.raw, 0)
@@ -112,10 +113,10 @@ extension RealNetwork {
                         return poll(&entry, 1, 20_000) == 1
                     }
                 }
-                #expect(forgotten == 0)
+                expectEqual(forgotten, 0)
                 _ = fcntl(waiting.raw, F_SETFL, flags)
                 try server.accepted().send("late")
-                #expect(try waiting.receive() == "late")
+                try expectEqual(waiting.receive(), "late")
             }
         }
 
@@ -127,7 +128,7 @@ extension RealNetwork {
                 func program(_ endpoint: Container, _ index: UInt64) async throws {
                     let service = BalancedService(
                         vip: node.vip(2), endpoints: [endpoint.address], ports: [published(8080, 80)])
-                    #expect(try await networking.program(table(service, index: index)) == [])
+                    try await expectEqual(networking.program(table(service, index: index)), [])
                 }
                 let servers = try [a, b].map { container in
                     let server = try Socket(.tcp, in: container.namespace)
@@ -157,7 +158,7 @@ extension RealNetwork {
                 }
                 #expect(isOpen)
                 try servers[1].accepted().send("still here")
-                #expect(try next.receive() == "still here")
+                try expectEqual(next.receive(), "still here")
             }
         }
 
@@ -167,7 +168,7 @@ extension RealNetwork {
                 let (a, b) = (try await node.attach(networking, "a", 5), try await node.attach(networking, "b", 6))
                 func program(_ endpoints: [Container], _ index: UInt64) async throws {
                     let service = BalancedService(vip: node.vip(2), endpoints: endpoints.map(\.address), ports: [])
-                    #expect(try await networking.program(table(service, index: index)) == [])
+                    try await expectEqual(networking.program(table(service, index: index)), [])
                 }
                 func silent() throws -> Bool {
                     try NetworkNamespace.run(in: node.inside) { () throws(NetworkError) in
@@ -183,7 +184,7 @@ extension RealNetwork {
                     (0..<2).map { _ in (try? ask(from: client.namespace, node.vip(2), 80))?.server }
                 }
                 try await program([b], 2)
-                #expect(try await answers == ["b", "b"])
+                try await expectEqual(answers, ["b", "b"])
                 // In service again.
                 try await program([a, b], 3)
                 #expect(try !silent())
@@ -199,7 +200,7 @@ extension RealNetwork {
                 func program(_ endpoints: [Container], _ index: UInt64) async throws {
                     let service = BalancedService(
                         vip: node.vip(2), endpoints: endpoints.map(\.address), ports: [published(8080, 80)])
-                    #expect(try await networking.program(table(service, index: index)) == [])
+                    try await expectEqual(networking.program(table(service, index: index)), [])
                 }
                 let server = try EchoServer("b", in: b.namespace, 80)
                 try await program([a, b], 1)
@@ -216,8 +217,8 @@ extension RealNetwork {
                     }
                 }
                 try await program([b], 2)
-                #expect(try await near == ["b", "b"])
-                #expect(try await fromNode == ["b", "b"])
+                try await expectEqual(near, ["b", "b"])
+                try await expectEqual(fromNode, ["b", "b"])
                 // A port where nothing listens is no riddle for long.
                 for _ in 0..<3 {
                     #expect(throws: (any Error).self) { try ask(from: client.namespace, node.vip(2), 81) }

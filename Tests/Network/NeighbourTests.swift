@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import CLinux
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -105,7 +106,7 @@ private final class Traffic {
         ]
         let port = PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)
         let service = BalancedService(vip: node.vip(2), endpoints: [a.address], ports: [port])
-        #expect(try await networking.program(BalancingTable(index: 1, services: [service])) == [])
+        try await expectEqual(networking.program(BalancingTable(index: 1, services: [service])), [])
         try node.ip("route add \(node.network.ranges.containers) via \(TestNode.nodeAddress)", in: node.outside)
     }
 
@@ -147,7 +148,7 @@ extension RealNetwork {
                 #expect(try await traffic.failures == [] && !traffic.isOpen)
                 // The node itself and its containers go on to reach it.
                 for place in [node.inside, traffic.b.namespace] {
-                    #expect(try ask(from: place, traffic.a.address, 81).server == "a")
+                    try expectEqual(ask(from: place, traffic.a.address, 81).server, "a")
                 }
             }
         }
@@ -156,24 +157,24 @@ extension RealNetwork {
         func `Docker lets containers through, and still after it wrote its rules anew`() async throws {
             try await TestNode.with { node, networking in
                 let traffic = try await Traffic(node, networking)
-                #expect(try await traffic.failures == [])
+                try await expectEqual(traffic.failures, [])
                 for _ in 0..<2 {
                     try startDocker(node, "iptables")
-                    #expect(try await traffic.failures == ["containers", "VIP", "out", "published"])
+                    try await expectEqual(traffic.failures, ["containers", "VIP", "out", "published"])
                     let care = try await networking.tend()
                     #expect(care.opened.count == 1 && care.obstacles == [], "\(care)")
                     #expect(try await traffic.failures == [] && !traffic.isOpen)
-                    #expect(try await networking.tend() == NetworkCare())
+                    try await expectEqual(networking.tend(), NetworkCare())
                 }
                 // Whoever writes rules there has the first word.
                 try node.run(
                     "/usr/sbin/iptables-nft", ["-I", "DOCKER-USER", "-p", "tcp", "--dport", "80", "-j", "DROP"])
                 let care = try await networking.tend()
                 #expect(care.opened == [] && care.obstacles.count == 1, "\(care)")
-                #expect(care.obstacles.first?.hint == "iptables -D DOCKER-USER -p tcp -m tcp --dport 80 -j DROP")
+                expectEqual(care.obstacles.first?.hint, "iptables -D DOCKER-USER -p tcp -m tcp --dport 80 -j DROP")
 
                 try await node.hostFirewall.withdrawHere()
-                #expect(try await traffic.failures == ["containers", "VIP", "out", "published"])
+                try await expectEqual(traffic.failures, ["containers", "VIP", "out", "published"])
             }
         }
 
@@ -185,7 +186,7 @@ extension RealNetwork {
                 try node.ip("route add default via \(TestNode.outsideIPv6)")
                 let (a, b) = (try await node.attach(networking, "a", 5), try await node.attach(networking, "b", 6))
                 let servers = try [a.namespace, node.outside].map { try EchoServer("s", in: $0, 80, isIPv6: true) }
-                #expect(try await networking.program(BalancingTable(index: 1, services: [])) == [])
+                try await expectEqual(networking.program(BalancingTable(index: 1, services: [])), [])
                 func reaches(_ address: IPv6Address) -> Bool { (try? ask(from: b.namespace, address, 80)) != nil }
                 try await eventually { reaches(TestNode.outsideIPv6) }
                 try startDocker(node, "ip6tables")
@@ -193,7 +194,7 @@ extension RealNetwork {
                 let care = try await networking.tend()
                 #expect(care.opened.count == 1 && care.obstacles == [], "\(care)")
                 #expect(reaches(twins[a.address]) && reaches(TestNode.outsideIPv6))
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
                 try await node.hostFirewall.withdrawHere()
                 #expect(!reaches(TestNode.outsideIPv6))
                 withExtendedLifetime(servers) {}
@@ -205,12 +206,14 @@ extension RealNetwork {
                 let traffic = try await Traffic(node, networking)
                 try node.run("/usr/sbin/nft", [byHand])
                 let broken = try await traffic.failures
-                #expect(broken == ["names over UDP", "names over TCP", "containers", "VIP", "out", "published"])
+                expectEqual(broken, ["names over UDP", "names over TCP", "containers", "VIP", "out", "published"])
                 let care = try await networking.tend()
-                #expect(care.opened == [] && care.restored == [])
-                #expect(try await traffic.failures == broken)
-                #expect(
-                    care.obstacles.map(\.message) == [
+                expectEqual(care.opened, [])
+                expectEqual(care.restored, [])
+                try await expectEqual(traffic.failures, broken)
+                expectEqual(
+                    care.obstacles.map(\.message),
+                    [
                         "the firewall on this node blocks DNS lookups from containers: the policy of chain `input` "
                             + "of table `inet filter`",
                         "the firewall on this node blocks traffic between containers, outbound traffic from "
@@ -219,12 +222,12 @@ extension RealNetwork {
                     ])
                 // A table that is switched off stops nothing.
                 try node.run("/usr/sbin/nft", ["add table inet filter { flags dormant; }"])
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
                 try node.run("/usr/sbin/nft", ["add table inet filter"])
-                #expect(try await networking.tend().obstacles == care.obstacles)
+                try await expectEqual(networking.tend().obstacles, care.obstacles)
                 for reason in care.obstacles { try node.run("/bin/sh", ["-ec", reason.hint ?? "false"]) }
                 #expect(try await traffic.failures == [] && !traffic.isOpen)
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
             }
         }
 
@@ -255,13 +258,13 @@ extension RealNetwork {
                 try await firewall.run("sh", "-c", start)
                 func stop() async throws { try await firewall.run("sh", "-c", "kill $(tac \(folder.file("pids")))") }
                 do {
-                    #expect(try await traffic.failures == ["names over UDP", "names over TCP", "containers", "out"])
+                    try await expectEqual(traffic.failures, ["names over UDP", "names over TCP", "containers", "out"])
                     let care = try await networking.tend()
                     #expect(care.opened.count == 1 && care.obstacles == [], "\(care)")
                     #expect(try await traffic.failures == [] && !traffic.isOpen)
                     try await firewall.run("firewall-cmd", "--reload")
-                    #expect(try await traffic.failures == [])
-                    #expect(try await networking.tend() == NetworkCare())
+                    try await expectEqual(traffic.failures, [])
+                    try await expectEqual(networking.tend(), NetworkCare())
                     try await firewall.withdrawHere()
                     #expect(try await !firewall.output("firewall-cmd", "--get-policies").contains("hivemind"))
                 } catch {
@@ -303,11 +306,11 @@ extension RealNetwork {
                 for (command, namespace) in damages {
                     try node.run("/bin/sh", ["-ec", "PATH=/usr/sbin:/usr/bin:/bin; \(command)"], in: namespace)
                     let care = try await networking.tend()
-                    #expect(care.restored.count == 1, "\(command): \(care)")
+                    expectEqual(care.restored.count, 1, "\(command): \(care)")
                     // The kernel takes up to a second to tell that a link is up when many come and go.
                     try await eventually("traffic goes on after `\(command)`") { try await traffic.failures == [] }
-                    #expect(try open.exchange("still there").server == "a", "\(command)")
-                    #expect(try await networking.tend() == NetworkCare(), "\(command)")
+                    try expectEqual(open.exchange("still there").server, "a", "\(command)")
+                    try await expectEqual(networking.tend(), NetworkCare(), "\(command)")
                 }
                 // What others do to their own tables is no damage, also after ours has changed.
                 let second = BalancedService(vip: node.vip(3), endpoints: [a.address, traffic.b.address], ports: [])
@@ -316,20 +319,20 @@ extension RealNetwork {
                 _ = try await networking.program(BalancingTable(index: 2, services: [first, second]))
                 _ = try await networking.program(BalancingTable(index: 3, services: [first]))
                 try node.run("/usr/sbin/nft", ["add table inet other"])
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
 
                 try node.ip("link del hmb")
                 let care = try await networking.tend()
-                #expect(care.restored == ["interface hmb of task b"], "\(care)")
-                #expect(try await traffic.failures == [])
+                expectEqual(care.restored, ["interface hmb of task b"], "\(care)")
+                try await expectEqual(traffic.failures, [])
 
                 // The uplink is not ours to set.
                 try node.run("/bin/sh", ["-ec", "echo 0 >/proc/sys/net/ipv4/conf/up0/forwarding"])
                 let named: NetworkCare = try await networking.tend()
                 #expect(named.restored.isEmpty && named.obstacles.count == 1, "\(named)")
-                #expect(named.obstacles.first?.hint == "sysctl -w net/ipv4/conf/up0/forwarding=1")
+                expectEqual(named.obstacles.first?.hint, "sysctl -w net/ipv4/conf/up0/forwarding=1")
                 try node.run("/bin/sh", ["-ec", "echo 1 >/proc/sys/net/ipv4/conf/up0/forwarding"])
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
 
                 // A route into a range that comes later is named, and holds up no repair.
                 let rival: String = "\(node.vip(200))/32"
@@ -340,7 +343,7 @@ extension RealNetwork {
                 let said: String = beside.obstacles.first?.message ?? ""
                 #expect(said.contains("overlaps the route \(rival)"), "\(said)")
                 try node.ip("route del \(rival)")
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
             }
         }
 
@@ -353,7 +356,7 @@ extension RealNetwork {
                 let start = clock.now
                 for _ in 0..<count { all.insert(try await networking.tend()) }
                 let time = clock.now - start
-                #expect(all == [NetworkCare()])
+                expectEqual(all, [NetworkCare()])
                 print("a look at an unchanged network takes \(time / count)")
                 #expect(Host.isBusy || time / count < .milliseconds(2), "\(time / count)")
             }
@@ -369,19 +372,20 @@ extension RealNetwork {
                 let traffic = try await Traffic(node, networking)
                 let firewall = node.hostFirewall
                 try await firewall.run("ufw", "--force", "enable")
-                #expect(
-                    try await traffic.failures == [
+                try await expectEqual(
+                    traffic.failures,
+                    [
                         "names over UDP", "names over TCP", "containers", "VIP", "out", "published",
                     ])
                 let care = try await networking.tend()
                 #expect(care.opened.count == 1 && care.obstacles == [], "\(care)")
                 #expect(try await traffic.failures == [] && !traffic.isOpen)
-                #expect(try await networking.tend() == NetworkCare())
+                try await expectEqual(networking.tend(), NetworkCare())
                 try await firewall.run("ufw", "reload")
-                #expect(try await traffic.failures == [])
+                try await expectEqual(traffic.failures, [])
                 // Nothing published, nothing open.
                 _ = try await networking.program(BalancingTable(index: 2, services: []))
-                #expect(try await networking.tend().opened.count == 1)
+                try await expectEqual(networking.tend().opened.count, 1)
                 #expect(!traffic.isOpen)
                 // Ports come and go with deploys, which is no fight.
                 let port = PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -29,7 +30,7 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
     func `encapsulation takes 50 bytes of the underlay's MTU`(underlay: Int, expected: Int) throws {
         let end = try #require(node.overlay)
         let device = try OverlayDevice(end, subnet: node.subnet, underlay: link(2, "up0", mtu: underlay))
-        #expect(device.mtu == expected)
+        expectEqual(device.mtu, expected)
     }
 
     @Test func `an underlay that leaves too little is refused by name`() throws {
@@ -37,13 +38,13 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
         let error = #expect(throws: NetworkError.self) {
             try OverlayDevice(end, subnet: node.subnet, underlay: link(2, "up0", mtu: 625))
         }
-        #expect(error?.code == .invalid)
-        #expect(error?.message.contains("up0") == true)
-        #expect(error?.hint?.contains("626") == true)
+        expectEqual(error?.code, .invalid)
+        expectEqual(error?.message.contains("up0"), true)
+        expectEqual(error?.hint?.contains("626"), true)
     }
 
     @Test func `its hardware address is made of the subnet, and no container's or gateway's`() {
-        #expect("\(HardwareAddress.overlay(node.subnet))" == "02:68:0a:d2:01:00")
+        expectEqual("\(HardwareAddress.overlay(node.subnet))", "02:68:0a:d2:01:00")
         let containers = Set((1..<255).map { HardwareAddress.container(node.subnet[$0]) })
         #expect(!containers.contains(.overlay(node.subnet)))
         #expect(HardwareAddress.overlay(node.subnet) != .gateway)
@@ -61,8 +62,8 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
         func find(_ text: String) throws(NetworkError) -> Link {
             try OverlayDevice.underlay(address(text), links: links, addresses: addresses)
         }
-        #expect(try find("192.0.2.1").name == "b")
-        #expect(try find("10.0.0.1").name == "a")
+        try expectEqual(find("192.0.2.1").name, "b")
+        try expectEqual(find("10.0.0.1").name, "a")
         #expect(#expect(throws: NetworkError.self) { try find("192.0.2.9") }?.code == .invalid)
         #expect(#expect(throws: NetworkError.self) { try find("192.0.2.8") }?.code == .notFound)
     }
@@ -77,19 +78,19 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
             change(&link)
             return device.step(from: link)
         }
-        #expect(device.step(from: nil) == .add)
-        #expect(device.step(from: right) == .keep)
-        #expect(step { $0.mtu = 1400 } == .correct)
-        #expect(step { $0.isUp = false } == .correct)
-        #expect(step { $0.hardware = .gateway } == .replace)
-        #expect(step { $0.tunnel = nil } == .replace)
-        #expect(step { $0.tunnel?.identifier = 5 } == .replace)
-        #expect(step { $0.tunnel?.port = 8472 } == .replace)
-        #expect(step { $0.tunnel?.local = address("192.0.2.7") } == .replace)
-        #expect(step { $0.tunnel?.local = nil } == .replace)
-        #expect(step { $0.tunnel?.underlay = 3 } == .replace)
-        #expect(step { $0.tunnel?.isLearning = true } == .replace)
-        #expect(step { $0.tunnel?.isSpecial = true } == .replace)
+        expectEqual(device.step(from: nil), .add)
+        expectEqual(device.step(from: right), .keep)
+        expectEqual(step { $0.mtu = 1400 }, .correct)
+        expectEqual(step { $0.isUp = false }, .correct)
+        expectEqual(step { $0.hardware = .gateway }, .replace)
+        expectEqual(step { $0.tunnel = nil }, .replace)
+        expectEqual(step { $0.tunnel?.identifier = 5 }, .replace)
+        expectEqual(step { $0.tunnel?.port = 8472 }, .replace)
+        expectEqual(step { $0.tunnel?.local = address("192.0.2.7") }, .replace)
+        expectEqual(step { $0.tunnel?.local = nil }, .replace)
+        expectEqual(step { $0.tunnel?.underlay = 3 }, .replace)
+        expectEqual(step { $0.tunnel?.isLearning = true }, .replace)
+        expectEqual(step { $0.tunnel?.isSpecial = true }, .replace)
     }
 
     @Test func `only another device with the same network and port is in the way`() throws {
@@ -102,11 +103,11 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
             link(2, "up0"), link(3, "flannel.1", tunnel: otherPort), link(4, "vx1", tunnel: otherNetwork),
             link(5, OverlayDevice.name, tunnel: tunnel),
         ]
-        #expect(OverlayDevice.conflict(tunnel, links: harmless) == nil)
+        expectEqual(OverlayDevice.conflict(tunnel, links: harmless), nil)
         let error = OverlayDevice.conflict(tunnel, links: harmless + [link(6, "theirs", tunnel: tunnel)])
-        #expect(error?.code == .alreadyExists)
-        #expect(error?.message.contains("theirs") == true)
-        #expect(error?.hint?.contains("theirs") == true)
+        expectEqual(error?.code, .alreadyExists)
+        expectEqual(error?.message.contains("theirs"), true)
+        expectEqual(error?.hint?.contains("theirs"), true)
     }
 }
 
@@ -114,11 +115,12 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
     @Test func `each node costs one entry of each kind`() {
         let plan = OverlayPlan(node, device: 9, [remote("b", "192.0.2.2", "10.210.2.0/24")])
         let hardware = HardwareAddress(bytes: [0x02, 0x68, 10, 210, 2, 0])
-        #expect(plan.refused == [])
-        #expect(plan.entries.forwardings == [hardware: .to(address("192.0.2.2"))])
-        #expect(plan.entries.neighbours == [address("10.210.2.0"): hardware])
-        #expect(
-            plan.entries.routes == [
+        expectEqual(plan.refused, [])
+        expectEqual(plan.entries.forwardings, [hardware: .to(address("192.0.2.2"))])
+        expectEqual(plan.entries.neighbours, [address("10.210.2.0"): hardware])
+        expectEqual(
+            plan.entries.routes,
+            [
                 Route(
                     destination: subnet("10.210.2.0/24"), target: .onLink(address("10.210.2.0"), link: 9),
                     source: address("10.210.1.1"))
@@ -141,16 +143,16 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
     ) {
         let good = remote("a", "192.0.2.3", "10.210.3.0/24")
         let plan = OverlayPlan(node, device: 9, [remote("bad", at, containers), good])
-        #expect(plan.refused.map(\.node) == ["bad"])
-        #expect(plan.refused.first?.reason.message.contains("bad") == true)
-        #expect(plan.refused.first?.reason.message.contains(named) == true, "\(plan.refused)")
+        expectEqual(plan.refused.map(\.node), ["bad"])
+        expectEqual(plan.refused.first?.reason.message.contains("bad"), true)
+        expectEqual(plan.refused.first?.reason.message.contains(named), true, "\(plan.refused)")
         #expect(plan.refused.first?.reason.hint != nil)
-        #expect(plan.entries == OverlayPlan(node, device: 9, [good]).entries)
+        expectEqual(plan.entries, OverlayPlan(node, device: 9, [good]).entries)
     }
 
     @Test func `a node given twice counts once`() {
         let b = remote("b", "192.0.2.2", "10.210.2.0/24")
-        #expect(OverlayPlan(node, device: 9, [b, b]) == OverlayPlan(node, device: 9, [b]))
+        expectEqual(OverlayPlan(node, device: 9, [b, b]), OverlayPlan(node, device: 9, [b]))
     }
 
     @Test(arguments: UInt64(1)...20)
@@ -165,9 +167,11 @@ private func link(_ index: Int32, _ name: String, mtu: Int = 1500, tunnel: Tunne
                     prefix: Int.random(in: 20...26, using: &random)))
         }
         let plan = OverlayPlan(node, device: 9, nodes)
-        for _ in 0..<5 { #expect(OverlayPlan(node, device: 9, nodes.shuffled(using: &random)) == plan, "seed \(seed)") }
+        for _ in 0..<5 {
+            expectEqual(OverlayPlan(node, device: 9, nodes.shuffled(using: &random)), plan, "seed \(seed)")
+        }
         // Everybody is either connected or told why not, and no two subnets meet.
-        #expect(plan.refused.count + plan.entries.routes.count == nodes.count, "seed \(seed)")
+        expectEqual(plan.refused.count + plan.entries.routes.count, nodes.count, "seed \(seed)")
         let taken = plan.entries.routes.map(\.destination) + [node.subnet]
         for (index, one) in taken.enumerated() {
             #expect(!taken[(index + 1)...].contains { $0.overlaps(one) }, "seed \(seed): \(one)")
@@ -253,10 +257,10 @@ private struct Kernel {
             #expect(kernel.entries.routes.isSuperset(of: kept), "seed \(seed): \(step) took away a right route")
             guard case .setRoute(let route) = step, case .onLink(let gateway, _) = route.target else { continue }
             let hardware = try #require(kernel.entries.neighbours[gateway])
-            #expect(kernel.entries.forwardings[hardware] == wanted.forwardings[hardware], "seed \(seed): \(step)")
+            expectEqual(kernel.entries.forwardings[hardware], wanted.forwardings[hardware], "seed \(seed): \(step)")
         }
-        #expect(kernel.entries == wanted, "seed \(seed)")
-        #expect(kernel.entries.steps(to: wanted) == [], "seed \(seed)")
+        expectEqual(kernel.entries, wanted, "seed \(seed)")
+        expectEqual(kernel.entries.steps(to: wanted), [], "seed \(seed)")
     }
 
     @Test(arguments: UInt64(1)...50)
@@ -298,8 +302,8 @@ private struct Kernel {
     func `answers decide the finding`(answers: OverlayDiagnosis.Answers, finding: OverlayDiagnosis.Finding) {
         let b = remote("b", "192.0.2.2", "10.210.2.0/24")
         let found = OverlayDiagnosis(b, answers, isWired: true, others: [b], Self.conditions)
-        #expect(found.finding == finding)
-        #expect((found.reason == nil) == (finding == .healthy))
+        expectEqual(found.finding, finding)
+        expectEqual((found.reason == nil), (finding == .healthy))
         #expect(found.reason?.message.contains("node `b`") != false)
     }
 
@@ -309,19 +313,19 @@ private struct Kernel {
         func finding(_ remote: RemoteNode, wired: Bool = true, _ others: RemoteNode...) -> OverlayDiagnosis.Finding {
             OverlayDiagnosis(remote, all, isWired: wired, others: others + [remote], Self.conditions).finding
         }
-        #expect(finding(b, remote("c", "192.0.2.3", "10.210.3.0/24")) == .healthy)
-        #expect(finding(b, wired: false) == .missingRoute)
-        #expect(finding(b, remote("c", "192.0.2.2", "10.210.3.0/24")) == .duplicateAddress)
-        #expect(finding(b, remote("c", "192.0.2.3", "10.210.2.0/25")) == .duplicateAddress)
-        #expect(finding(remote("b", "192.0.2.1", "10.210.2.0/24")) == .duplicateAddress)
+        expectEqual(finding(b, remote("c", "192.0.2.3", "10.210.3.0/24")), .healthy)
+        expectEqual(finding(b, wired: false), .missingRoute)
+        expectEqual(finding(b, remote("c", "192.0.2.2", "10.210.3.0/24")), .duplicateAddress)
+        expectEqual(finding(b, remote("c", "192.0.2.3", "10.210.2.0/25")), .duplicateAddress)
+        expectEqual(finding(remote("b", "192.0.2.1", "10.210.2.0/24")), .duplicateAddress)
     }
 
     @Test func `requests carry a right checksum`() {
         for count in [8, 9, 64, 1430] {
             let bytes = EchoPacket.request(identifier: 0x1234, sequence: 4, bytes: count)
-            #expect(bytes.count == count)
+            expectEqual(bytes.count, count)
             // With the checksum in place the sum is all ones (RFC 1071).
-            #expect(EchoPacket.checksum(bytes) == 0)
+            expectEqual(EchoPacket.checksum(bytes), 0)
         }
     }
 
@@ -330,21 +334,21 @@ private struct Kernel {
             [0x45, 0, 0, 0, 0, 0, 0, 0, 64, number, 0, 0] + from + to
         }
         let reply = header(1, from: [10, 210, 2, 1], to: [10, 210, 1, 1]) + [0, 0, 9, 9, 0x12, 0x34, 0, 4]
-        #expect(
-            EchoPacket(reply[...]) == .reply(from: address("10.210.2.1"), identifier: 0x1234, sequence: 4))
+        expectEqual(
+            EchoPacket(reply[...]), .reply(from: address("10.210.2.1"), identifier: 0x1234, sequence: 4))
         let refused =
             header(1, from: [10, 210, 2, 1], to: [10, 210, 1, 1]) + [3, 3, 9, 9, 0, 0, 0, 0]
             + header(17, from: [10, 210, 1, 1], to: [10, 210, 2, 1]) + [0x80, 0, 0, 1, 0, 8, 0, 0]
-        #expect(EchoPacket(refused[...]) == .refusal(by: address("10.210.2.1"), port: 1))
+        expectEqual(EchoPacket(refused[...]), .refusal(by: address("10.210.2.1"), port: 1))
         for whole in [reply, refused] {
-            for count in 0..<whole.count { #expect(EchoPacket(whole[..<count]) == nil, "\(count) bytes") }
+            for count in 0..<whole.count { expectEqual(EchoPacket(whole[..<count]), nil, "\(count) bytes") }
         }
         var random = SeededRandom(seed: 1)
         for _ in 0..<2000 {
             let noise = (0..<Int.random(in: 0...80, using: &random)).map { _ in
                 UInt8.random(in: 0...255, using: &random)
             }
-            if let packet = EchoPacket(noise[...]) { #expect(noise[9] == 1, "\(packet)") }
+            if let packet = EchoPacket(noise[...]) { expectEqual(noise[9], 1, "\(packet)") }
         }
     }
 }

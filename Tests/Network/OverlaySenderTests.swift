@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -42,7 +43,7 @@ private struct Scene {
         try node.ip("link del v0", in: namespace)
         try send("node", from: cluster.nodes[1].inside)
         guard try listener.receive() == "first" else { return false }
-        #expect(try listener.receive() == "node")
+        try expectEqual(listener.receive(), "node")
         return true
     }
 
@@ -84,9 +85,9 @@ extension RealNetwork {
 
                 let subnet = IPv4Subnet(node.network.ranges.containers[9 << 8], prefix: 24)
                 let joined = RemoteNode(id: "n9", address: Scene.stranger, subnet: subnet)
-                #expect(try await node.networking.connect(cluster.others(0) + [joined]) == [])
+                try await expectEqual(node.networking.connect(cluster.others(0) + [joined]), [])
                 #expect(try scene.delivers())
-                #expect(try await node.networking.connect(cluster.others(0)) == [])
+                try await expectEqual(node.networking.connect(cluster.others(0)), [])
                 #expect(try !scene.delivers())
 
                 for damage in ["flush ruleset", "flush set inet hivemind overlay_port"] {
@@ -106,7 +107,7 @@ extension RealNetwork {
                     try scene.node.run("/usr/sbin/nft", [table])
                     let next = try scene.node.makeNetworking()
                     try await next.prepare(scene.node.network)
-                    #expect(try await next.program(.empty) == [])
+                    try await expectEqual(next.program(.empty), [])
                     #expect(try !scene.delivers(), "\(table)")
                 }
             }

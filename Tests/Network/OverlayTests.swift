@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Synchronization
@@ -25,14 +26,14 @@ extension RealNetwork {
                         let answer = try ask(kind, from: containers[from].namespace, containers[to].address, 80)
                         #expect(answer.server == "c\(to)" && answer.client == "\(containers[from].address)")
                         let node = cluster.nodes[from]
-                        #expect(
-                            try ask(kind, from: node.inside, containers[to].address, 80).client
-                                == "\(node.network.subnet[1])")
+                        try expectEqual(
+                            ask(kind, from: node.inside, containers[to].address, 80).client,
+                            "\(node.network.subnet[1])")
                     }
                 }
                 // Nothing of the encapsulated packets is tracked, so nothing of them can be translated.
                 for node in cluster.nodes {
-                    for index in 0..<3 { #expect(try node.flows(JoinedNodes.address(index)) == 0) }
+                    for index in 0..<3 { try expectEqual(node.flows(JoinedNodes.address(index)), 0) }
                 }
                 withExtendedLifetime(servers) {}
             }
@@ -53,9 +54,9 @@ extension RealNetwork {
                     sender.forbidFragments()
                     try sender.connect(b.address, 80)
                     try sender.send(bytes: whole)
-                    #expect(try listener.receiveCount() == whole)
+                    try expectEqual(listener.receiveCount(), whole)
                     let error = #expect(throws: NetworkError.self) { try sender.send(bytes: whole + 1) }
-                    #expect(error?.errno == EMSGSIZE)
+                    expectEqual(error?.errno, EMSGSIZE)
                 }
                 let stream = try Socket(.tcp, in: b.namespace)
                 try stream.bind(b.address, 80)
@@ -72,7 +73,7 @@ extension RealNetwork {
                     if count == 0 { break }
                     received += count
                 }
-                #expect(received == total)
+                expectEqual(received, total)
             }
         }
 
@@ -94,7 +95,7 @@ extension RealNetwork {
                 let vip = cluster.nodes[0].vip(2)
                 let service = BalancedService(vip: vip, endpoints: [a.address, b.address], ports: ports)
                 for node in cluster.nodes {
-                    #expect(try await node.networking.program(BalancingTable(index: 1, services: [service])) == [])
+                    try await expectEqual(node.networking.program(BalancingTable(index: 1, services: [service])), [])
                 }
                 // Somebody outside the cluster, on the switch.
                 try cluster.nodes[0].ip("addr add 192.0.2.254/24 dev br0", in: cluster.underlay)
@@ -112,9 +113,9 @@ extension RealNetwork {
                     for (namespace, address, port) in goals {
                         var found: Set<String> = []
                         for _ in 0..<4 { found.insert(try ask(kind, from: namespace, address, port).server) }
-                        #expect(found == ["a", "b"], "\(kind) \(address):\(port) from \(namespace)")
+                        expectEqual(found, ["a", "b"], "\(kind) \(address):\(port) from \(namespace)")
                     }
-                    #expect(try ask(kind, from: client.namespace, vip, 80).client == "\(client.address)")
+                    try expectEqual(ask(kind, from: client.namespace, vip, 80).client, "\(client.address)")
                 }
                 withExtendedLifetime(servers) {}
             }
@@ -132,7 +133,7 @@ extension RealNetwork {
                 let (first, second) = (cluster.nodes[0], cluster.nodes[1])
                 func program(_ node: TestNode, _ guards: NetworkGuards?) async throws {
                     let table = BalancingTable(index: 1, services: [service], guards: guards)
-                    #expect(try await node.networking.program(table) == [])
+                    try await expectEqual(node.networking.program(table), [])
                 }
                 let closed = [
                     NetworkGuards(guards: [NetworkGuard(number: 7, addresses: [b.address], callers: [])]),
@@ -142,20 +143,20 @@ extension RealNetwork {
                     // Where it begins, it is refused at once.
                     try await program(first, guards)
                     try await program(second, nil)
-                    #expect(try refusal(from: a.namespace, b.address, 80).errno == ECONNREFUSED)
+                    try expectEqual(refusal(from: a.namespace, b.address, 80).errno, ECONNREFUSED)
                     // Where it arrives, it is lost: the rules there may be behind.
                     try await program(first, nil)
                     try await program(second, guards)
-                    #expect(try refusal(.udp, from: a.namespace, b.address, 80).errno == EAGAIN)
-                    #expect(try ask(.udp, from: first.inside, b.address, 80).server == "b")
+                    try expectEqual(refusal(.udp, from: a.namespace, b.address, 80).errno, EAGAIN)
+                    try expectEqual(ask(.udp, from: first.inside, b.address, 80).server, "b")
                 }
                 // A client outside, let in by the node that it came to.
                 let all = NetworkGuard(
                     number: 7, addresses: [b.address], callers: [], clients: OutsideRange.everywhere)
                 for node in [first, second] { try await program(node, NetworkGuards(guards: [all])) }
                 try cluster.nodes[0].ip("addr add 192.0.2.254/24 dev br0", in: cluster.underlay)
-                #expect(try ask(.udp, from: cluster.underlay, JoinedNodes.address(0), 8080).server == "b")
-                #expect(try refusal(from: a.namespace, b.address, 80).errno == ECONNREFUSED)
+                try expectEqual(ask(.udp, from: cluster.underlay, JoinedNodes.address(0), 8080).server, "b")
+                try expectEqual(refusal(from: a.namespace, b.address, 80).errno, ECONNREFUSED)
                 withExtendedLifetime(servers) {}
             }
         }
@@ -166,14 +167,16 @@ extension RealNetwork {
                 let server = try EchoServer("b", in: b.namespace, 80)
                 let first = cluster.nodes[0]
                 let before = try OverlayInKernel.look(first)
-                #expect(before.forwardings.count == 2 && before.neighbours.count == 2 && before.routes.count == 2)
+                expectEqual(before.forwardings.count, 2)
+                expectEqual(before.neighbours.count, 2)
+                expectEqual(before.routes.count, 2)
 
-                #expect(try await first.networking.connect([cluster.others(0)[1]]) == [])
+                try await expectEqual(first.networking.connect([cluster.others(0)[1]]), [])
                 let without = try OverlayInKernel.look(first)
-                #expect(without.device == before.device)
-                #expect(without.routes.map(\.destination) == [cluster.nodes[2].network.subnet])
-                #expect(without.forwardings.compactMap(\.address) == [JoinedNodes.address(2)])
-                #expect(without.neighbours.compactMap(\.address) == [cluster.nodes[2].network.subnet.network])
+                expectEqual(without.device, before.device)
+                expectEqual(without.routes.map(\.destination), [cluster.nodes[2].network.subnet])
+                expectEqual(without.forwardings.compactMap(\.address), [JoinedNodes.address(2)])
+                expectEqual(without.neighbours.compactMap(\.address), [cluster.nodes[2].network.subnet.network])
                 #expect(throws: NetworkError.self) { try ask(from: a.namespace, b.address, 80) }
 
                 let moved = IPv4Address(value: 192 << 24 | 2 << 8 | 77)
@@ -182,14 +185,15 @@ extension RealNetwork {
                 var network = cluster.nodes[1].network
                 network.overlay = OverlayEnd(address: moved)
                 try await cluster.nodes[1].networking.prepare(network)
-                #expect(try await cluster.nodes[1].networking.connect(cluster.others(1)) == [])
+                try await expectEqual(cluster.nodes[1].networking.connect(cluster.others(1)), [])
                 var others = cluster.others(0)
                 others[0].address = moved
-                #expect(try await first.networking.connect(others) == [])
+                try await expectEqual(first.networking.connect(others), [])
                 let after = try OverlayInKernel.look(first)
-                #expect(Set(after.forwardings.compactMap(\.address)) == [moved, JoinedNodes.address(2)])
-                #expect(after.routes == before.routes && after.neighbours == before.neighbours)
-                #expect(try ask(from: a.namespace, b.address, 80).client == "\(a.address)")
+                expectEqual(Set(after.forwardings.compactMap(\.address)), [moved, JoinedNodes.address(2)])
+                expectEqual(after.routes, before.routes)
+                expectEqual(after.neighbours, before.neighbours)
+                try expectEqual(ask(from: a.namespace, b.address, 80).client, "\(a.address)")
                 withExtendedLifetime(server) {}
             }
         }
@@ -247,10 +251,10 @@ extension RealNetwork {
                             try node.ip(command)
                         }
                     }
-                    #expect(try await node.networking.connect(others) == [], "\(damage)")
-                    #expect(try OverlayInKernel.look(node).withoutIndex == before, "\(damage)")
-                    #expect(try node.routes().count == routes, "\(damage)")
-                    #expect(try ask(from: a.namespace, b.address, 80).client == "\(a.address)", "\(damage)")
+                    try await expectEqual(node.networking.connect(others), [], "\(damage)")
+                    try expectEqual(OverlayInKernel.look(node).withoutIndex, before, "\(damage)")
+                    try expectEqual(node.routes().count, routes, "\(damage)")
+                    try expectEqual(ask(from: a.namespace, b.address, 80).client, "\(a.address)", "\(damage)")
                 }
                 withExtendedLifetime(server) {}
             }
@@ -281,9 +285,10 @@ extension RealNetwork {
                     }
                 }
                 let before = try others()
-                #expect(before.2 == 1 && before.3 == 1)
-                #expect(try await node.networking.connect(cluster.others(0)) == [])
-                #expect(try await node.networking.connect([]) == [])
+                expectEqual(before.2, 1)
+                expectEqual(before.3, 1)
+                try await expectEqual(node.networking.connect(cluster.others(0)), [])
+                try await expectEqual(node.networking.connect([]), [])
                 #expect(try others() == before)
 
                 // In the way of the next list: nothing is changed, and the route is named.
@@ -292,9 +297,9 @@ extension RealNetwork {
                 let error = await #expect(throws: NetworkError.self) {
                     try await node.networking.connect(cluster.others(0))
                 }
-                #expect(error?.code == .overlap)
-                #expect(error?.message.contains("10.210.2.128/25") == true)
-                #expect(try OverlayInKernel.look(node) == untouched)
+                expectEqual(error?.code, .overlap)
+                expectEqual(error?.message.contains("10.210.2.128/25"), true)
+                try expectEqual(OverlayInKernel.look(node), untouched)
                 try node.ip("route del 10.210.2.128/25")
             }
         }
@@ -305,22 +310,22 @@ extension RealNetwork {
                 try node.ip("link del hm.vx")
                 try node.ip("link add theirs type vxlan id 4096 local 192.0.2.1 dev up0 dstport 4789")
                 let taken = await #expect(throws: NetworkError.self) { try await node.networking.connect([]) }
-                #expect(taken?.code == .alreadyExists)
-                #expect(taken?.message.contains("theirs") == true)
-                #expect(taken?.hint?.contains("ip link delete theirs") == true)
+                expectEqual(taken?.code, .alreadyExists)
+                expectEqual(taken?.message.contains("theirs"), true)
+                expectEqual(taken?.hint?.contains("ip link delete theirs"), true)
                 try node.ip("link del theirs")
 
                 do {
                     let socket = try Socket(.udp, in: node.inside)
                     try socket.bind(IPv4Address(value: 0), 4789)
                     let busy = await #expect(throws: NetworkError.self) { try await node.networking.connect([]) }
-                    #expect(busy?.code == .busy)
-                    #expect(busy?.message.contains("4789") == true)
-                    #expect(busy?.hint?.contains("ss -ulnp") == true)
+                    expectEqual(busy?.code, .busy)
+                    expectEqual(busy?.message.contains("4789"), true)
+                    expectEqual(busy?.hint?.contains("ss -ulnp"), true)
                     #expect(try !node.links().contains(OverlayDevice.name))
                     withExtendedLifetime(socket) {}
                 }
-                #expect(try await node.networking.connect([]) == [])
+                try await expectEqual(node.networking.connect([]), [])
                 #expect(try node.links().contains(OverlayDevice.name))
             }
         }
@@ -330,13 +335,13 @@ extension RealNetwork {
                 let node = cluster.nodes[0]
                 try node.ip("addr del 192.0.2.1/24 dev up0")
                 let error = await #expect(throws: NetworkError.self) { try await node.networking.prepare(node.network) }
-                #expect(error?.code == .notFound)
-                #expect(error?.message.contains("192.0.2.1") == true)
+                expectEqual(error?.code, .notFound)
+                expectEqual(error?.message.contains("192.0.2.1"), true)
                 let a = try await cluster.attach(0, "a", 5)
                 let server = try EchoServer("a", in: a.namespace, 80)
-                #expect(try ask(from: node.inside, a.address, 80).server == "a")
+                try expectEqual(ask(from: node.inside, a.address, 80).server, "a")
                 try node.ip("addr add 192.0.2.1/24 dev up0")
-                #expect(try await node.networking.connect([]) == [])
+                try await expectEqual(node.networking.connect([]), [])
                 withExtendedLifetime(server) {}
             }
         }
@@ -352,16 +357,16 @@ extension RealNetwork {
                 let clock = ContinuousClock()
                 let first = try await clock.measure { _ = try await node.networking.connect(nodes) }
                 let made = try OverlayInKernel.look(node)
-                #expect(Set(made.forwardings.compactMap(\.address)) == Set(nodes.map(\.address)))
-                #expect(Set(made.neighbours.compactMap(\.address)) == Set(nodes.map(\.subnet.network)))
-                #expect(Set(made.routes.map(\.destination)) == Set(nodes.map(\.subnet)))
+                expectEqual(Set(made.forwardings.compactMap(\.address)), Set(nodes.map(\.address)))
+                expectEqual(Set(made.neighbours.compactMap(\.address)), Set(nodes.map(\.subnet.network)))
+                expectEqual(Set(made.routes.map(\.destination)), Set(nodes.map(\.subnet)))
                 let again = try await clock.measure { _ = try await node.networking.connect(nodes) }
-                #expect(try OverlayInKernel.look(node) == made)
+                try expectEqual(OverlayInKernel.look(node), made)
                 print("overlay: 100 nodes connected in \(first), compared in \(again)")
-                #expect(try await node.networking.connect(Array(nodes[..<50])) == [])
+                try await expectEqual(node.networking.connect(Array(nodes[..<50])), [])
                 let half = try OverlayInKernel.look(node)
                 #expect((half.forwardings.count, half.neighbours.count, half.routes.count) == (50, 50, 50))
-                #expect(half.device == made.device)
+                expectEqual(half.device, made.device)
             }
         }
 
@@ -382,26 +387,26 @@ extension RealNetwork {
                     return [inside] + outside
                 }
                 let a = try await cluster.attach(0, "a", 5)
-                #expect(try mtus(a) == [8950, 8950, 8950])
+                try expectEqual(mtus(a), [8950, 8950, 8950])
                 try node.ip("link set up0 mtu 1400")
-                #expect(try await node.networking.connect([]) == [])
-                #expect(try mtus(a) == [1350, 1350, 1350])
+                try await expectEqual(node.networking.connect([]), [])
+                try expectEqual(mtus(a), [1350, 1350, 1350])
                 try node.ip("link set up0 mtu 1500")
                 try await node.networking.prepare(node.network)
-                #expect(try mtus(a) == [1450, 1450, 1450])
+                try expectEqual(mtus(a), [1450, 1450, 1450])
 
                 var alone = node.network
                 alone.overlay = nil
                 try await node.networking.prepare(alone)
                 let b = try await cluster.attach(0, "b", 6)
-                #expect(try mtus(b) == [1500, 1500, nil])
+                try expectEqual(mtus(b), [1500, 1500, nil])
                 try await node.networking.prepare(node.network)
-                #expect(try mtus(b) == [1450, 1450, 1450])
+                try expectEqual(mtus(b), [1450, 1450, 1450])
                 // Attached before, completed after: as after a crash.
                 try node.ip("link set eth0 mtu 1500", in: b.namespace)
                 try node.ip("link set hmb mtu 1500")
                 _ = try await cluster.attach(0, "b", 6)
-                #expect(try mtus(b) == [1450, 1450, 1450])
+                try expectEqual(mtus(b), [1450, 1450, 1450])
             }
         }
 
@@ -413,7 +418,7 @@ extension RealNetwork {
                 let before = try OverlayInKernel.look(node)
                 let open = try Socket(.tcp, in: a.namespace)
                 try open.connect(b.address, 80)
-                #expect(try open.exchange("1").server == "b")
+                try expectEqual(open.exchange("1").server, "b")
                 let tally = Tally()
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask {
@@ -429,14 +434,14 @@ extension RealNetwork {
                     for _ in 0..<5 {
                         let next = try node.makeNetworking()
                         try await next.prepare(node.network)
-                        #expect(try OverlayInKernel.look(node) == before)
-                        #expect(try await next.connect(cluster.others(0)) == [])
-                        #expect(try OverlayInKernel.look(node) == before)
+                        try expectEqual(OverlayInKernel.look(node), before)
+                        try await expectEqual(next.connect(cluster.others(0)), [])
+                        try expectEqual(OverlayInKernel.look(node), before)
                     }
                     try await eventually { tally.counts.withLock { $0.tries } > 50 }
                 }
-                #expect(tally.counts.withLock { $0.failures } == [])
-                #expect(try open.exchange("2").server == "b")
+                expectEqual(tally.counts.withLock { $0.failures }, [])
+                try expectEqual(open.exchange("2").server, "b")
                 withExtendedLifetime(server) {}
             }
         }
@@ -449,15 +454,15 @@ extension RealNetwork {
                 try await node.networking.prepare(alone)
                 #expect(try !node.links().contains(OverlayDevice.name))
                 #expect(try !node.routes().contains { $0.destination == cluster.nodes[1].network.subnet })
-                #expect(try await node.networking.connect([]) == [])
+                try await expectEqual(node.networking.connect([]), [])
                 let error = await #expect(throws: NetworkError.self) {
                     try await node.networking.connect(cluster.others(0))
                 }
-                #expect(error?.code == .invalid)
+                expectEqual(error?.code, .invalid)
 
                 let other = cluster.nodes[1]
                 try await other.networking.tearDown()
-                #expect(try other.links() == ["lo", "up0"])
+                try expectEqual(other.links(), ["lo", "up0"])
                 #expect(try !other.routes().contains(where: \.isOurs))
             }
         }
@@ -467,41 +472,41 @@ extension RealNetwork {
                 let networking = cluster.nodes[0].networking
                 func diagnose() async throws -> [OverlayDiagnosis.Finding] {
                     let found = try await networking.diagnose(cluster.others(0), within: .milliseconds(600))
-                    #expect(found.map(\.node) == ["n2", "n3"])
-                    for one in found { #expect((one.reason == nil) == (one.finding == .healthy), "\(one)") }
+                    expectEqual(found.map(\.node), ["n2", "n3"])
+                    for one in found { expectEqual((one.reason == nil), (one.finding == .healthy), "\(one)") }
                     return found.map(\.finding)
                 }
                 func nft(_ rule: String, on index: Int) throws {
                     try cluster.nodes[index].run("/usr/sbin/nft", [rule])
                 }
-                #expect(try await diagnose() == [.healthy, .healthy])
+                try await expectEqual(diagnose(), [.healthy, .healthy])
 
                 let chain = "add table inet wall; add chain inet wall in { type filter hook input priority 0; }; "
                 try nft(chain + "add rule inet wall in udp dport 4789 drop", on: 1)
-                #expect(try await diagnose() == [.blockedUDP, .healthy])
+                try await expectEqual(diagnose(), [.blockedUDP, .healthy])
                 try nft("delete table inet wall", on: 1)
 
                 // As a device would that writes wrong checksums: echo passes, and datagrams that have none.
                 try nft(chain + "add rule inet wall in iifname hm.vx udp checksum != 0 drop", on: 2)
-                #expect(try await diagnose() == [.healthy, .brokenOffload])
+                try await expectEqual(diagnose(), [.healthy, .brokenOffload])
                 try nft("delete table inet wall", on: 2)
 
                 // As a firewall there that answers no datagram for the node itself.
                 try nft(chain + "add rule inet wall in iifname hm.vx meta l4proto udp drop", on: 2)
-                #expect(try await diagnose() == [.healthy, .healthy])
+                try await expectEqual(diagnose(), [.healthy, .healthy])
                 try nft("delete table inet wall", on: 2)
 
                 try cluster.nodes[0].ip("link set p1 mtu 1400", in: cluster.underlay)
-                #expect(try await diagnose() == [.wrongMTU, .healthy])
+                try await expectEqual(diagnose(), [.wrongMTU, .healthy])
                 try cluster.nodes[0].ip("link set p1 mtu 1500", in: cluster.underlay)
 
                 try cluster.nodes[0].ip("link set p2 down", in: cluster.underlay)
-                #expect(try await diagnose() == [.healthy, .unreachable])
+                try await expectEqual(diagnose(), [.healthy, .unreachable])
                 try cluster.nodes[0].ip("link set p2 up", in: cluster.underlay)
 
                 try cluster.nodes[0].ip("route del 10.210.3.0/24")
-                #expect(try await diagnose() == [.healthy, .missingRoute])
-                #expect(try await networking.connect(cluster.others(0)) == [])
+                try await expectEqual(diagnose(), [.healthy, .missingRoute])
+                try await expectEqual(networking.connect(cluster.others(0)), [])
                 try await eventually { try await diagnose() == [.healthy, .healthy] }
             }
         }
@@ -518,27 +523,27 @@ extension RealNetwork {
                         [peer], from: OverlayEnd(address: own), nonce: nonce, within: .milliseconds(700))
                     return [here[peer] ?? [], try await there[own] ?? []]
                 }
-                #expect(try await knock() == [.all, .all])
-                #expect(try await knock([UInt8](repeating: 8, count: 16)) == [[], []], "somebody else's")
+                try await expectEqual(knock(), [.all, .all])
+                try await expectEqual(knock([UInt8](repeating: 8, count: 16)), [[], []], "somebody else's")
                 try cluster.nodes[1].run(
                     "/usr/sbin/nft",
                     [
                         "add table inet wall; add chain inet wall in { type filter hook input priority 0; }; "
                             + "add rule inet wall in udp dport 4789 drop"
                     ])
-                #expect(try await knock() == [.all, []])
+                try await expectEqual(knock(), [.all, []])
                 try cluster.nodes[1].run("/usr/sbin/nft", ["delete table inet wall"])
                 try cluster.nodes[0].ip("link set p1 mtu 1400", in: cluster.underlay)
-                #expect(try await knock() == [.small, .small])
+                try await expectEqual(knock(), [.small, .small])
             }
         }
 
         @Test func `a range that is free is told from one that is not`() async throws {
             try await JoinedNodes.with(1) { cluster in
                 let node = cluster.nodes[0]
-                #expect(try await node.networking.conflicts(.standard) == [])
+                try await expectEqual(node.networking.conflicts(.standard), [])
                 try node.ip("route add 10.211.3.0/24 dev up0")
-                #expect(try await node.networking.conflicts(.standard).count == 1)
+                try await expectEqual(node.networking.conflicts(.standard).count, 1)
             }
         }
 
@@ -547,8 +552,8 @@ extension RealNetwork {
                 let node = cluster.nodes[0]
                 let before = try node.links()
                 let obstacle = try await node.networking.encryptionObstacle()
-                #expect(try node.links() == before)
-                #expect(try await node.networking.encryptionObstacle() == obstacle)
+                try expectEqual(node.links(), before)
+                try await expectEqual(node.networking.encryptionObstacle(), obstacle)
             }
         }
 
@@ -562,13 +567,13 @@ extension RealNetwork {
                     try EchoServer("plain", .udp, in: cluster.underlay, 4790),
                     try EchoServer("overlay", .udp, in: cluster.underlay, 4789),
                 ]
-                #expect(try ask(.udp, from: a.namespace, outside, 4790).server == "plain")
-                #expect(try refusal(.udp, from: a.namespace, outside, 4789).errno == EAGAIN)
+                try expectEqual(ask(.udp, from: a.namespace, outside, 4790).server, "plain")
+                try expectEqual(refusal(.udp, from: a.namespace, outside, 4789).errno, EAGAIN)
                 // Its datagrams to containers are its own business.
                 let b = try await cluster.attach(1, "b", 6)
                 try waitForWay(from: a.namespace, to: b.address)
                 let inner = try EchoServer("b", .udp, in: b.namespace, 4789)
-                #expect(try ask(.udp, from: a.namespace, b.address, 4789).server == "b")
+                try expectEqual(ask(.udp, from: a.namespace, b.address, 4789).server, "b")
                 withExtendedLifetime((servers, inner)) {}
             }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -25,12 +26,12 @@ import Testing
         var both = first
         both.chains.merge(second.chains) { $1 }
         let needed = NeededTraffic.all(Self.situation)
-        #expect(Blockade.all(first, needed) == [])
-        #expect(Blockade.all(both, needed).map(\.culprit.chain.table) == ["ip mangle"])
+        expectEqual(Blockade.all(first, needed), [])
+        expectEqual(Blockade.all(both, needed).map(\.culprit.chain.table), ["ip mangle"])
     }
 
     @Test func `chains are followed, and come back`() {
-        #expect(
+        expectEqual(
             stopped(
                 """
                 :FORWARD ACCEPT [0:0]
@@ -41,19 +42,20 @@ import Testing
                 -A ours -i hm+ -g deep
                 -A ours -j DROP
                 -A deep -o hm+ -j ACCEPT
-                """) == [
-                    "-A FORWARD -o eth0 -j REJECT --reject-with icmp-port-unreachable: outbound traffic from containers",
-                    "-A ours -j DROP: published port 8080/tcp",
-                ])
+                """),
+            [
+                "-A FORWARD -o eth0 -j REJECT --reject-with icmp-port-unreachable: outbound traffic from containers",
+                "-A ours -j DROP: published port 8080/tcp",
+            ])
     }
 
     @Test func `what is not understood is not taken for a drop, and makes later ones doubtful`() {
-        #expect(stopped(":FORWARD ACCEPT [0:0]\n-A FORWARD -m set --match-set bad src -j DROP") == [])
-        #expect(stopped(":FORWARD DROP [0:0]\n-A FORWARD -m set --match-set good src -j ACCEPT") == [])
+        expectEqual(stopped(":FORWARD ACCEPT [0:0]\n-A FORWARD -m set --match-set bad src -j DROP"), [])
+        expectEqual(stopped(":FORWARD DROP [0:0]\n-A FORWARD -m set --match-set good src -j ACCEPT"), [])
     }
 
     @Test func `chains that call one another without end are given up`() {
-        #expect(stopped(":FORWARD ACCEPT [0:0]\n:a - [0:0]\n-A FORWARD -j a\n-A a -j a\n-A a -j a\n-A a -j a") == [])
+        expectEqual(stopped(":FORWARD ACCEPT [0:0]\n:a - [0:0]\n-A FORWARD -j a\n-A a -j a\n-A a -j a\n-A a -j a"), [])
     }
 
     @Test(arguments: ["", "{", "{}", "[1,", #"{"nftables": [{"rule": {}}]}"#, String(repeating: "[", count: 10_000)])
@@ -62,15 +64,15 @@ import Testing
     }
 
     @Test func `other nodes are let in one by one`() {
-        #expect(
-            stopped(":INPUT DROP [0:0]\n-A INPUT -i hm+ -j ACCEPT") == ["policy: traffic from the node at 192.0.2.2"])
+        expectEqual(
+            stopped(":INPUT DROP [0:0]\n-A INPUT -i hm+ -j ACCEPT"), ["policy: traffic from the node at 192.0.2.2"])
         let rules = UfwRules.wanted(Self.situation)
         #expect(rules.contains("allow from 192.0.2.2 to any port 4789 proto udp comment 'hivemind'"))
         let shown =
             (["Added user rules:"] + (rules + ["allow 22/tcp", "deny 1 comment 'hivemind old'"]).map { "ufw \($0)" })
             .joined(separator: "\n")
-        #expect(UfwRules.steps(shown: shown, rules) == [["delete", "deny", "1", "comment", "hivemind old"]])
-        #expect(UfwRules.steps(shown: shown, []).count == rules.count + 1)
+        expectEqual(UfwRules.steps(shown: shown, rules), [["delete", "deny", "1", "comment", "hivemind old"]])
+        expectEqual(UfwRules.steps(shown: shown, []).count, rules.count + 1)
     }
 
     @Test func `ports published by IPv6 are opened as those of the node itself`() {
@@ -87,7 +89,7 @@ import Testing
     func `our links get a zone from firewalld 2 on`(chain: String, isNeeded: Bool) {
         var filter = PacketFilter()
         filter.chains[PacketFilter.ChainKey(table: "inet firewalld", name: chain)] = PacketFilter.Chain()
-        #expect(FirewalldRules.needsZone(filter) == isNeeded)
+        expectEqual(FirewalldRules.needsZone(filter), isNeeded)
     }
 
     @Test func `a reload of firewalld is only safe when it forgets nothing`() {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -72,7 +73,8 @@ import Testing
         let (whole, plain) = (
             configuration.text.split(separator: "\n"), configuration.textWithoutCertificates.split(separator: "\n")
         )
-        #expect(whole.count == plain.count && zip(whole, plain).count { $0 != $1 } == 1)
+        expectEqual(whole.count, plain.count)
+        expectEqual(zip(whole, plain).count { $0 != $1 }, 1)
         #expect(!plain.contains { $0.contains("certificates.list") })
     }
 
@@ -87,11 +89,11 @@ import Testing
     }
 
     @Test func `paths are looked up decoded, and none breaks a line of the map`() throws {
-        #expect(ProxyPath.key("/%7Ev/caf%c3%A9") == Array("/~v/café".utf8))
+        expectEqual(ProxyPath.key("/%7Ev/caf%c3%A9"), Array("/~v/café".utf8))
         let odd: [UInt8] = [0xFF, 0xFD, 0xFD, 0xFE, 0x5E]
-        #expect(ProxyPath.key("%20%0A%00%3f%") == odd)
+        expectEqual(ProxyPath.key("%20%0A%00%3f%"), odd)
         let all: [String] = ["a.example", "a.example/%7Ev", "a.example/~v#x"]
-        #expect(try Self.choices(all, for: "a.example/~v") == ["a.example/~v#x", "a.example/%7Ev"])
+        try expectEqual(Self.choices(all, for: "a.example/~v"), ["a.example/~v#x", "a.example/%7Ev"])
     }
 
     @Test func `sticky routes of one domain have cookies of their own`() throws {
@@ -103,7 +105,7 @@ import Testing
             targets.append(WebTarget(address: try WebAddress(name), spec: spec, servers: servers, port: 80))
         }
         let lines = Self.configuration(targets).text.split(separator: "\n").filter { $0.hasPrefix("    cookie ") }
-        #expect(Set(lines).count == 3)
+        expectEqual(Set(lines).count, 3)
     }
 
     @Test func `many ranges of clients are on lines that are short enough`() throws {
@@ -119,7 +121,7 @@ import Testing
             #expect(words.count < 64, "the program takes no more")
             listed += words.dropFirst(3)
         }
-        #expect(listed == ranges.map(\.description))
+        expectEqual(listed, ranges.map(\.description))
         #expect(lines.contains("    http-request deny deny_status 403 unless allowed"))
     }
 
@@ -134,7 +136,7 @@ import Testing
             text.contains("retries 60") && text.contains("track-sc2 str(\(ProxyConfiguration.backend(target.address)))")
         )
         let lines = text.split(separator: "\n").filter { $0.contains("retry-on") }
-        #expect(lines.last == "    retry-on conn-failure", "a request that ends the app is not sent sixty times")
+        expectEqual(lines.last, "    retry-on conn-failure", "a request that ends the app is not sent sixty times")
         #expect(text.contains("http-error status 503") && text.contains("hdr Retry-After 10"))
         target.servers.append(IPv4Address(value: 2))
         let several = Self.configuration([target]).text
@@ -148,20 +150,20 @@ import Testing
         (target.maySleep, target.isOnNodes) = (true, true)
         let text = Self.configuration([target]).text
         #expect(text.contains("    server s1 127.0.0.1:1\n") && text.contains("    option redispatch 1\n"))
-        #expect(ProxyConfiguration.leading(to: target) == nil)
+        expectEqual(ProxyConfiguration.leading(to: target), nil)
         target.servers = [TestNode.nodeAddress]
         #expect(Self.configuration([target]).text.contains("    server s1 \(TestNode.nodeAddress):8080\n"))
         let backend = ProxyConfiguration.backend(target.address)
-        #expect(
-            ProxyConfiguration.leading(to: target)
-                == "set server \(backend)/s1 addr \(TestNode.nodeAddress) port 8080")
+        expectEqual(
+            ProxyConfiguration.leading(to: target),
+            "set server \(backend)/s1 addr \(TestNode.nodeAddress) port 8080")
     }
 
     @Test func `processes that a change has replaced are asked, and only they`() {
         let own = "#<PID> <type> <reloads> <uptime>\n11 master 1 [failed: 0] 0d00h00m21s\n# workers\n12 worker 0\n"
-        #expect(ProxyWorkers.ask("show table a", ofThoseIn: "\(own)# programs\n\n") == nil)
+        expectEqual(ProxyWorkers.ask("show table a", ofThoseIn: "\(own)# programs\n\n"), nil)
         let former = "\(own)# old workers\n9 worker 1\n10 worker 2\n# programs\n13 x\n"
-        #expect(ProxyWorkers.ask("show table a", ofThoseIn: former) == "@!9 show table a; @!10 show table a")
+        expectEqual(ProxyWorkers.ask("show table a", ofThoseIn: former), "@!9 show table a; @!10 show table a")
     }
 
     @Test func `WebSockets outlive a change for a day, unless their processes are too many`() {
@@ -171,7 +173,7 @@ import Testing
         for number in 1...ProxyWorkers.formerMax { list += "\(number + 100) worker \(number) 0d00h01m00s 2.6.12\n" }
         #expect(ProxyWorkers.surplus(in: "\(list)# programs\n\n").isEmpty)
         list += "7 worker 39 0d01h00m00s 2.6.12\n8 worker [was: 1] 40 1d01h00m00s 2.4.0\n"
-        #expect(ProxyWorkers.surplus(in: "\(list)# programs\n\n") == [8, 7])
+        expectEqual(ProxyWorkers.surplus(in: "\(list)# programs\n\n"), [8, 7])
     }
 
     /// The sections that requests for a place may go to, in the order in which they are tried, with their conditions.
@@ -198,11 +200,11 @@ import Testing
             "a.example", "a.example#x=1", "a.example#x=1&y=1", "a.example/api#z", "a.example/img", "*.example",
             "b.example/c#x", "*.example#w",
         ]
-        #expect(try Self.choices(all, for: "a.example/img") == ["a.example/img"], "most are looked up at once")
-        #expect(try Self.choices(all, for: "a.example") == ["a.example#x=1&y=1", "a.example#x=1", "a.example"])
+        try expectEqual(Self.choices(all, for: "a.example/img"), ["a.example/img"], "most are looked up at once")
+        try expectEqual(Self.choices(all, for: "a.example"), ["a.example#x=1&y=1", "a.example#x=1", "a.example"])
         let above = ["a.example/api#z", "a.example#x=1&y=1", "a.example#x=1", "a.example"]
-        #expect(try Self.choices(all, for: "a.example/api") == above, "the rest goes where it would without it")
-        #expect(try Self.choices(all, for: "b.example/c") == ["b.example/c#x", "*.example#w", "*.example"])
+        try expectEqual(Self.choices(all, for: "a.example/api"), above, "the rest goes where it would without it")
+        try expectEqual(Self.choices(all, for: "b.example/c"), ["b.example/c#x", "*.example#w", "*.example"])
     }
 
     @Test func `what a header is compared with stays text`() throws {
@@ -214,7 +216,7 @@ import Testing
         let name = "\(ProxyConfiguration.backend(address))_0"
         let wanted = #"    acl \#(name) req.fhdr(x-team) -m str -- 'a'\''b } "c" -f /etc/passwd %[src] $HOME #\'"#
         let place = try #require(lines.firstIndex { $0 == wanted }, "\(wanted)\n\(lines.joined(separator: "\n"))")
-        #expect(configuration.target(ofLine: place + 1) == target, "what is wrong with it is told of its route")
+        expectEqual(configuration.target(ofLine: place + 1), target, "what is wrong with it is told of its route")
     }
 
     @Test func `services share the requests of a route by their weights, however many servers each has`() throws {
@@ -233,12 +235,13 @@ import Testing
             WebTarget.Share(servers: [addresses[1], addresses[2]], port: 8080, weight: 40),
             WebTarget.Share(servers: [IPv4Address(value: 9)], port: 80, weight: 0),
         ]
-        #expect(
-            servers() == [
+        expectEqual(
+            servers(),
+            [
                 "goal0_1 10.0.0.1:80 weight 256", "goal1_1 10.0.0.2:8080 weight 64", "goal1_2 10.0.0.3:8080 weight 64",
             ])
         target.shares[0].servers = []
-        #expect(servers() == ["goal1_1 10.0.0.2:8080 weight 256", "goal1_2 10.0.0.3:8080 weight 256"])
+        expectEqual(servers(), ["goal1_1 10.0.0.2:8080 weight 256", "goal1_2 10.0.0.3:8080 weight 256"])
         target.shares[1].servers = []
         #expect(servers().isEmpty, "nobody answers")
     }
@@ -267,14 +270,14 @@ import Testing
         let (first, name) = (Self.configuration([target]), ProxyConfiguration.backend(target.address))
         #expect(first.text.contains("balance leastconn\n    server s1 10.0.0.1:80\n"))
         let answer = "1\n3 \(name) 1 s1 10.0.0.1 2 0\n3 \(name) 2 s2 10.0.0.2 2 4\n3 \(name) 3 s3 127.0.0.1 0 5\n"
-        #expect(ProxySeats.commands(for: target, answer)?.isEmpty == true)
+        expectEqual(ProxySeats.commands(for: target, answer)?.isEmpty, true)
         target.servers = [all[1], all[2]]
-        #expect(Self.configuration([target]).identity == first.identity)
+        expectEqual(Self.configuration([target]).identity, first.identity)
         let wanted = [
             "set server \(name)/s3 addr 10.0.0.3; set server \(name)/s3 state ready",
             "set server \(name)/s1 state maint",
         ]
-        #expect(ProxySeats.commands(for: target, answer) == wanted)
+        expectEqual(ProxySeats.commands(for: target, answer), wanted)
         target.servers = all
         #expect(
             Self.configuration([target]).identity != first.identity && ProxySeats.commands(for: target, answer) == nil)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import ContainerNetwork
@@ -16,11 +17,11 @@ import Testing
     @Test func `what was counted before the daemon began is not its own, and what comes is added up`() {
         var counters = ProxyCounters()
         counters.add(Self.answer(("route_a", 100, 90, 5, 20)))
-        #expect(counters.totals == ["route_a": .init(responseMilliseconds: 20)])
+        expectEqual(counters.totals, ["route_a": .init(responseMilliseconds: 20)])
         counters.add(Self.answer(("route_a", 110, 95, 6, 30), ("route_b", 3, 0, 0, 0)))
-        #expect(
-            counters.totals["route_a"] == .init(requests: 10, forwarded: 5, errors: 1, responseMilliseconds: 30))
-        #expect(counters.totals["route_b"] == .init(requests: 3))
+        expectEqual(
+            counters.totals["route_a"], .init(requests: 10, forwarded: 5, errors: 1, responseMilliseconds: 30))
+        expectEqual(counters.totals["route_b"], .init(requests: 3))
     }
 
     @Test func `a change of the proxy, which counts from nothing then, loses none and counts none twice`() {
@@ -30,9 +31,10 @@ import Testing
         counters.beginAnew()
         // More than before, and all of them new.
         counters.add(Self.answer(("route_a", 12, 11, 2, 1)))
-        #expect(counters.totals["route_a"]?.requests == 22 && counters.totals["route_a"]?.errors == 2)
+        expectEqual(counters.totals["route_a"]?.requests, 22)
+        expectEqual(counters.totals["route_a"]?.errors, 2)
         counters.add(Self.answer(("route_b", 1, 1, 0, 1)))
-        #expect(Array(counters.totals.keys) == ["route_b"], "a route that is gone is forgotten")
+        expectEqual(Array(counters.totals.keys), ["route_b"], "a route that is gone is forgotten")
     }
 
     @Test func `services that share a route are counted apart, and their sums are those of the route`() {
@@ -50,12 +52,13 @@ import Testing
 
             """)
         // What was refused or found nobody is the first one's.
-        #expect(
-            counters.totals["route_a"] == .init(requests: 80, forwarded: 70, errors: 2, responseMilliseconds: 10))
-        #expect(
-            counters.totals[ProxyCounters.name(of: "route_a", goal: 1)]
-                == .init(requests: 20, forwarded: 20, errors: 5, responseMilliseconds: 30))
-        #expect(counters.totals["route_b"]?.requests == 5 && counters.totals.count == 3)
+        expectEqual(
+            counters.totals["route_a"], .init(requests: 80, forwarded: 70, errors: 2, responseMilliseconds: 10))
+        expectEqual(
+            counters.totals[ProxyCounters.name(of: "route_a", goal: 1)],
+            .init(requests: 20, forwarded: 20, errors: 5, responseMilliseconds: 30))
+        expectEqual(counters.totals["route_b"]?.requests, 5)
+        expectEqual(counters.totals.count, 3)
     }
 
     @Test func `what a cookie or a rule has sent to a server went on to the app as well`() {
@@ -72,9 +75,9 @@ import Testing
             route_b,BACKEND,0,0,10,6,
 
             """)
-        #expect(counters.totals["route_a"] == .init(requests: 55, forwarded: 50, responseMilliseconds: 4))
-        #expect(counters.totals["route_b"] == .init(requests: 9, forwarded: 9, responseMilliseconds: 6))
-        #expect(counters.totals["route_b/1"] == .init(requests: 1, forwarded: 1, responseMilliseconds: 8))
+        expectEqual(counters.totals["route_a"], .init(requests: 55, forwarded: 50, responseMilliseconds: 4))
+        expectEqual(counters.totals["route_b"], .init(requests: 9, forwarded: 9, responseMilliseconds: 6))
+        expectEqual(counters.totals["route_b/1"], .init(requests: 1, forwarded: 1, responseMilliseconds: 8))
     }
 
     @Test(arguments: [
@@ -85,6 +88,6 @@ import Testing
         counters.add(answer)
         #expect(counters.totals.isEmpty)
         counters.add(Self.answer(("route_a", 10, 10, 0, 1)))
-        #expect(counters.totals["route_a"]?.requests == 0, "nobody knows since when it counts")
+        expectEqual(counters.totals["route_a"]?.requests, 0, "nobody knows since when it counts")
     }
 }

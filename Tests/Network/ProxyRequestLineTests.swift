@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -14,27 +15,35 @@ import Testing
 
     @Test func `a line says who asked what, and who was to answer`() throws {
         let line = try #require(ProxyRequestLine(Self.line(user: "ann")))
-        #expect(line.request.url == "shop.example.com/a%20b" && line.request.user == "ann")
-        #expect(line.request.endedAt == Timestamp(milliseconds: 1_772_368_205_250) && line.request.milliseconds == 12)
-        #expect(line.request.status == 200 && line.request.sentBytes == 5_123 && line.request.receivedBytes == 812)
-        #expect(line.backend == "route_1" && line.request.fault == nil)
-        #expect(
-            line.connection?.sourcePort == 4_000 && "\(line.connection?.destination ?? .init(value: 0))" == "10.211.0.3"
-        )
+        expectEqual(line.request.url, "shop.example.com/a%20b")
+        expectEqual(line.request.user, "ann")
+        expectEqual(line.request.endedAt, Timestamp(milliseconds: 1_772_368_205_250))
+        expectEqual(line.request.milliseconds, 12)
+        expectEqual(line.request.status, 200)
+        expectEqual(line.request.sentBytes, 5_123)
+        expectEqual(line.request.receivedBytes, 812)
+        expectEqual(line.backend, "route_1")
+        expectEqual(line.request.fault, nil)
+        expectEqual(line.connection?.sourcePort, 4_000)
+        expectEqual("\(line.connection?.destination ?? .init(value: 0))", "10.211.0.3")
     }
 
     @Test func `what clients choose adds no words and moves no cursor`() throws {
         let line = try #require(ProxyRequestLine(Self.line(user: "a%20b%0A", path: "%2F%1B[2J%0A%C3%BC%zz")))
-        #expect(line.request.url == "shop.example.com/%1B[2J%0A%C3%BC%zz" && line.request.user == "a%20b%0A")
+        expectEqual(line.request.url, "shop.example.com/%1B[2J%0A%C3%BC%zz")
+        expectEqual(line.request.user, "a%20b%0A")
     }
 
     @Test func `missing values and cut escapes are parsed`() throws {
         let bare: String = "request 1772368205250 -1 -1 CR 0 0 web -:- -:- ::1 <BADREQ> - - -"
         let line = try #require(ProxyRequestLine(bare))
-        #expect(line.request.url == "-" && line.request.user == nil && line.request.milliseconds == 0)
-        #expect(line.request.method == "<BADREQ>" && line.connection == nil)
-        #expect(ProxyRequestLine(Self.line(path: "%2f%c3%2"))?.request.url == "shop.example.com/%C3%2")
-        #expect(ProxyRequestLine(Self.line(path: "/ü"))?.request.url == "shop.example.com/%C3%BC")
+        expectEqual(line.request.url, "-")
+        expectEqual(line.request.user, nil)
+        expectEqual(line.request.milliseconds, 0)
+        expectEqual(line.request.method, "<BADREQ>")
+        expectEqual(line.connection, nil)
+        expectEqual(ProxyRequestLine(Self.line(path: "%2f%c3%2"))?.request.url, "shop.example.com/%C3%2")
+        expectEqual(ProxyRequestLine(Self.line(path: "/ü"))?.request.url, "shop.example.com/%C3%BC")
     }
 
     @Test func `it says why a request did not go as it should`() {
@@ -42,12 +51,12 @@ import Testing
             ("--", nil), ("LR", nil), ("PR", nil), ("CD", .clientLeft), ("cD", .clientSilent), ("SC", .unreachable),
             ("sH", .appSilent), ("SD", .appLeft), ("PH", .invalidAnswer),
         ]
-        for (end, fault) in ends { #expect(ProxyRequestLine(Self.line(end))?.request.fault == fault, "\(end)") }
-        #expect(ProxyRequestLine(Self.line("CR", status: "-1"))?.request.status == nil)
+        for (end, fault) in ends { expectEqual(ProxyRequestLine(Self.line(end))?.request.fault, fault, "\(end)") }
+        expectEqual(ProxyRequestLine(Self.line("CR", status: "-1"))?.request.status, nil)
     }
 
     @Test(arguments: ["", "Proxy web stopped (cumulated conns: FE: 2, BE: 0).", "request 1 2 3"])
-    func `other things that the program says are none`(text: String) { #expect(ProxyRequestLine(text) == nil) }
+    func `other things that the program says are none`(text: String) { expectEqual(ProxyRequestLine(text), nil) }
 }
 
 extension ProxyRequestLine {

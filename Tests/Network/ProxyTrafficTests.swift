@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -76,7 +77,7 @@ extension RealNetwork {
                 for (index, value) in values.enumerated() {
                     #expect(lines.contains(Array("x-\(index): \(value)".utf8)), "\(value.debugDescription)")
                 }
-                #expect(try await ask("good", "GET /cookies").ranges(of: "set-cookie:").count == 300)
+                try await expectEqual(ask("good", "GET /cookies").ranges(of: "set-cookie:").count, 300)
                 for malformed in [
                     "POST / HTTP/1.1\r\nHost: good.example\r\nTransfer-Encoding : chunked",
                     "GET /a#b HTTP/1.1\r\nHost: good.example", "GET http://bad.example/ HTTP/1.1\r\nHost: good.example",
@@ -91,8 +92,8 @@ extension RealNetwork {
                     #expect(try await ask("both", line).hasPrefix("HTTP/1.1 502"), "\(line)")
                 }
                 let seen = try await [ask("good", "GET /seen"), ask("bad", "GET /seen")]
-                #expect(seen.map { $0.ranges(of: "GET /poison").count } == [1, 1])
-                #expect(seen.joined().ranges(of: "POST /poison").count == 1)
+                expectEqual(seen.map { $0.ranges(of: "GET /poison").count }, [1, 1])
+                expectEqual(seen.joined().ranges(of: "POST /poison").count, 1)
             }
         }
 
@@ -112,12 +113,12 @@ extension RealNetwork {
                     ]).stdout.split(separator: " ")
                 }
                 // No replica exists, so a request that passes the check gets 503.
-                #expect(try await statuses("first", "ann:sesame") == ["503"])
+                try await expectEqual(statuses("first", "ann:sesame"), ["503"])
                 // The length multiplies the charge, so the share runs out on a slow machine too.
                 let guesses = try await statuses("first", "ann:" + String(repeating: "x", count: 300), times: 30)
-                #expect(Set(guesses) == ["401", "429"], "\(guesses)")
+                expectEqual(Set(guesses), ["401", "429"], "\(guesses)")
                 #expect(try await statuses("first", "ann:sesame", times: 30).allSatisfy { $0 == "503" })
-                #expect(try await statuses("second", "o\u{600}'b:sesame") == ["503"])
+                try await expectEqual(statuses("second", "o\u{600}'b:sesame"), ["503"])
             }
         }
     }

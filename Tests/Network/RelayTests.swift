@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -27,16 +28,17 @@ private func range(_ text: String, port: HostPort? = nil) throws -> OutsideRange
 
     @Test func `lead to the service, but for those of an IPv4 address`() {
         let state = state([port(1), port(2, at: "127.0.0.1"), port(3, at: "::1"), port(4, .udp)])
-        #expect(
-            state.relayed == [
+        expectEqual(
+            state.relayed,
+            [
                 HostPort(1, protocol: .tcp): RelayedPort(goal: vip, port: 80, endpoints: [endpoint]),
                 HostPort(3, protocol: .tcp): RelayedPort(
                     address: IPv6Address(low: 1), goal: vip, port: 80, endpoints: [endpoint]),
                 HostPort(4, protocol: .udp): RelayedPort(goal: vip, port: 80, endpoints: [endpoint]),
             ])
-        #expect(state.elements.elements[.hostport]?.keys.sorted() == ["tcp . 1", "udp . 4"])
-        #expect(state.elements.elements[.bound]?.keys.sorted() == ["127.0.0.1 . tcp . 2"])
-        #expect(state.published[HostPort(3, protocol: .tcp)] == nil)
+        expectEqual(state.elements.elements[.hostport]?.keys.sorted(), ["tcp . 1", "udp . 4"])
+        expectEqual(state.elements.elements[.bound]?.keys.sorted(), ["127.0.0.1 . tcp . 2"])
+        expectEqual(state.published[HostPort(3, protocol: .tcp)], nil)
     }
 
     @Test func `take turns among containers while one of them is here and can answer the client`() throws {
@@ -49,11 +51,11 @@ private func range(_ text: String, port: HostPort? = nil) throws -> OutsideRange
             )
             return (0..<3).map { port.endpoint($0, for: client, home) }
         }
-        #expect(try turns([here, there], "2001:db8::1") == [here, there, here])
-        #expect(try turns([there], "2001:db8::1") == [nil, nil, nil])
-        #expect(try turns([], "2001:db8::1") == [nil, nil, nil])
-        #expect(try turns([here], "fe80::1") == [nil, nil, nil])
-        #expect(try turns([here], "::1") == [nil, nil, nil])
+        try expectEqual(turns([here, there], "2001:db8::1"), [here, there, here])
+        try expectEqual(turns([there], "2001:db8::1"), [nil, nil, nil])
+        try expectEqual(turns([], "2001:db8::1"), [nil, nil, nil])
+        try expectEqual(turns([here], "fe80::1"), [nil, nil, nil])
+        try expectEqual(turns([here], "::1"), [nil, nil, nil])
     }
 
     @Test func `let in the clients that a policy names by IPv6, and the node`() throws {
@@ -122,38 +124,38 @@ extension RealNetwork {
         @Test(arguments: [PortProtocol.tcp, .udp])
         func `are reached at every address of the node`(transport: PortProtocol) async throws {
             try await with { node, address, program in
-                #expect(try await program(port(8080, transport), nil) == [])
+                try await expectEqual(program(port(8080, transport), nil), [])
                 let kind = transport == .tcp ? Socket.Kind.tcp : .udp
                 // Neighbours are only looked for with the first packet.
                 try await eventually { (try? ask(kind, from: node.outside, address)) == "a" }
-                #expect(try ask(kind, from: node.inside, address) == "a")
-                #expect(try ask(kind, from: node.inside, Self.loopback) == "a")
+                try expectEqual(ask(kind, from: node.inside, address), "a")
+                try expectEqual(ask(kind, from: node.inside, Self.loopback), "a")
             }
         }
 
         @Test func `of one address are reached there alone`() async throws {
             try await with { node, address, program in
                 let refused = try await program(port(8080, at: "::1"), nil)
-                #expect(refused == [])
-                #expect(try ask(from: node.inside, Self.loopback) == "a")
-                #expect(failure(from: node.inside, address) == ECONNREFUSED)
+                expectEqual(refused, [])
+                try expectEqual(ask(from: node.inside, Self.loopback), "a")
+                expectEqual(failure(from: node.inside, address), ECONNREFUSED)
                 let loopback = IPv4Address(value: 127 << 24 | 1)
-                #expect(try refusal(from: node.inside, loopback, 8080).errno == ECONNREFUSED)
-                #expect(try await program(port(8080), nil) == [])
-                #expect(try ask(from: node.inside, address) == "a")
+                try expectEqual(refusal(from: node.inside, loopback, 8080).errno, ECONNREFUSED)
+                try await expectEqual(program(port(8080), nil), [])
+                try expectEqual(ask(from: node.inside, address), "a")
             }
         }
 
         @Test func `are closed to clients that no policy names`() async throws {
             try await with { node, address, program in
                 var item = NetworkGuard(number: 7, addresses: [], callers: [], clients: [try range("0.0.0.0/0")])
-                #expect(try await program(port(8080), item) == [])
-                #expect(failure(from: node.outside, address) == ECONNRESET)
-                #expect(try ask(from: node.inside, Self.loopback) == "a")
-                #expect(try ask(from: node.inside, address) == "a")
+                try await expectEqual(program(port(8080), item), [])
+                expectEqual(failure(from: node.outside, address), ECONNRESET)
+                try expectEqual(ask(from: node.inside, Self.loopback), "a")
+                try expectEqual(ask(from: node.inside, address), "a")
                 item.clients = [try range("2001:db8::/64")]
-                #expect(try await program(port(8080), item) == [])
-                #expect(try ask(from: node.outside, address) == "a")
+                try await expectEqual(program(port(8080), item), [])
+                try expectEqual(ask(from: node.outside, address), "a")
             }
         }
 
@@ -165,15 +167,15 @@ extension RealNetwork {
                     setsockopt(host.raw, Int32(IPPROTO_IPV6), IPV6_V6ONLY, &one, 4)
                     try host.bind(Self.loopback, 8080)
                     _ = host.listening()
-                    #expect(try await program(port(8080), nil) == [])
+                    try await expectEqual(program(port(8080), nil), [])
                     let care = try await node.networking.tend()
                     #expect(care.obstacles.contains { $0.message.contains("cannot publish port 8080/tcp over IPv6") })
-                    #expect(try await program(port(8080, at: "::1"), nil) == [])
+                    try await expectEqual(program(port(8080, at: "::1"), nil), [])
                     #expect(try await node.networking.tend().obstacles.contains { $0.message.contains("over IPv6") })
                     withExtendedLifetime(host) {}
                 }
-                #expect(try await program(port(8080), nil) == [])
-                #expect(try ask(from: node.inside, Self.loopback) == "a")
+                try await expectEqual(program(port(8080), nil), [])
+                try expectEqual(ask(from: node.inside, Self.loopback), "a")
                 #expect(try await !node.networking.tend().obstacles.contains { $0.message.contains("over IPv6") })
             }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -35,7 +36,7 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
     @Test func `the marker differs as soon as anything of the fixed part does`() {
         var other = node
         other.subnet = IPv4Subnet(address("10.210.2.0"), prefix: 24)
-        #expect(Ruleset(node: node).marker == Ruleset(node: node).marker)
+        expectEqual(Ruleset(node: node).marker, Ruleset(node: node).marker)
         #expect(Ruleset(node: node).marker != Ruleset(node: other).marker)
     }
 
@@ -53,37 +54,37 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         }
         let made = state([service(2, [5], [port("127.0.0.1", 80)]), service(3, [6], [port("127.0.0.2", 81)])])
         let elements = made.elements.elements
-        #expect(elements[.bound]?.keys.sorted() == ["127.0.0.1 . tcp . 8080", "127.0.0.2 . tcp . 8080"])
-        #expect(elements[.hp_tcp] == ["8080 . 0": "10.210.1.5 . 80"])
-        #expect(elements[.ep_tcp] == ["127.0.0.2 . 8080 . 0": "10.210.1.6 . 81"])
+        expectEqual(elements[.bound]?.keys.sorted(), ["127.0.0.1 . tcp . 8080", "127.0.0.2 . tcp . 8080"])
+        expectEqual(elements[.hp_tcp], ["8080 . 0": "10.210.1.5 . 80"])
+        expectEqual(elements[.ep_tcp], ["127.0.0.2 . 8080 . 0": "10.210.1.6 . 81"])
     }
 
     @Test func `a service is one element and one per endpoint`() {
         let elements = state([service(2, [5, 6], [web])]).elements.elements
-        #expect(elements[.ep] == ["10.211.0.2 . 0": "10.210.1.5", "10.211.0.2 . 1": "10.210.1.6"])
-        #expect(elements[.svc]?.keys.sorted() == ["10.211.0.2"])
-        #expect(elements[.svc]?["10.211.0.2"]?.hasPrefix("goto rr2_") == true)
-        #expect(elements[.hp_tcp] == ["8080 . 0": "10.210.1.5 . 80", "8080 . 1": "10.210.1.6 . 80"])
-        #expect(elements[.hostport]?["tcp . 8080"]?.hasPrefix("goto hp2_") == true)
-        #expect(elements[.hp_none] == nil)
+        expectEqual(elements[.ep], ["10.211.0.2 . 0": "10.210.1.5", "10.211.0.2 . 1": "10.210.1.6"])
+        expectEqual(elements[.svc]?.keys.sorted(), ["10.211.0.2"])
+        expectEqual(elements[.svc]?["10.211.0.2"]?.hasPrefix("goto rr2_"), true)
+        expectEqual(elements[.hp_tcp], ["8080 . 0": "10.210.1.5 . 80", "8080 . 1": "10.210.1.6 . 80"])
+        expectEqual(elements[.hostport]?["tcp . 8080"]?.hasPrefix("goto hp2_"), true)
+        expectEqual(elements[.hp_none], nil)
     }
 
     @Test func `a published port without an endpoint is refused, not translated`() {
         let elements = state([service(2, [], [web, dns])]).elements.elements
-        #expect(elements[.hp_none]?.keys.sorted() == ["tcp . 8080", "udp . 5300"])
-        #expect(elements[.svc] == nil)
-        #expect(elements[.hostport] == nil)
+        expectEqual(elements[.hp_none]?.keys.sorted(), ["tcp . 8080", "udp . 5300"])
+        expectEqual(elements[.svc], nil)
+        expectEqual(elements[.hostport], nil)
     }
 
     @Test func `a port of one address has elements of its own, with and without an endpoint`() {
         var own = web
         own.hostAddress = IPAddress("127.0.0.1")
         var elements = state([service(2, [5], [own])]).elements.elements
-        #expect(elements[.bound]?["127.0.0.1 . tcp . 8080"]?.hasPrefix("goto hp1_") == true)
-        #expect(elements[.hp_tcp] == ["8080 . 0": "10.210.1.5 . 80"])
-        #expect(elements[.hostport] == nil)
+        expectEqual(elements[.bound]?["127.0.0.1 . tcp . 8080"]?.hasPrefix("goto hp1_"), true)
+        expectEqual(elements[.hp_tcp], ["8080 . 0": "10.210.1.5 . 80"])
+        expectEqual(elements[.hostport], nil)
         elements = state([service(2, [], [own])]).elements.elements
-        #expect(elements[.bound_none]?.keys.sorted() == ["127.0.0.1 . tcp . 8080"])
+        expectEqual(elements[.bound_none]?.keys.sorted(), ["127.0.0.1 . tcp . 8080"])
         #expect(elements[.hp_none] == nil && elements[.bound] == nil)
     }
 
@@ -92,8 +93,9 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         let (gone, come) = state([service(2, [5, 6])] + many).difference(to: state([service(2, [5])] + many))
         let (transactions, chains) = gone.changes(to: come, chains: gone.chains)
         let chain = chains.subtracting(gone.chains).map(\.description).joined()
-        #expect(
-            transactions == [
+        expectEqual(
+            transactions,
+            [
                 """
                 add chain inet hivemind \(chain)
                 add rule inet hivemind \(chain) dnat ip to ip daddr . numgen inc mod 1 map @ep
@@ -118,7 +120,7 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         #expect(first.contains("add element inet hivemind svc") && !first.contains("add chain"), "\(first)")
         #expect(chains.isSuperset(of: after.chains))
         for chain in chains.subtracting(before.chains) {
-            #expect(transactions.last?.contains("add chain inet hivemind \(chain)\n") == true)
+            expectEqual(transactions.last?.contains("add chain inet hivemind \(chain)\n"), true)
         }
     }
 
@@ -126,21 +128,21 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         let elements = state([service(2, [5], [web]), service(3, [6, 7])]).elements
         let there = Set(elements.chains.filter { $0.kind == .virtual })
         let (transactions, chains) = elements.refill(chains: there)
-        #expect(chains == elements.chains)
-        #expect(transactions.count == 2)
-        #expect(transactions.first?.split(separator: "\n").allSatisfy { $0.contains(" hp1_") } == true)
-        #expect(transactions.last?.contains("add chain") == false)
+        expectEqual(chains, elements.chains)
+        expectEqual(transactions.count, 2)
+        expectEqual(transactions.first?.split(separator: "\n").allSatisfy { $0.contains(" hp1_") }, true)
+        expectEqual(transactions.last?.contains("add chain"), false)
         for collection in RuleElements.Collection.allCases {
             let kind = collection.isSet ? "set" : "map"
-            #expect(transactions.last?.contains("flush \(kind) inet hivemind \(collection.rawValue)\n") == true)
+            expectEqual(transactions.last?.contains("flush \(kind) inet hivemind \(collection.rawValue)\n"), true)
         }
     }
 
     @Test func `only the name of a shared chain is one`() {
         let chain = BalanceChain(.published, endpoints: 12, spreadBy: 8080)
-        #expect(BalanceChain(name: Substring(chain.description)) == chain)
+        expectEqual(BalanceChain(name: Substring(chain.description)), chain)
         for name in ["", "rr", "rr1", "rr1_", "rr_1", "rr01_1", "nat_output", "balance", "rr1_0_0", "schema_12"] {
-            #expect(BalanceChain(name: Substring(name)) == nil)
+            expectEqual(BalanceChain(name: Substring(name)), nil)
         }
     }
 
@@ -153,8 +155,9 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         let (gone, come) = state([service(2, [5], [web]), service(3, [6])])
             .difference(to: state([service(2, [5]), service(3, [6], [web])]))
         let text = gone.changes(to: come, chains: gone.chains.union(come.chains)).transactions
-        #expect(
-            text == [
+        expectEqual(
+            text,
+            [
                 """
                 delete element inet hivemind hp_tcp { 8080 . 0 }
                 add element inet hivemind hp_tcp { 8080 . 0 : 10.210.1.6 . 80 }
@@ -168,15 +171,15 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         let before = state([service(2, [1]), service(4, [2]), service(6, [3]), service(7, [4]), service(9, [5])])
         let after = state([service(10, [9]), service(1, [6]), service(4, [2]), service(5, [7]), service(7, [8])])
         let (gone, come) = before.difference(to: after)
-        #expect(gone == state([service(2, [1]), service(6, [3]), service(7, [4]), service(9, [5])]).elements)
-        #expect(come == state([service(1, [6]), service(5, [7]), service(7, [8]), service(10, [9])]).elements)
+        expectEqual(gone, state([service(2, [1]), service(6, [3]), service(7, [4]), service(9, [5])]).elements)
+        expectEqual(come, state([service(1, [6]), service(5, [7]), service(7, [8]), service(10, [9])]).elements)
     }
 
     @Test func `the first service by VIP has a port two publish`() {
         let table = BalancingTable(index: 1, services: [service(2, [5], [web]), service(3, [6], [web])])
         let (state, doubled) = RuleState.make(table, attachments: [:])
-        #expect(doubled == [web])
-        #expect(state.published[HostPort(web)]?.endpoints == service(2, [5]).endpoints)
+        expectEqual(doubled, [web])
+        expectEqual(state.published[HostPort(web)]?.endpoints, service(2, [5]).endpoints)
     }
 
     @Test func `a port of this node alone leads to one task, and gives way to a service's`() {
@@ -186,8 +189,8 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
             RuleState.make(BalancingTable(index: 1, services: services, pinned: pinned), attachments: [:])
         }
         let before = make([], [PinnedPort(port: web, endpoint: one), PinnedPort(port: dns, endpoint: one)]).state
-        #expect(before.elements.elements[.hp_tcp] == ["8080 . 0": "\(one) . 80"])
-        #expect(before.elements.elements[.svc] == nil)
+        expectEqual(before.elements.elements[.hp_tcp], ["8080 . 0": "\(one) . 80"])
+        expectEqual(before.elements.elements[.svc], nil)
         let after = make([], [PinnedPort(port: web, endpoint: two)]).state
         let (gone, come) = before.difference(to: after)
         let text = gone.changes(to: come, chains: gone.chains.union(come.chains)).transactions.joined()
@@ -195,8 +198,8 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         #expect(text.contains("delete element inet hivemind hp_udp { 5300 . 0 }"))
         #expect(before.leavesFlows(after) && !after.leavesFlows(after))
         let (state, doubled) = make([service(3, [7], [web])], [PinnedPort(port: web, endpoint: one)])
-        #expect(doubled == [web])
-        #expect(state.published[HostPort(web)]?.endpoints == service(3, [7]).endpoints)
+        expectEqual(doubled, [web])
+        expectEqual(state.published[HostPort(web)]?.endpoints, service(3, [7]).endpoints)
     }
 
     @Test func `a guard that changes leaves the others alone, and forgets callers after its chain`() {
@@ -211,14 +214,15 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         }
         let all = OutsideRange(range: IPSubnet.everywhere[0], port: HostPort(53, protocol: .udp))
         let before = make([item(300, [5, 6]), item(301, [5])])
-        #expect(before.elements.elements[.guards]?["10.210.1.44"] == "goto gd300_0")
+        expectEqual(before.elements.elements[.guards]?["10.210.1.44"], "goto gd300_0")
         let (gone, come) = before.difference(to: make([item(300, [5], [all]), item(301, [5])]))
-        #expect(
-            gone.changes(to: come, chains: before.chains).transactions == [
+        expectEqual(
+            gone.changes(to: come, chains: before.chains).transactions,
+            [
                 "add element inet hivemind port_clients { 300 . 0.0.0.0/0 . udp . 53 }\n",
                 "delete element inet hivemind callers { 300 . 10.210.0.6 }\n",
             ])
-        #expect(BalanceChain(name: "gd300_0") == BalanceChain(guarding: 300))
+        expectEqual(BalanceChain(name: "gd300_0"), BalanceChain(guarding: 300))
     }
 
     @Test func `what a container may call is looked up before who may call the other one`() {
@@ -232,14 +236,16 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
             return RuleState.make(table, attachments: [:]).state
         }
         let before = make([caller, goal], IPSubnet.everywhere.map { OutsideRange(range: $0, port: web) })
-        #expect(
-            before.elements.elements == [
+        expectEqual(
+            before.elements.elements,
+            [
                 .limits: ["10.210.1.5": "jump lm300_0"], .goals: ["300 . 10.210.1.5": "", "300 . 10.210.1.6": ""],
                 .port_goals: ["300 . 10.210.1.6 . udp . 53": ""], .port_ranges: ["300 . 0.0.0.0/0 . tcp . 443": ""],
             ])
         let (gone, come) = before.difference(to: make([caller], []))
-        #expect(
-            gone.changes(to: come, chains: before.chains).transactions == [
+        expectEqual(
+            gone.changes(to: come, chains: before.chains).transactions,
+            [
                 "delete element inet hivemind port_ranges { 300 . 0.0.0.0/0 . tcp . 443 }\n",
                 "delete element inet hivemind goals { 300 . 10.210.1.6 }\n",
             ])
@@ -255,7 +261,7 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         #expect(text.contains("iifname \"hm.vx\" ip saddr & 0.0.0.255 == 0.0.0.1 accept"))
         for chain in [BalanceChain(guarding: 7), BalanceChain(limiting: 7)] {
             // Refused there, or about to be allowed here.
-            #expect(chain.rules(.v4).suffix(2) == ["iifname \"hm.vx\" drop", "goto refuse"])
+            expectEqual(chain.rules(.v4).suffix(2), ["iifname \"hm.vx\" drop", "goto refuse"])
         }
     }
 
@@ -283,8 +289,9 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
             	}
             }
             """
-        #expect(
-            PortCounts.packets(text) == [
+        expectEqual(
+            PortCounts.packets(text),
+            [
                 HostPort(53, protocol: .udp): 0, HostPort(8080, protocol: .tcp): 7,
             ])
         #expect(PortCounts.packets("table inet hivemind {\n\tset port_led {\n\t}\n}\n").isEmpty)
@@ -297,26 +304,26 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
                 10.210.1.2 . 192.0.2.7 . udp . 53 expires 12ms counter packets 1 bytes 29 }
             """
         let calls = RefusedCalls.calls(text).map { "\($0.destination) \($0.port) \($0.count) \($0.ageMilliseconds)" }
-        #expect(calls == ["10.210.1.3 81/tcp 4 1250", "192.0.2.7 53/udp 1 299988"])
+        expectEqual(calls, ["10.210.1.3 81/tcp 4 1250", "192.0.2.7 53/udp 1 299988"])
     }
 
     @Test func `a refused port has no element`() {
         let table = BalancingTable(index: 1, services: [service(2, [5], [web, dns])])
         let (state, _) = RuleState.make(table, attachments: [:], refused: [web])
-        #expect(state.elements.elements[.hostport]?.keys.sorted() == ["udp . 5300"])
+        expectEqual(state.elements.elements[.hostport]?.keys.sorted(), ["udp . 5300"])
     }
 
     @Test func `an attachment is one pair in each of two sets`() throws {
         let link = try LinkName("abc")
         let elements = state([], [link: address("10.210.1.5")]).elements.elements
-        #expect(elements[.antispoof] == ["\"hmabc\" . 10.210.1.5": ""])
-        #expect(elements[.hairpin] == ["10.210.1.5 . 10.210.1.5": ""])
+        expectEqual(elements[.antispoof], ["\"hmabc\" . 10.210.1.5": ""])
+        expectEqual(elements[.hairpin], ["10.210.1.5 . 10.210.1.5": ""])
     }
 
     @Test func `endpoints past the thousandth get nothing`() {
         let elements = state([service(2, Array(0..<1200))]).elements.elements
-        #expect(elements[.ep]?.count == 1000)
-        #expect(elements[.svc]?["10.211.0.2"]?.hasPrefix("goto rr1000_") == true)
+        expectEqual(elements[.ep]?.count, 1000)
+        expectEqual(elements[.svc]?["10.211.0.2"]?.hasPrefix("goto rr1000_"), true)
     }
 
     @Test func `neighbouring services never share a counter, and few others do`() {
@@ -325,15 +332,15 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
             return Set(chains).count
         }
         let vips: [UInt32] = (2..<102).map { (number: Int) -> UInt32 in service(number, []).vip.value }
-        #expect(count(vips, endpoints: 2) == 100)
+        expectEqual(count(vips, endpoints: 2), 100)
         let ports: [UInt32] = [80, 443, 3000, 4000, 5000, 8000, 8080, 8081, 8082, 8443, 8888, 9000, 9090]
-        #expect(count(ports, endpoints: 2) == ports.count)
-        #expect(count([8080, 8083], endpoints: 2) == 2)
+        expectEqual(count(ports, endpoints: 2), ports.count)
+        expectEqual(count([8080, 8083], endpoints: 2), 2)
         // Every chain makes every change slower.
         let many: [UInt32] = Array(UInt32(0)..<UInt32(10_000))
-        #expect(count(many, endpoints: 1) == 1)
-        #expect(count(many, endpoints: 3) == 131)
-        #expect(count(many, endpoints: 9) == 13)
+        expectEqual(count(many, endpoints: 1), 1)
+        expectEqual(count(many, endpoints: 3), 131)
+        expectEqual(count(many, endpoints: 9), 13)
         // Addresses of services, also of other ranges, and ports.
         for start in [address("10.211.0.0"), address("172.30.255.0"), address("192.168.0.0"), address("0.0.0.0")] {
             var last: UInt32?
@@ -343,7 +350,7 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
                 if group == last { shared += 1 }
                 last = group
             }
-            #expect(shared == 0, "from \(start)")
+            expectEqual(shared, 0, "from \(start)")
         }
     }
 
@@ -358,9 +365,9 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         let before = state([balanced])
         balanced.balance = mode
         let after = state([balanced])
-        #expect(after.elements.elements[.svc] == ["10.211.0.2": "goto \(virtual)"])
-        #expect(after.elements.elements[.hostport] == ["tcp . 8080": "goto \(published)"])
-        #expect(after.elements.elements[.ep] == before.elements.elements[.ep])
+        expectEqual(after.elements.elements[.svc], ["10.211.0.2": "goto \(virtual)"])
+        expectEqual(after.elements.elements[.hostport], ["tcp . 8080": "goto \(published)"])
+        expectEqual(after.elements.elements[.ep], before.elements.elements[.ep])
         for name in [virtual, published] {
             let chain = BalanceChain(name: Substring(name))
             let rules: [String] = (chain?.rules(.v4) ?? []).filter { $0.contains("dnat") }
@@ -368,11 +375,11 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         }
         let (gone, come) = before.difference(to: after)
         let transactions = gone.changes(to: come, chains: before.chains.union(after.chains)).transactions
-        #expect(transactions.count == 1, "\(transactions)")
-        #expect(transactions.first?.contains(" ep ") == false, "\(transactions)")
+        expectEqual(transactions.count, 1, "\(transactions)")
+        expectEqual(transactions.first?.contains(" ep "), false, "\(transactions)")
         // With one there is nothing to choose.
         balanced.endpoints.removeLast()
-        #expect(state([balanced]).elements.elements[.svc]?["10.211.0.2"]?.hasPrefix("goto rr1_") == true)
+        expectEqual(state([balanced]).elements.elements[.svc]?["10.211.0.2"]?.hasPrefix("goto rr1_"), true)
     }
 }
 
@@ -472,10 +479,10 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
 
     @Test func `the MTU is that of the link the best default route leads to`() {
         let links = [link(2, 1460), link(3, 1400)]
-        #expect(Uplink.mtu(routes: [way(2), way(3, metric: 600)], links: links) == 1460)
-        #expect(Uplink.mtu(routes: [way(2), way(3)], links: links) == 1400)
-        #expect(Uplink.mtu(routes: [way(3, table: 52)], links: links) == nil)
-        #expect(Uplink.mtu(routes: [], links: links) == nil)
+        expectEqual(Uplink.mtu(routes: [way(2), way(3, metric: 600)], links: links), 1460)
+        expectEqual(Uplink.mtu(routes: [way(2), way(3)], links: links), 1400)
+        expectEqual(Uplink.mtu(routes: [way(3, table: 52)], links: links), nil)
+        expectEqual(Uplink.mtu(routes: [], links: links), nil)
     }
 }
 
@@ -491,25 +498,25 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
 
     @Test func `a route into a range is named, with a range that is free`() throws {
         let error = try #require(overlap("10.211.3.0", prefix: 24))
-        #expect(error.code == .overlap)
-        #expect(error.message == "range 10.211.0.0/16 overlaps the route 10.211.3.0/24 dev eth7 of this host")
-        #expect(error.hint == "use the free range 10.192.0.0/16: hivemind daemon --virtual-subnet 10.192.0.0/16")
-        #expect(overlap("10.210.0.0", prefix: 16)?.hint?.contains("--container-subnet") == true)
-        #expect(overlap("10.210.0.7", prefix: 32)?.message.contains("10.210.0.7/32 dev eth7") == true)
+        expectEqual(error.code, .overlap)
+        expectEqual(error.message, "range 10.211.0.0/16 overlaps the route 10.211.3.0/24 dev eth7 of this host")
+        expectEqual(error.hint, "use the free range 10.192.0.0/16: hivemind daemon --virtual-subnet 10.192.0.0/16")
+        expectEqual(overlap("10.210.0.0", prefix: 16)?.hint?.contains("--container-subnet"), true)
+        expectEqual(overlap("10.210.0.7", prefix: 32)?.message.contains("10.210.0.7/32 dev eth7"), true)
     }
 
     @Test func `a wider route, as of a VPN, is no conflict, and a gateway in a range is`() throws {
-        #expect(overlap("10.0.0.0", prefix: 8) == nil)
-        #expect(overlap("10.210.0.0", prefix: 15) == nil)
+        expectEqual(overlap("10.0.0.0", prefix: 8), nil)
+        expectEqual(overlap("10.210.0.0", prefix: 15), nil)
         let route = Route(
             destination: IPv4Subnet(address("10.0.0.0"), prefix: 8), target: .gateway(address("10.211.0.1"), link: 2),
             protocolNumber: 2)
         let error = try #require(
             NodeSetup.overlap(.standard, routes: [route], linkNames: [2: "tun0"], isFixed: true))
-        #expect(
-            error.message
-                == "range 10.211.0.0/16 contains this host's gateway 10.211.0.1 (route 10.0.0.0/8 dev tun0)")
-        #expect(error.hint?.contains("ip route delete 10.0.0.0/8 dev tun0") == true)
+        expectEqual(
+            error.message,
+            "range 10.211.0.0/16 contains this host's gateway 10.211.0.1 (route 10.0.0.0/8 dev tun0)")
+        expectEqual(error.hint?.contains("ip route delete 10.0.0.0/8 dev tun0"), true)
     }
 
     @Test func `a free range is one nothing leads to, while there is any`() throws {
@@ -519,15 +526,15 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         func free(_ routes: [String]) throws -> String? {
             try RangeConflict.free(prefix: 16, routes.map(route), beside: [AddressRanges.standard.virtual])?.description
         }
-        #expect(try free(["10.192.0.0/16", "10.193.4.0/24"]) == "10.194.0.0/16")
-        #expect(try free(["10.0.0.0/8", "172.16.0.0/15"]) == "172.18.0.0/16")
-        #expect(try free(["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]) == "10.192.0.0/16")
+        try expectEqual(free(["10.192.0.0/16", "10.193.4.0/24"]), "10.194.0.0/16")
+        try expectEqual(free(["10.0.0.0/8", "172.16.0.0/15"]), "172.18.0.0/16")
+        try expectEqual(free(["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]), "10.192.0.0/16")
     }
 
     @Test func `the default route, other networks and our own do not count`() {
-        #expect(overlap("0.0.0.0", prefix: 0) == nil)
-        #expect(overlap("192.168.0.0", prefix: 16) == nil)
-        #expect(overlap("10.210.1.0", prefix: 24, ours: true) == nil)
-        #expect(overlap("10.210.1.1", link: 1, prefix: 32) == nil)
+        expectEqual(overlap("0.0.0.0", prefix: 0), nil)
+        expectEqual(overlap("192.168.0.0", prefix: 16), nil)
+        expectEqual(overlap("10.210.1.0", prefix: 24, ours: true), nil)
+        expectEqual(overlap("10.210.1.1", link: 1, prefix: 32), nil)
     }
 }

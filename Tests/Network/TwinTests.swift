@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -12,7 +13,7 @@ private func program(
     _ node: TestNode, _ endpoints: [IPv4Address], _ guards: NetworkGuards? = nil
 ) async throws {
     let service = BalancedService(vip: node.vip(2), endpoints: endpoints, ports: [])
-    #expect(try await node.networking.program(BalancingTable(index: 1, services: [service], guards: guards)) == [])
+    try await expectEqual(node.networking.program(BalancingTable(index: 1, services: [service], guards: guards)), [])
 }
 
 /// Nil when the connection was refused.
@@ -20,7 +21,7 @@ private func server(_ kind: Socket.Kind = .tcp, from: String, _ address: IPv4Add
     switch Result(catching: { try ask(kind, from: from, twins[address], port) }) {
     case .success(let answer): return answer.server
     case .failure(let error):
-        #expect((error as? NetworkError)?.errno == ECONNREFUSED, "\(twins[address]) from \(from): \(error)")
+        expectEqual((error as? NetworkError)?.errno, ECONNREFUSED, "\(twins[address]) from \(from): \(error)")
         return nil
     }
 }
@@ -39,8 +40,8 @@ private func server(_ kind: Socket.Kind = .tcp, from: String, _ address: IPv4Add
             }
         }
         let line = "iifname \"hm*\" meta nfproto ipv6 drop"
-        #expect(lines(nil).count { $0.hasSuffix(line) } == 1)
-        #expect(lines(nil).filter { !$0.hasSuffix(line) } == lines(twins))
+        expectEqual(lines(nil).count { $0.hasSuffix(line) }, 1)
+        expectEqual(lines(nil).filter { !$0.hasSuffix(line) }, lines(twins))
     }
 
     @Test func `what is balanced and guarded has a twin, and ports are published by IPv4 alone`() {
@@ -57,13 +58,14 @@ private func server(_ kind: Socket.Kind = .tcp, from: String, _ address: IPv4Add
                 guards: NetworkGuards(guards: [item], confined: [endpoint], limits: [limit])), attachments: [:]
         ).state
         let elements = state.of(.v6(twins)).elements
-        #expect(
-            elements.elements.mapValues { $0.keys.sorted() } == [
+        expectEqual(
+            elements.elements.mapValues { $0.keys.sorted() },
+            [
                 .svc: ["\(twins[vip])"], .ep: ["\(twins[vip]) . 0"], .guards: ["\(twins[endpoint])"],
                 .callers: ["7 . \(twins[node.subnet[6]])"], .confined: ["\(twins[endpoint])"],
                 .limits: ["\(twins[endpoint])"], .ranges: ["7 . ::/0"],
             ])
-        #expect(elements.elements[.ep]?.values.first == "\(twins[endpoint])")
+        expectEqual(elements.elements[.ep]?.values.first, "\(twins[endpoint])")
         let text = Ruleset(node: node, family: .v6(twins)).replacement(elements)
         #expect(text.hasPrefix("add table ip6 hivemind\n") && !text.contains("inet hivemind"))
         #expect(!text.contains("@clients"))
@@ -81,11 +83,11 @@ private func server(_ kind: Socket.Kind = .tcp, from: String, _ address: IPv4Add
         let (closed, range) = (":FORWARD DROP [0:0]", family == "ip" ? "\(node.ranges.containers)" : "\(twins.space)")
         let (stopped, program): ([NeededTraffic.Kind], String) =
             family == "ip" ? ([.containers, .wayOut], "iptables") : ([.twins, .twinsWayOut], "ip6tables")
-        #expect(found(closed).map(\.stopped) == [stopped])
+        expectEqual(found(closed).map(\.stopped), [stopped])
         let hint = found(closed).first?.reason(situation, keeper: nil).hint
-        #expect(hint?.hasPrefix("\(program) -I FORWARD -i hm+ -j ACCEPT") == true)
-        #expect(found("\(closed)\n-A FORWARD -s \(range) -i hm+ -j ACCEPT") == [])
-        #expect(found(":FORWARD ACCEPT [0:0]") == [])
+        expectEqual(hint?.hasPrefix("\(program) -I FORWARD -i hm+ -j ACCEPT"), true)
+        expectEqual(found("\(closed)\n-A FORWARD -s \(range) -i hm+ -j ACCEPT"), [])
+        expectEqual(found(":FORWARD ACCEPT [0:0]"), [])
         let rule = "route allow in on hm+ from \(twins.space) comment 'hivemind'"
         #expect(UfwRules.wanted(situation, hasIPv6: true).contains(rule))
         #expect(!UfwRules.wanted(situation).contains(rule))
@@ -106,7 +108,7 @@ private func advertise(_ node: TestNode) throws {
     try router.connect(IPv6Address(high: 0xff02 << 48, low: 1), 0)
     // For half an hour.
     let message: [UInt8] = [134, 0, 0, 0, 64, 0, 7, 8, 0, 0, 0, 0, 0, 0, 0, 0]
-    #expect(send(raw, message, message.count, 0) == message.count)
+    expectEqual(send(raw, message, message.count, 0), message.count)
 }
 
 extension RealNetwork {
@@ -119,20 +121,21 @@ extension RealNetwork {
                     try EchoServer("b", $0, in: b.namespace, 80, isIPv6: true)
                 }
                 try await program(node, [b.address])
-                #expect(await networking.twins() == twins)
+                await expectEqual(networking.twins(), twins)
                 for kind in [Socket.Kind.tcp, .udp] {
                     for address in [b.address, node.vip(2)] {
                         let answer = try ask(kind, from: a.namespace, twins[address], 80)
                         #expect(answer.server == "b" && answer.client == "\(twins[a.address])")
                         let own = try ask(kind, from: node.inside, twins[address], 80)
-                        #expect(own.client == "\(twins[node.network.subnet[1]])")
+                        expectEqual(own.client, "\(twins[node.network.subnet[1]])")
                     }
                 }
-                #expect(server(from: b.namespace, node.vip(2)) == "b")
+                expectEqual(server(from: b.namespace, node.vip(2)), "b")
                 // By IPv4 nobody listens there.
-                #expect(try refusal(from: a.namespace, b.address, 80).errno == ECONNREFUSED)
+                try expectEqual(refusal(from: a.namespace, b.address, 80).errno, ECONNREFUSED)
                 let care = try await networking.tend()
-                #expect(care.restored == [] && care.obstacles == [])
+                expectEqual(care.restored, [])
+                expectEqual(care.obstacles, [])
                 withExtendedLifetime(servers) {}
             }
         }
@@ -148,9 +151,9 @@ extension RealNetwork {
                 ]
                 try await program(node, [])
                 for address in [node.vip(2), node.vip(3), node.network.subnet[1]] {
-                    #expect(server(from: a.namespace, address) == nil)
+                    expectEqual(server(from: a.namespace, address), nil)
                 }
-                #expect(server(from: node.inside, node.vip(2)) == nil)
+                expectEqual(server(from: node.inside, node.vip(2)), nil)
 
                 try node.joinByIPv6()
                 try node.ip("route add \(twins.space) via \(TestNode.nodeIPv6)", in: node.outside)
@@ -159,7 +162,7 @@ extension RealNetwork {
                 var wait = timeval(tv_sec: 0, tv_usec: 200_000)
                 setsockopt(socket.raw, SOL_SOCKET, SO_RCVTIMEO, &wait, socklen_t(MemoryLayout<timeval>.size))
                 let inside = try EchoServer("a", .udp, in: a.namespace, 81, isIPv6: true)
-                #expect(server(.udp, from: node.inside, a.address, 81) == "a")
+                expectEqual(server(.udp, from: node.inside, a.address, 81), "a")
                 try socket.connect(twins[a.address], 81)
                 #expect(throws: NetworkError.self) { try socket.exchange("hello") }
                 withExtendedLifetime((servers, inside)) {}
@@ -184,15 +187,15 @@ extension RealNetwork {
                     return error?.errno
                 }
                 // At once, so that who tries IPv6 first goes on with IPv4.
-                #expect(failure(from: a) == ECONNREFUSED)
+                expectEqual(failure(from: a), ECONNREFUSED)
                 try node.ip("route add default via \(TestNode.outsideIPv6)")
                 try await eventually { client(from: a) == "\(TestNode.nodeIPv6)" }
-                #expect(failure(from: b) == ECONNREFUSED)
+                expectEqual(failure(from: b), ECONNREFUSED)
 
                 try node.run("/usr/sbin/nft", ["flush", "ruleset"])
-                #expect(try await networking.tend().restored.count == 2)
-                #expect(client(from: a) == "\(TestNode.nodeIPv6)")
-                #expect(failure(from: b) == ECONNREFUSED)
+                try await expectEqual(networking.tend().restored.count, 2)
+                expectEqual(client(from: a), "\(TestNode.nodeIPv6)")
+                expectEqual(failure(from: b), ECONNREFUSED)
                 withExtendedLifetime(server) {}
             }
         }
@@ -207,7 +210,7 @@ extension RealNetwork {
                 let old = try EchoServer("old", kind, in: a.namespace, 80)
                 let port = PublishedPort(hostPort: 8080, containerPort: 80, protocol: kind == .tcp ? .tcp : .udp)
                 let service = BalancedService(vip: node.vip(2), endpoints: [a.address], ports: [port])
-                #expect(try await networking.program(BalancingTable(index: 1, services: [service])) == [])
+                try await expectEqual(networking.program(BalancingTable(index: 1, services: [service])), [])
                 func answer(from place: String, _ address: IPv6Address = TestNode.nodeIPv6) throws -> [String] {
                     let answer = try ask(kind, from: place, address, 8080)
                     return [answer.server, answer.client]
@@ -216,8 +219,8 @@ extension RealNetwork {
                 // Neighbours are only looked for with the first packet.
                 try await eventually { (try? answer(from: node.outside)) == ["old", gateway] }
                 let new = try EchoServer("new", kind, in: a.namespace, 80, isIPv6: true)
-                #expect(try answer(from: node.outside) == ["new", "\(TestNode.outsideIPv6)"])
-                #expect(try answer(from: node.inside, IPv6Address(low: 1)) == ["old", gateway])
+                try expectEqual(answer(from: node.outside), ["new", "\(TestNode.outsideIPv6)"])
+                try expectEqual(answer(from: node.inside, IPv6Address(low: 1)), ["old", gateway])
                 withExtendedLifetime((old, new)) {}
             }
         }
@@ -255,16 +258,16 @@ extension RealNetwork {
                     number: 77, addresses: [guarded.address], callers: [a.address], clients: OutsideRange.everywhere)
                 try await program(node, [guarded.address], NetworkGuards(guards: [item]))
                 for address in [guarded.address, node.vip(2)] {
-                    #expect(server(from: a.namespace, address) == "g")
-                    #expect(server(from: b.namespace, address) == nil)
-                    #expect(server(from: node.inside, address) == "g")
+                    expectEqual(server(from: a.namespace, address), "g")
+                    expectEqual(server(from: b.namespace, address), nil)
+                    expectEqual(server(from: node.inside, address), "g")
                 }
                 item.portCallers = [PortPeers(port: HostPort(81, protocol: .tcp), addresses: [b.address])]
                 try await program(node, [guarded.address], NetworkGuards(guards: [item]))
-                #expect(server(from: b.namespace, node.vip(2), 81) == "g")
-                #expect(server(from: b.namespace, node.vip(2)) == nil)
+                expectEqual(server(from: b.namespace, node.vip(2), 81), "g")
+                expectEqual(server(from: b.namespace, node.vip(2)), nil)
                 try await program(node, [guarded.address])
-                #expect(server(from: b.namespace, guarded.address) == "g")
+                expectEqual(server(from: b.namespace, guarded.address), "g")
                 withExtendedLifetime(servers) {}
             }
         }
@@ -283,7 +286,7 @@ extension RealNetwork {
                         return found
                     }
                 }
-                #expect(try state() == [])
+                try expectEqual(state(), [])
 
                 // Each is a daemon of its own.
                 var network = node.network
@@ -292,15 +295,15 @@ extension RealNetwork {
                 try await next.prepare(network)
                 let service = BalancedService(vip: node.vip(2), endpoints: [b.address], ports: [])
                 _ = try await next.program(BalancingTable(index: 1, services: [service]))
-                #expect(try await next.tend().restored.count == 2)
-                #expect(server(from: a.namespace, node.vip(2)) == "b")
-                #expect(try await next.tend().restored == [])
+                try await expectEqual(next.tend().restored.count, 2)
+                expectEqual(server(from: a.namespace, node.vip(2)), "b")
+                try await expectEqual(next.tend().restored, [])
 
                 let last = try node.makeNetworking()
                 try await last.prepare(node.network)
                 _ = try await last.program(BalancingTable(index: 1, services: [service]))
                 _ = try await last.tend()
-                #expect(try state() == [])
+                try expectEqual(state(), [])
                 #expect(throws: NetworkError.self) { try ask(from: a.namespace, twins[b.address], 80) }
                 withExtendedLifetime(echo) {}
             }
@@ -315,16 +318,16 @@ extension RealNetwork {
                 for node in cluster.nodes { try await program(node, [b.address]) }
                 for kind in [Socket.Kind.tcp, .udp] {
                     for address in [b.address, cluster.nodes[0].vip(2)] {
-                        #expect(try ask(kind, from: a.namespace, twins[address], 80).client == "\(twins[a.address])")
-                        #expect(server(kind, from: cluster.nodes[0].inside, address) == "b")
+                        try expectEqual(ask(kind, from: a.namespace, twins[address], 80).client, "\(twins[a.address])")
+                        expectEqual(server(kind, from: cluster.nodes[0].inside, address), "b")
                     }
                 }
                 // The other node itself is closed, and a guard holds on the node where a call begins.
-                #expect(server(from: a.namespace, cluster.nodes[1].network.subnet[1]) == nil)
+                expectEqual(server(from: a.namespace, cluster.nodes[1].network.subnet[1]), nil)
                 let item = NetworkGuard(number: 7, addresses: [b.address], callers: [])
                 try await program(cluster.nodes[0], [b.address], NetworkGuards(guards: [item]))
-                #expect(server(from: a.namespace, b.address) == nil)
-                for node in cluster.nodes { #expect(try await node.networking.tend().restored == []) }
+                expectEqual(server(from: a.namespace, b.address), nil)
+                for node in cluster.nodes { try await expectEqual(node.networking.tend().restored, []) }
                 withExtendedLifetime(servers) {}
             }
         }

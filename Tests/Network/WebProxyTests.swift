@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -62,7 +63,7 @@ extension RealNetwork {
             #expect(try await ask(node, "named.example", "/").contains("introduced \(TestNode.outsideAddress)"))
             #expect(try await ask(node, "raw.example", "/poison").contains("502 "))
             let seen = try await ask(node, "raw.example", "/seen")
-            #expect(seen.ranges(of: "/poison").count == 1, "what reached an app is not sent again: \(seen)")
+            expectEqual(seen.ranges(of: "/poison").count, 1, "what reached an app is not sent again: \(seen)")
         }
 
         @Test func `requests are told apart by headers and shared by weight, and a front says who asks`() async throws {
@@ -224,7 +225,7 @@ extension RealNetwork {
                     #expect(try await next.serve(table).isEmpty)
                     #expect(try await ask(node, "shop.example.com", "/api").contains("\(sender) \(round)"))
                 }
-                #expect(try await steady.wait(within: .seconds(60)) == 0)
+                try await expectEqual(steady.wait(within: .seconds(60)), 0)
                 let codes = try directory.read("steady").split(separator: "\n")
                 #expect(codes.count == 300 && codes.allSatisfy { $0 == "200" }, "\(Set(codes))")
                 #expect(try await next.serve(.empty).isEmpty)
@@ -270,7 +271,7 @@ extension RealNetwork {
                     return traffic.map { [$0.requests, $0.forwarded, $0.errors] } ?? []
                 }
                 try await eventually("all of it is counted") { await counted("few.example").prefix(2) == [12, 0] }
-                #expect(await counted("closed.example") == [1, 0, 1])
+                await expectEqual(counted("closed.example"), [1, 0, 1])
                 // What was counted outlives a change of what is served.
                 #expect(try await networking.serve(WebTable(targets: Array(table.targets.dropLast()))).isEmpty)
                 _ = try await ask(node, "few.example", "/")
@@ -318,8 +319,8 @@ extension RealNetwork {
                     ["nsenter", "--net=\(app.namespace)", "python3", "-m", "http.server", "80"],
                     log: directory.file("server"))
                 defer { server.signalGroup(SIGKILL) }
-                #expect(try await client.wait(within: .seconds(50)) == 0)
-                #expect(try directory.read("client") == "200")
+                try await expectEqual(client.wait(within: .seconds(50)), 0)
+                try expectEqual(directory.read("client"), "200")
             }
         }
 
@@ -346,8 +347,8 @@ extension RealNetwork {
                 defer { server.signalGroup(SIGKILL) }
                 sleeper.servers = [TestNode.nodeAddress]
                 #expect(try await networking.serve(WebTable(targets: [sleeper])).isEmpty)
-                #expect(try await client.wait(within: .seconds(50)) == 0)
-                #expect(try directory.read("client") == "200")
+                try await expectEqual(client.wait(within: .seconds(50)), 0)
+                try expectEqual(directory.read("client"), "200")
             }
         }
 
@@ -363,8 +364,8 @@ extension RealNetwork {
                     try target("bad.example", timeout: .max), try target("good.example", timeout: nil),
                 ])
                 let obstacles = try await networking.serve(table)
-                #expect(obstacles.map(\.domain) == ["bad.example"], "\(obstacles)")
-                #expect(obstacles.first?.reason.message.contains("`bad.example`") == true, "\(obstacles)")
+                expectEqual(obstacles.map(\.domain), ["bad.example"], "\(obstacles)")
+                expectEqual(obstacles.first?.reason.message.contains("`bad.example`"), true, "\(obstacles)")
                 #expect(try await ask(node, "good.example", "/").contains("503 "))
                 #expect(try await ask(node, "bad.example", "/").contains("404 "))
             }
@@ -383,7 +384,7 @@ extension RealNetwork {
                     WebTarget(address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: [], port: 80)
                 ])
                 let error = await #expect(throws: NetworkError.self) { _ = try await networking.serve(table) }
-                #expect(error?.message.contains("port 80") == true)
+                expectEqual(error?.message.contains("port 80"), true)
                 other.signalGroup(SIGKILL)
                 _ = try await other.wait(within: .seconds(5))
                 try await eventually("it is served") { (try? await networking.serve(table))?.isEmpty == true }

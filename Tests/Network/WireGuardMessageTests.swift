@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -51,7 +52,7 @@ enum TestKeys {
 
     @Test func `a link is asked for by its name`() {
         // WG_CMD_GET_DEVICE of version 1.
-        #expect(WireGuardMessage.get("hm.wg") == bytes([0, 1, 0, 0], Self.name))
+        expectEqual(WireGuardMessage.get("hm.wg"), bytes([0, 1, 0, 0], Self.name))
     }
 
     @Test func `a link is given its key and port`() throws {
@@ -59,7 +60,7 @@ enum TestKeys {
         // WG_CMD_SET_DEVICE, WGDEVICE_A_PRIVATE_KEY, WGDEVICE_A_LISTEN_PORT.
         let expected = bytes(
             [1, 1, 0, 0], Self.name, [36, 0, 3, 0], Self.key, [6, 0, 6, 0, 0x86, 0x11, 0, 0])
-        #expect(WireGuardMessage.set("hm.wg", encryption) == expected)
+        expectEqual(WireGuardMessage.set("hm.wg", encryption), expected)
     }
 
     @Test func `peers come with where they are and what is theirs, or go`() throws {
@@ -74,13 +75,13 @@ enum TestKeys {
             [20, 0, 4, 0, 2, 0, 0x11, 0x86, 192, 0, 2, 2, 0, 0, 0, 0, 0, 0, 0, 0],
             // WGPEER_A_ALLOWEDIPS and one in it.
             [32, 0, 9, 0x80, 28, 0, 0, 0x80], Self.allowed)
-        #expect(WireGuardMessage.set("hm.wg", [added]) == [expected])
+        expectEqual(WireGuardMessage.set("hm.wg", [added]), [expected])
 
         let removed = bytes(
             [1, 1, 0, 0], Self.name, [52, 0, 8, 0x80, 48, 0, 0, 0x80],
             // WGPEER_F_REMOVE_ME.
             [36, 0, 1, 0], Self.key, [8, 0, 3, 0, 1, 0, 0, 0])
-        #expect(WireGuardMessage.set("hm.wg", [Device.Change(key: try key(7), peer: nil)]) == [removed])
+        expectEqual(WireGuardMessage.set("hm.wg", [Device.Change(key: try key(7), peer: nil)]), [removed])
     }
 
     @Test func `many peers are spread over messages that fit a page`() throws {
@@ -90,11 +91,11 @@ enum TestKeys {
             wanted[one] = peer(UInt32(number), allowed: UInt32(number))
         }
         let messages = WireGuardMessage.set("hm.wg", Device().changes(to: wanted))
-        #expect(messages.count == 3)
+        expectEqual(messages.count, 3)
         #expect(messages.allSatisfy { $0.count < 3_000 })
         // The kernel tells of peers in the same way.
-        #expect(Device(messages).peers == wanted)
-        #expect(WireGuardMessage.set("hm.wg", []) == [])
+        expectEqual(Device(messages).peers, wanted)
+        expectEqual(WireGuardMessage.set("hm.wg", []), [])
     }
 
     @Test func `a link is read from an answer of several messages`() throws {
@@ -107,9 +108,11 @@ enum TestKeys {
             [32, 0, 9, 0x80, 28, 0, 0, 0x80], Self.allowed)
         let (device, seven) = (Device([first]), try key(7))
         let found = try #require(device.peers[seven])
-        #expect(device.key == seven && device.port == 4486)
-        #expect(found.lastHandshake == Timestamp(milliseconds: 1_500) && found.endpoint == nil)
-        #expect(found.allowed == [IPv4Subnet(IPv4Address(value: 0x0AD2_0200), prefix: 32)])
+        expectEqual(device.key, seven)
+        expectEqual(device.port, 4486)
+        expectEqual(found.lastHandshake, Timestamp(milliseconds: 1_500))
+        expectEqual(found.endpoint, nil)
+        expectEqual(found.allowed, [IPv4Subnet(IPv4Address(value: 0x0AD2_0200), prefix: 32)])
 
         // The same peer goes on, with a range of IPv6 that somebody else allowed to it.
         let next = bytes(
@@ -117,7 +120,8 @@ enum TestKeys {
             [44, 0, 9, 0x80, 40, 0, 0, 0x80, 6, 0, 1, 0, 10, 0, 0, 0, 20, 0, 2, 0], [UInt8](repeating: 1, count: 16),
             [5, 0, 3, 0, 128, 0, 0, 0])
         let whole = try #require(Device([first, next]).peers[seven])
-        #expect(whole.allowed.count == 2 && whole.lastHandshake == found.lastHandshake)
+        expectEqual(whole.allowed.count, 2)
+        expectEqual(whole.lastHandshake, found.lastHandshake)
         // What is cut off is not read, and nothing traps.
         for count in 0..<first.count { #expect(Device([Array(first[..<count])]).peers.count < 2) }
     }
@@ -128,11 +132,11 @@ enum TestKeys {
         var seen = a
         seen.lastHandshake = Timestamp(milliseconds: 5)
         let device = Device(peers: [keys[0]: seen, keys[1]: b, keys[3]: b])
-        #expect(device.changes(to: [keys[0]: a, keys[1]: b, keys[3]: b]) == [])
+        expectEqual(device.changes(to: [keys[0]: a, keys[1]: b, keys[3]: b]), [])
         var moved = a
         moved.endpoint?.port = 1
         let changes = device.changes(to: [keys[0]: moved, keys[1]: b, keys[2]: b])
-        #expect(changes.map(\.key) == [keys[3], keys[0], keys[2]])
-        #expect(changes.map(\.peer) == [nil, moved, b])
+        expectEqual(changes.map(\.key), [keys[3], keys[0], keys[2]])
+        expectEqual(changes.map(\.peer), [nil, moved, b])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Expectations
 internal import TestSupport
 internal import Testing
 
@@ -40,7 +41,7 @@ private func swap(_ expected: String?, _ new: String?, _ result: Bool?, _ called
             [write("a", 1, 2, key: "x"), read(nil, 3, 4, key: "y")],
         ] as [[HistoryOperation<String>]])
     func `a history some order explains is linearizable`(history: [HistoryOperation<String>]) {
-        #expect(Linearizability.check(history) == .linearizable)
+        expectEqual(Linearizability.check(history), .linearizable)
     }
 
     @Test(
@@ -65,7 +66,7 @@ private func swap(_ expected: String?, _ new: String?, _ result: Bool?, _ called
             Issue.record("taken for linearizable")
             return
         }
-        #expect(key == "k")
+        expectEqual(key, "k")
     }
 
     @Test func `random histories of a true register pass, and fail when one read is made stale`() throws {
@@ -89,7 +90,7 @@ private func swap(_ expected: String?, _ new: String?, _ result: Bool?, _ called
                     history.append(read(values.last, point - before, point + after))
                 }
             }
-            #expect(Linearizability.check(history) == .linearizable, "seed \(seed)")
+            expectEqual(Linearizability.check(history), .linearizable, "seed \(seed)")
             // Of an operation that ended long before two others.
             guard completed.count > 20, let first = completed.first else { continue }
             history.append(read(first, 5_000, 5_001))
@@ -101,6 +102,6 @@ private func swap(_ expected: String?, _ new: String?, _ result: Bool?, _ called
         let history = (0..<30).flatMap { number in
             [write("\(number)", 1, nil), read("\(number)", UInt64(number) * 2 + 2, UInt64(number) * 2 + 3)]
         }
-        #expect(Linearizability.check(history, stepsMax: 10) == .undecided(key: "k"))
+        expectEqual(Linearizability.check(history, stepsMax: 10), .undecided(key: "k"))
     }
 }

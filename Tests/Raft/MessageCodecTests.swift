@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Expectations
 internal import TestSupport
 internal import Testing
 
@@ -52,10 +53,10 @@ extension SeededRandom {
             for _ in 0..<200 {
                 let message = random.message(kind)
                 let bytes = MessageCodec.encoded(message)
-                #expect(bytes.count == MessageCodec.encodedBytes(of: message))
-                #expect(try MessageCodec.decode(bytes[...]) == message)
+                expectEqual(bytes.count, MessageCodec.encodedBytes(of: message))
+                try expectEqual(MessageCodec.decode(bytes[...]), message)
                 // As a part of something longer, too.
-                #expect(try MessageCodec.decode(([7] + bytes + [7])[1..<bytes.count + 1]) == message)
+                try expectEqual(MessageCodec.decode(([7] + bytes + [7])[1..<bytes.count + 1]), message)
             }
         }
     }
@@ -71,7 +72,7 @@ extension SeededRandom {
             [1, 5, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0]
             + [4, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0]
             + [5, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2, 1, 0, 0, 0, 0xAA]
-        #expect(MessageCodec.encoded(message) == expected)
+        expectEqual(MessageCodec.encoded(message), expected)
     }
 
     @Test func `a message cut anywhere is refused`() {

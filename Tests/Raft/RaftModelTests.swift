@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Expectations
 internal import TestSupport
 internal import Testing
 
@@ -36,20 +37,20 @@ private struct World {
         let output = node.step(input)
         if let write = output.write {
             let last = queue.last { !$0.entries.isEmpty }?.entries.last?.index ?? UInt64(disk.count)
-            #expect(write.entries.map(\.index) == (0..<UInt64(write.entries.count)).map { last + 1 + $0 })
-            #expect(write.truncateFrom == nil)
+            expectEqual(write.entries.map(\.index), (0..<UInt64(write.entries.count)).map { last + 1 + $0 })
+            expectEqual(write.truncateFrom, nil)
             queue.append(write)
         }
         for accepted in output.accepted { #expect(openTokens.remove(accepted.token) != nil) }
         for refused in output.refused { #expect(openTokens.remove(refused.token) != nil) }
         if let batch = output.committed {
-            #expect(batch.indexes.lowerBound == UInt64(handedOut.count) + 1)
+            expectEqual(batch.indexes.lowerBound, UInt64(handedOut.count) + 1)
             let fromLog = batch.fromLog.map { disk[Int($0) - 1] }
             for entry in fromLog + batch.entries {
                 #expect(entry.index <= UInt64(disk.count), "committed \(entry.position) before it was durable")
-                #expect(disk[Int(entry.index) - 1] == entry)
+                expectEqual(disk[Int(entry.index) - 1], entry)
                 if entry.index <= UInt64(committed.count) {
-                    #expect(committed[Int(entry.index) - 1] == entry, "a committed entry changed")
+                    expectEqual(committed[Int(entry.index) - 1], entry, "a committed entry changed")
                 } else {
                     committed.append(entry)
                 }
@@ -101,7 +102,7 @@ private struct World {
     mutating func crash() {
         // A write may have reached the disk although nobody was told.
         if Bool.random(using: &random) { persistOne() }
-        #expect(Array(disk.prefix(committed.count)) == committed, "an acknowledged entry is lost")
+        expectEqual(Array(disk.prefix(committed.count)), committed, "an acknowledged entry is lost")
         queue = []
         receipts = []
         applied = Array(applied.prefix(durableApplied))
@@ -121,11 +122,12 @@ private struct World {
             persistOne()
             if let receipt = receipts.last { step(.persisted(receipt)) }
         }
-        #expect(node.isReady && handedOut.count == disk.count)
-        #expect(handedOut.map(\.index) == (0..<UInt64(disk.count)).map { $0 + 1 })
+        #expect(node.isReady)
+        expectEqual(handedOut.count, disk.count)
+        expectEqual(handedOut.map(\.index), (0..<UInt64(disk.count)).map { $0 + 1 })
         applied = handedOut
         step(.applied(UInt64(applied.count)))
-        #expect(node.appliedIndex == node.lastPosition.index)
+        expectEqual(node.appliedIndex, node.lastPosition.index)
     }
 }
 
@@ -151,6 +153,6 @@ private struct World {
             for _ in 0..<300 { world.act() }
             return world.committed
         }
-        #expect(run() == run())
+        expectEqual(run(), run())
     }
 }

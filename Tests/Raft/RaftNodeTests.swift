@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Expectations
 internal import Testing
 
 @testable internal import Raft
@@ -41,25 +42,28 @@ func makeNode(
     @Test func `the only voter stands at the first tick and leads when its vote is durable`() throws {
         var node = makeNode()
         let candidacy = node.step(.tick)
-        #expect(candidacy.write == Write(sequence: 1, hardState: HardState(term: 1, vote: 7)))
-        #expect(candidacy.roleChange == RoleChange(role: .candidate, term: 1, leader: nil, isReady: false))
-        #expect(node.step(.tick).write == nil && node.role == .candidate)
+        expectEqual(candidacy.write, Write(sequence: 1, hardState: HardState(term: 1, vote: 7)))
+        expectEqual(candidacy.roleChange, RoleChange(role: .candidate, term: 1, leader: nil, isReady: false))
+        expectEqual(node.step(.tick).write, nil)
+        expectEqual(node.role, .candidate)
 
         let victory = node.step(.persisted(try #require(candidacy.write).receipt))
-        #expect(victory.write?.entries == [Entry(index: 1, term: 1, kind: .noop)])
-        #expect(victory.roleChange == RoleChange(role: .leader(firstIndex: 1), term: 1, leader: 7, isReady: false))
-        #expect(victory.committed == nil && !node.isReady)
+        expectEqual(victory.write?.entries, [Entry(index: 1, term: 1, kind: .noop)])
+        expectEqual(victory.roleChange, RoleChange(role: .leader(firstIndex: 1), term: 1, leader: 7, isReady: false))
+        expectEqual(victory.committed, nil)
+        #expect(!node.isReady)
 
         let ready = node.step(.persisted(try #require(victory.write).receipt))
-        #expect(ready.committed?.entries == [Entry(index: 1, term: 1, kind: .noop)])
-        #expect(node.isReady && node.commitIndex == 1)
+        expectEqual(ready.committed?.entries, [Entry(index: 1, term: 1, kind: .noop)])
+        #expect(node.isReady)
+        expectEqual(node.commitIndex, 1)
     }
 
     @Test func `a receipt for an earlier write does not elect`() throws {
         var node = makeNode(hardState: HardState(term: 4, vote: 7))
         let write = try #require(node.step(.tick).write)
-        #expect(node.step(.persisted(Receipt(sequence: write.sequence - 1))).write == nil)
-        #expect(node.role == .candidate)
+        expectEqual(node.step(.persisted(Receipt(sequence: write.sequence - 1))).write, nil)
+        expectEqual(node.role, .candidate)
     }
 
     @Test func `entries of earlier terms commit only with one of its own term`() throws {
@@ -69,12 +73,14 @@ func makeNode(
             termStarts: [LogPosition(index: 6, term: 3)], applied: 4)
         let start = node.step(.tick)
         // The hint names what was committed before: that much may be applied at once.
-        #expect(start.committed == Committed(fromLog: 5..<6, entries: []))
+        expectEqual(start.committed, Committed(fromLog: 5..<6, entries: []))
         let victory = node.step(.persisted(try #require(start.write).receipt))
-        #expect(node.durableIndex == 9 && node.commitIndex == 5 && victory.committed == nil)
+        expectEqual(node.durableIndex, 9)
+        expectEqual(node.commitIndex, 5)
+        expectEqual(victory.committed, nil)
         let ready = node.step(.persisted(try #require(victory.write).receipt))
-        #expect(ready.committed == Committed(fromLog: 6..<10, entries: [Entry(index: 10, term: 4, kind: .noop)]))
-        #expect(ready.committed?.indexes == 6..<11)
+        expectEqual(ready.committed, Committed(fromLog: 6..<10, entries: [Entry(index: 10, term: 4, kind: .noop)]))
+        expectEqual(ready.committed?.indexes, 6..<11)
     }
 
     @Test func `a receipt with another term at the index, or beyond the log, counts for nothing`() throws {
@@ -82,19 +88,20 @@ func makeNode(
         _ = node.step(.propose([proposal(1), proposal(2)]))
         for stale in [(2, 0), (3, 2), (4, 1), (99, 1)] as [(UInt64, UInt64)] {
             let receipt = Receipt(last: LogPosition(index: stale.0, term: stale.1))
-            #expect(node.step(.persisted(receipt)).committed == nil, "\(receipt)")
+            expectEqual(node.step(.persisted(receipt)).committed, nil, "\(receipt)")
         }
-        #expect(node.commitIndex == 1)
+        expectEqual(node.commitIndex, 1)
         let first = node.step(.persisted(Receipt(last: LogPosition(index: 2, term: 1))))
-        #expect(first.committed?.indexes == 2..<3)
-        #expect(node.step(.persisted(Receipt(last: LogPosition(index: 2, term: 1)))).committed == nil)
+        expectEqual(first.committed?.indexes, 2..<3)
+        expectEqual(node.step(.persisted(Receipt(last: LogPosition(index: 2, term: 1)))).committed, nil)
     }
 
     @Test func `proposals before leadership are refused`() {
         var node = makeNode()
         let output = node.step(.propose([proposal(5)]))
-        #expect(output.refused == [Refused(token: 5, reason: .notLeader(leader: nil))])
-        #expect(output.write == nil && output.accepted.isEmpty)
+        expectEqual(output.refused, [Refused(token: 5, reason: .notLeader(leader: nil))])
+        expectEqual(output.write, nil)
+        #expect(output.accepted.isEmpty)
     }
 
     @Test func `bounds refuse with their reason and open again when entries are applied`() throws {
@@ -104,26 +111,27 @@ func makeNode(
             $0.entryBytesMax = 150
         }
         let tooLarge = node.step(.propose([proposal(1, bytes: 151)]))
-        #expect(tooLarge.refused == [Refused(token: 1, reason: .tooLarge(bytes: 151, limit: 150))])
+        expectEqual(tooLarge.refused, [Refused(token: 1, reason: .tooLarge(bytes: 151, limit: 150))])
         let output = node.step(.propose([proposal(2, bytes: 150), proposal(3, bytes: 150), proposal(4), proposal(5)]))
-        #expect(output.accepted.map(\.token) == [2, 4])
-        #expect(
-            output.refused == [
+        expectEqual(output.accepted.map(\.token), [2, 4])
+        expectEqual(
+            output.refused,
+            [
                 Refused(token: 3, reason: .busyBytes(limit: 300)), Refused(token: 5, reason: .busyEntries(limit: 2)),
             ]
         )
         let write = try #require(output.write)
-        #expect(write.entries.map(\.index) == [2, 3])
+        expectEqual(write.entries.map(\.index), [2, 3])
         _ = node.step(.persisted(write.receipt))
         #expect(node.step(.propose([proposal(6)])).accepted.isEmpty)
         _ = node.step(.applied(3))
-        #expect(node.step(.propose([proposal(7, bytes: 150)])).accepted.map(\.token) == [7])
+        expectEqual(node.step(.propose([proposal(7, bytes: 150)])).accepted.map(\.token), [7])
     }
 
     @Test func `the commit hint rides along with the next entries`() throws {
         var node = try makeLeader()
         let write = try #require(node.step(.propose([proposal(1)])).write)
-        #expect(write.hardState == HardState(term: 1, vote: 7, commit: 1))
-        #expect(node.step(.propose([proposal(2)])).write?.hardState == nil)
+        expectEqual(write.hardState, HardState(term: 1, vote: 7, commit: 1))
+        expectEqual(node.step(.propose([proposal(2)])).write?.hardState, nil)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Expectations
 internal import Foundation
 internal import TestSupport
 internal import Testing
@@ -31,6 +32,6 @@ internal import Testing
         let wanted = text.split(separator: "\n", omittingEmptySubsequences: false)
         let found = now.split(separator: "\n", omittingEmptySubsequences: false)
         let place = zip(wanted, found).enumerated().first { $0.element.0 != $0.element.1 }?.offset
-        #expect(text == now, "\(name) line \((place ?? min(wanted.count, found.count)) + 1)")
+        expectEqual(text, now, "\(name) line \((place ?? min(wanted.count, found.count)) + 1)")
     }
 }

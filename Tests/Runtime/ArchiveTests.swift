@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Programs
 import Testing
@@ -31,7 +32,7 @@ import Testing
     }
 
     private func shell(_ script: String, in directory: String) throws {
-        #expect(try OwnedProcess.run("/bin/sh", ["-c", "cd '\(directory)' && \(script)"]) == 0, "\(script)")
+        try expectEqual(OwnedProcess.run("/bin/sh", ["-c", "cd '\(directory)' && \(script)"]), 0, "\(script)")
     }
 
     /// Every kind of file with its mode, time and links.
@@ -54,9 +55,9 @@ import Testing
             let page = SortedNames(reading: stream, after: names.last ?? [], count: count)
             try #require(page.names.count == min(count, 100 - names.count))
             names += page.names
-            #expect(page.remaining == 100 - names.count)
+            expectEqual(page.remaining, 100 - names.count)
         }
-        #expect(names == (1...100).map { "\($0)" }.sorted().map { Array($0.utf8) })
+        expectEqual(names, (1...100).map { "\($0)" }.sorted().map { Array($0.utf8) })
     }
 
     @Test func `a directory with more names than one page is written whole`() throws {
@@ -65,7 +66,7 @@ import Testing
         for number in 1...50_001 { link("\(directory.path)/a/0", "\(directory.path)/a/\(number)") }
         try shell("touch -d 2001-02-03T04:05:06Z a/0 a", in: directory.path)
         // A header for the directory and for each name, and two blocks for the end.
-        #expect(try stream("/a", in: directory.path).count == (1 + 50_002 + 2) * 512)
+        try expectEqual(stream("/a", in: directory.path).count, (1 + 50_002 + 2) * 512)
     }
 
     @Test func `holes stay holes`() throws {
@@ -156,7 +157,7 @@ import Testing
                 if bytes.count > 1_000_000 { truncate("\(directory.path)/a/file", 10) }
             }
         }
-        #expect(error?.message.contains("`a/file` shrank") == true)
+        expectEqual(error?.message.contains("`a/file` shrank"), true)
         // What else there is has come whole.
         try shell("mkdir to", in: directory.path)
         try unpack(bytes, to: "/to", in: directory.path)
@@ -210,7 +211,7 @@ import Testing
         var info = stat()
         info.st_ctim.tv_sec = 900
         memory.note("/before".utf8, info)
-        #expect(memory.has("/before".utf8, info) == memory.isUsable)
+        expectEqual(memory.has("/before".utf8, info), memory.isUsable)
         info.st_ctim.tv_sec = 1_100
         memory.note("/since".utf8, info)
         #expect(!memory.has("/since".utf8, info))
@@ -257,7 +258,7 @@ import Testing
                 }
                 close(ours)
             }
-            #expect(status == 0)
+            expectEqual(status, 0)
             let root = open(directory.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             defer { for file in [theirs, root] { close(file) } }
             if bytes.count >= packed.count {
@@ -293,10 +294,10 @@ import Testing
         let there = try found("a/file")
         let bytes = try stream("/a", in: directory.path)
         try unpack(bytes, to: "/to", in: directory.path, .init(keepsOwner: true))
-        for path in ["a", "a/file", "a/sub"] { #expect(try found("to/\(path)") == found(path), "\(path)") }
+        for path in ["a", "a/file", "a/sub"] { try expectEqual(found("to/\(path)"), found(path), "\(path)") }
         #expect(there.isEmpty || there.map { FilePath($0.name).text } == ["system.posix_acl_access", "user.100%=ü"])
         let label = FileAttribute(key: Array("SCHILY.xattr.security.selinux".utf8), value: [1])
-        #expect(label == nil, "another program may have written what belongs to its machine")
+        expectEqual(label, nil, "another program may have written what belongs to its machine")
         try shell("[ $(stat -c %a to/a/file) = $(stat -c %a a/file) ]", in: directory.path)
 
         var position = 0
@@ -309,7 +310,7 @@ import Testing
                 return count
             }
         }
-        #expect(try names(bytes) == ["a/file"])
+        try expectEqual(names(bytes), ["a/file"])
         #expect(throws: ArchiveError.self) { try names(Array(bytes.dropLast(1_500))) }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import ContainerRuntime
@@ -10,17 +11,18 @@ import Testing
         let debian = CgroupFacts.unified(controllers: "cpuset cpu io memory hugetlb pids rdma misc\n") {
             ["memory.max", "memory.swap.max"].contains($0)
         }
-        #expect(debian == CgroupFacts(isUnified: true, missing: [], limitsSwap: true))
+        expectEqual(debian, CgroupFacts(isUnified: true, missing: [], limitsSwap: true))
         #expect(debian.conditions.isEmpty)
         // The same with `swapaccount=0`.
         let unswapped = CgroupFacts.unified(controllers: "cpuset cpu io memory pids\n") { $0 == "memory.max" }
         #expect(!unswapped.limitsSwap)
-        #expect(
-            unswapped.conditions == ["swap accounting is disabled in the kernel: memory limits do not include swap"])
+        expectEqual(
+            unswapped.conditions, ["swap accounting is disabled in the kernel: memory limits do not include swap"])
         // Raspberry Pi OS: no memory controller unless asked for.
         let pi = CgroupFacts.unified(controllers: "cpuset cpu io pids\n") { _ in false }
-        #expect(pi.missing == ["memory"])
-        #expect(pi.conditions.count == 1 && pi.conditions.first?.contains("cgroup_enable=memory") == true)
+        expectEqual(pi.missing, ["memory"])
+        expectEqual(pi.conditions.count, 1)
+        expectEqual(pi.conditions.first?.contains("cgroup_enable=memory"), true)
     }
 
     @Test func `a host with version 1 tells by its table and its trees`() {
@@ -34,11 +36,12 @@ import Testing
 
             """
         let whole = CgroupFacts.divided(table: table) { $0 == "memory/memory.memsw.limit_in_bytes" }
-        #expect(whole == CgroupFacts(isUnified: false, missing: [], limitsSwap: true))
+        expectEqual(whole, CgroupFacts(isUnified: false, missing: [], limitsSwap: true))
         let less = CgroupFacts.divided(table: table.replacing("memory\t4\t93\t1", with: "memory\t0\t1\t0")) { _ in false
         }
-        #expect(less.missing == ["memory"] && !less.limitsSwap)
-        #expect(less.conditions.count == 1)
+        expectEqual(less.missing, ["memory"])
+        #expect(!less.limitsSwap)
+        expectEqual(less.conditions.count, 1)
     }
 
     @Test func `this machine can be read`() {
@@ -47,6 +50,7 @@ import Testing
 
     @Test func `a machine without any says that nothing can start`() {
         let hidden = CgroupFacts(isUnified: false, missing: [], limitsSwap: false, isMounted: false)
-        #expect(hidden.conditions.count == 1 && hidden.conditions.first?.contains("containers cannot start") == true)
+        expectEqual(hidden.conditions.count, 1)
+        expectEqual(hidden.conditions.first?.contains("containers cannot start"), true)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import ContainerRuntime
@@ -13,12 +14,13 @@ import Testing
             curl: (22) The requested URL returned error: 500
 
             """
-        #expect(CheckOutput.text(Array(output.utf8)) == "curl: (22) The requested URL returned error: 500")
+        expectEqual(CheckOutput.text(Array(output.utf8)), "curl: (22) The requested URL returned error: 500")
     }
 
     @Test func `what else a check says stays, and of much the end`() {
-        #expect(CheckOutput.text(Array("  5 % Total\n\nwell\n".utf8)) == "5 % Total\nwell")
+        expectEqual(CheckOutput.text(Array("  5 % Total\n\nwell\n".utf8)), "5 % Total\nwell")
         let long = CheckOutput.text(Array((String(repeating: "word ", count: 300) + "end").utf8))
-        #expect(long.count == 500 && long.hasSuffix("word end"))
+        expectEqual(long.count, 500)
+        #expect(long.hasSuffix("word end"))
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import CLinux
+import Expectations
 import Glibc
 import Model
 import Testing
@@ -28,15 +29,15 @@ import Testing
         let directory = try OwnedDirectory()
         let path = "\(directory.path)/data"
         func shell(_ script: String) throws {
-            #expect(try OwnedProcess.run("/bin/sh", ["-c", "cd '\(directory.path)' && \(script)"]) == 0, "\(script)")
+            try expectEqual(OwnedProcess.run("/bin/sh", ["-c", "cd '\(directory.path)' && \(script)"]), 0, "\(script)")
         }
         try shell("mkdir data && head -c 5000000 /dev/zero > data/a && echo last > data/z")
-        #expect(try await copy(path, meanwhile: {}).code == 0)
+        try await expectEqual(copy(path, meanwhile: {}).code, 0)
         let replaced = try await copy(path) { try shell("mv data old && mkdir data && rm old/z") }
         #expect(replaced.code == 1 && replaced.text.contains("replaced while it was being read"), "\(replaced)")
         try shell("rm -r data && mv old data")
         let deleted = try await copy(path) { try shell("mv data old && rm -r old") }
-        #expect(deleted.code == 1, "\(deleted)")
+        expectEqual(deleted.code, 1, "\(deleted)")
     }
 
     @Test func `the end of a file is read, and links that lead out of the container lead to nothing`() throws {
@@ -45,26 +46,27 @@ import Testing
             cd '\(directory.path)' && echo secret >outside && mkdir root && cd root && printf '10\\n70 half\\n' >file \
             && ln -s ../../file up && ln -s ../outside out && ln -s /proc/self/root/etc/hostname magic && mkfifo pipe
             """
-        #expect(try OwnedProcess.run("/bin/sh", ["-c", script]) == 0)
+        try expectEqual(OwnedProcess.run("/bin/sh", ["-c", script]), 0)
         let root = open("\(directory.path)/root", O_RDONLY | O_DIRECTORY)
         defer { close(root) }
         func end(_ path: String, _ bytes: Int = 100) -> String? {
             ContainerText(endOf: path, in: root, bytesMax: bytes)?.text
         }
-        #expect(end("/file") == "10\n70 half\n" && end("/up") == "10\n70 half\n")
-        #expect(end("/file", 5) == "half\n")
-        for path in ["/out", "/magic", "/pipe", "/none", "/"] { #expect(end(path) == nil, "\(path)") }
+        expectEqual(end("/file"), "10\n70 half\n")
+        expectEqual(end("/up"), "10\n70 half\n")
+        expectEqual(end("/file", 5), "half\n")
+        for path in ["/out", "/magic", "/pipe", "/none", "/"] { expectEqual(end(path), nil, "\(path)") }
     }
 
     @Test func `the daemon opens no device or pipe that a container puts in the place of a file`() throws {
         let directory = try OwnedDirectory()
         // Any user can create a pipe, and only root a device. This one is /dev/zero.
         let script = "cd '\(directory.path)' && mkdir etc && mkfifo etc/group && { mknod etc/passwd c 1 5 || true; }"
-        #expect(try OwnedProcess.run("/bin/sh", ["-c", script]) == 0)
+        try expectEqual(OwnedProcess.run("/bin/sh", ["-c", script]), 0)
         let root = open(directory.path, O_RDONLY | O_DIRECTORY)
         defer { close(root) }
         for path in geteuid() == 0 ? ["/etc/group", "/etc/passwd"] : ["/etc/group"] {
-            #expect(hm_open_in_root(root, path, O_RDONLY | O_NONBLOCK, 0) == -ENODEV, "\(path)")
+            expectEqual(hm_open_in_root(root, path, O_RDONLY | O_NONBLOCK, 0), -ENODEV, "\(path)")
         }
     }
 
@@ -76,7 +78,7 @@ import Testing
         defer { _ = (unlinkat(root, name, 0), close(file), close(root)) }
         for seconds in [Int.max, Int.min] {
             try #require(futimens(file, Array(repeating: timespec(tv_sec: seconds, tv_nsec: 0), count: 2)) == 0)
-            #expect(ContainerText(endOf: "/\(name)", in: root, bytesMax: 10)?.text == "")
+            expectEqual(ContainerText(endOf: "/\(name)", in: root, bytesMax: 10)?.text, "")
         }
     }
 }

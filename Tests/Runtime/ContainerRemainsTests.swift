@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -39,7 +40,7 @@ struct ContainerRemainsTests {
 
             let next = try await ContainerdFixture.start(in: fixture.directory, boot: "next")
             #expect(specs.allSatisfy { !next.remains.exist($0.id.raw) })
-            #expect(try await next.containers().map(\.state) == [.created, .created, .created])
+            try await expectEqual(next.containers().map(\.state), [.created, .created, .created])
             #expect(try await next.containers().allSatisfy { $0.isOfEarlierBoot })
             for spec in specs { #expect(try await next.start(spec).pid > 0) }
             for spec in specs { try await next.remove(spec.id) }
@@ -79,13 +80,13 @@ struct ContainerRemainsTests {
             await fixture.runtime.shutdown()
             let halt = try ContainerHalt(dataDirectory: fixture.directory)
             let outcome = await halt.run(within: .seconds(3))
-            #expect(outcome == ContainerHalt.Outcome(stopped: [polite.id.raw], killed: [deaf.id.raw], left: []))
-            #expect(await halt.run(within: .seconds(3)) == ContainerHalt.Outcome())
+            expectEqual(outcome, ContainerHalt.Outcome(stopped: [polite.id.raw], killed: [deaf.id.raw], left: []))
+            await expectEqual(halt.run(within: .seconds(3)), ContainerHalt.Outcome())
             var words = ""
             for try await batch in fixture.runtime.logs(TaskLogQuery(task: polite.task)) {
                 words += batch.lines.map(\.text).joined()
             }
-            #expect(words == "bye")
+            expectEqual(words, "bye")
 
             let next = try await ContainerdFixture.start(in: fixture.directory)
             for spec in [polite, deaf] {
@@ -103,15 +104,16 @@ struct RuntimeGroupTests {
         func roots(_ text: String, isUnified: Bool) -> [String] {
             RuntimeGroup.serviceGroups(text, isUnified: isUnified).map { $0.root + $0.path }
         }
-        #expect(
-            roots("0::/system.slice/hivemind.service\n", isUnified: true) == [
+        expectEqual(
+            roots("0::/system.slice/hivemind.service\n", isUnified: true),
+            [
                 "/sys/fs/cgroup/system.slice/hivemind.service"
             ])
-        #expect(
+        expectEqual(
             roots(
                 "4:memory:/system.slice/a.service\n1:name=systemd:/system.slice/a.service\n0::/system.slice/a.service\n",
-                isUnified: false)
-                == ["/sys/fs/cgroup/systemd/system.slice/a.service", "/sys/fs/cgroup/unified/system.slice/a.service"])
+                isUnified: false),
+            ["/sys/fs/cgroup/systemd/system.slice/a.service", "/sys/fs/cgroup/unified/system.slice/a.service"])
         #expect(roots("0::/user.slice/user-0.slice/session-1.scope\n", isUnified: true).isEmpty)
         #expect(roots("1:name=systemd:/\n0::/\n", isUnified: false).isEmpty)
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ContainerdAPI
+import Expectations
 import FoundationEssentials
 import GRPCCore
 import Glibc
@@ -43,7 +44,7 @@ struct ContainerdTests {
                 group.cancelAll()
                 return refused
             }
-            #expect(outcome == 57)
+            expectEqual(outcome, 57)
             _ = try await client.stream(SnapshotsRPC.list, .init()) { _ in true }
         }
     }
@@ -95,16 +96,16 @@ struct ContainerdTests {
                     break
                 }
             }
-            #expect(seen?.code == 7)
-            #expect(seen?.outOfMemory == false)
-            #expect(try await fixture.exit(of: spec.id).code == 7)
+            expectEqual(seen?.code, 7)
+            expectEqual(seen?.outOfMemory, false)
+            try await expectEqual(fixture.exit(of: spec.id).code, 7)
             try await fixture.runtime.remove(spec.id)
             try await fixture.runtime.remove(spec.id)
             #expect(try await fixture.runtime.containers().isEmpty)
             #expect(access("\(fixture.directory)/tasks/exits.0", F_OK) != 0)
-            #expect(
-                try await fixture.output(of: fixture.spec("again", ["/bin/sh", "-c", "echo hello; echo END"]))
-                    == "hello\nEND\n")
+            try await expectEqual(
+                fixture.output(of: fixture.spec("again", ["/bin/sh", "-c", "echo hello; echo END"])),
+                "hello\nEND\n")
         }
     }
 
@@ -151,7 +152,7 @@ struct ContainerdTests {
                         ContainerMount(
                             kind: .bind(source: volume), target: "/data", readOnly: true, seedsFromImage: true)
                     ]))
-            #expect(again == "second\nEND\n")
+            expectEqual(again, "second\nEND\n")
         }
     }
 
@@ -217,9 +218,9 @@ struct ContainerdTests {
                 _ = try await fixture.runtime.start(spec)
                 return try await fixture.exit(of: spec.id).code
             }
-            #expect(try await code("root", "/start/euid") == 0)
-            #expect(try await code("web", "/start/euid") { $0.noNewPrivileges = true } == 1000 & 255)
-            #expect(try await code("seek", "/start/seek") == 9)
+            try await expectEqual(code("root", "/start/euid"), 0)
+            try await expectEqual(code("web", "/start/euid") { $0.noNewPrivileges = true }, 1000 & 255)
+            try await expectEqual(code("seek", "/start/seek"), 9)
         }
     }
 
@@ -246,7 +247,7 @@ struct ContainerdTests {
                         ContainerMount(
                             kind: .bind(source: volume), target: "/new", readOnly: false, seedsFromImage: true),
                     ]))
-            #expect(text == "/data 0 1777\n/memory 0 1777\n/new 77 755\n700\nEND\n")
+            expectEqual(text, "/data 0 1777\n/memory 0 1777\n/new 77 755\n700\nEND\n")
         }
     }
 
@@ -269,17 +270,17 @@ struct ContainerdTests {
             ]
             for (program, cause) in cases {
                 let reason = await refusal(program)
-                #expect(reason?.message.contains(cause) == true, "\(program): \(reason?.message ?? "started")")
+                expectEqual(reason?.message.contains(cause), true, "\(program): \(reason?.message ?? "started")")
                 #expect(reason?.code.isFinal == true && reason?.hint != nil, "\(program)")
             }
             for place in ["/etc/passwd", "/etc/passwd/below"] {
                 let reason = await refusal("/bin/true") { $0.workingDirectory = place }
-                #expect(
-                    reason?.message.contains("working directory `\(place)`") == true, "\(reason?.message ?? "started")")
-                #expect(reason?.code.isFinal == true)
+                expectEqual(
+                    reason?.message.contains("working directory `\(place)`"), true, "\(reason?.message ?? "started")")
+                expectEqual(reason?.code.isFinal, true)
             }
             #expect(try await fixture.runtime.containers().isEmpty)
-            #expect(try await fixture.output(of: fixture.spec("good", ["/start/good"])) == "hello\nEND\n")
+            try await expectEqual(fixture.output(of: fixture.spec("good", ["/start/good"])), "hello\nEND\n")
         }
     }
 
@@ -294,12 +295,13 @@ struct ContainerdTests {
                     return reason(for: error).code
                 }
             }
-            #expect(await code(fixture.spec("a", ["nothing-here"])) == .commandNotFound)
-            #expect(await code(fixture.spec("b", ["/nothing/here"])) == .commandNotFound)
-            #expect(await code(fixture.spec("c", ["/private/text"])) == .commandNotExecutable)
-            #expect(await code(fixture.spec("d", ["/bin/true"], change: { $0.user = "nobody-here" })) == .userNotFound)
+            await expectEqual(code(fixture.spec("a", ["nothing-here"])), .commandNotFound)
+            await expectEqual(code(fixture.spec("b", ["/nothing/here"])), .commandNotFound)
+            await expectEqual(code(fixture.spec("c", ["/private/text"])), .commandNotExecutable)
+            await expectEqual(
+                code(fixture.spec("d", ["/bin/true"], change: { $0.user = "nobody-here" })), .userNotFound)
             let missing = ContainerMount(kind: .bind(source: "/nothing/here"), target: "/data", readOnly: false)
-            #expect(await code(fixture.spec("e", ["/bin/true"], mounts: [missing])) == .mountSourceMissing)
+            await expectEqual(code(fixture.spec("e", ["/bin/true"], mounts: [missing])), .mountSourceMissing)
             #expect(try await fixture.runtime.containers().isEmpty)
             var request = Containerd_Services_Snapshots_V1_ListSnapshotsRequest()
             request.snapshotter = "overlayfs"
@@ -308,7 +310,7 @@ struct ContainerdTests {
                 for try await part in response.messages { kinds += part.info.map(\.kind) }
                 return kinds
             }
-            #expect(snapshots == [.committed])
+            expectEqual(snapshots, [.committed])
             #expect(try FileManager.default.contentsOfDirectory(atPath: "\(fixture.directory)/tasks").isEmpty)
         }
     }
@@ -319,12 +321,12 @@ struct ContainerdTests {
             let polite = fixture.spec("polite", ["/bin/sh", "-c", "trap 'exit 3' INT; while :; do sleep 0.05; done"])
             _ = try await fixture.runtime.start(polite)
             try await fixture.runtime.stop(polite.id, signal: nil, timeoutMilliseconds: 15_000)
-            #expect(try await fixture.exit(of: polite.id).code == 3)
+            try await expectEqual(fixture.exit(of: polite.id).code, 3)
             let deaf = fixture.spec("deaf", ["/bin/sh", "-c", "trap '' TERM INT; while :; do sleep 0.05; done"])
             _ = try await fixture.runtime.start(deaf)
             try await fixture.runtime.stop(deaf.id, signal: "TERM", timeoutMilliseconds: 200)
-            #expect(try await fixture.exit(of: deaf.id).code == 137)
-            #expect(try await fixture.exit(of: deaf.id).outOfMemory == false)
+            try await expectEqual(fixture.exit(of: deaf.id).code, 137)
+            try await expectEqual(fixture.exit(of: deaf.id).outOfMemory, false)
             try await fixture.runtime.stop(deaf.id, signal: nil, timeoutMilliseconds: 0)
             try await fixture.runtime.remove(deaf.id)
             try await fixture.runtime.stop(deaf.id, signal: nil, timeoutMilliseconds: 0)
@@ -342,7 +344,7 @@ struct ContainerdTests {
             // A shell of which a child was killed goes on with 137 of its own.
             for await event in events {
                 guard case .exited(spec.id, let status) = event else { continue }
-                #expect(status.code == 137)
+                expectEqual(status.code, 137)
                 #expect(status.outOfMemory)
                 break
             }
@@ -363,11 +365,11 @@ struct ContainerdTests {
                 return now != nil && now != first
             }
             for await event in events where event == .resync { break }
-            #expect(try await fixture.state(spec.id) == .running(pid: started.pid))
+            try await expectEqual(fixture.state(spec.id), .running(pid: started.pid))
             // Same id again: what runs is what was asked for.
-            #expect(try await fixture.runtime.start(spec).pid == started.pid)
+            try await expectEqual(fixture.runtime.start(spec).pid, started.pid)
             try await fixture.runtime.stop(spec.id, signal: "KILL", timeoutMilliseconds: 1000)
-            #expect(try await fixture.exit(of: spec.id).signal == 9)
+            try await expectEqual(fixture.exit(of: spec.id).signal, 9)
         }
     }
 
@@ -384,13 +386,13 @@ struct ContainerdTests {
             try TaskFiles.write("gone\n", to: left + "/hostname")
 
             let next = try await ContainerdFixture.start(in: fixture.directory)
-            #expect(try next.files.all() == [spec.id])
-            #expect(await next.containerdProcessIdentifier() == first)
-            #expect(try await next.containers().map(\.state) == [.running(pid: started.pid)])
+            try expectEqual(next.files.all(), [spec.id])
+            await expectEqual(next.containerdProcessIdentifier(), first)
+            try await expectEqual(next.containers().map(\.state), [.running(pid: started.pid)])
             try await next.remove(spec.id)
             #expect(kill(started.pid, 0) != 0)
             await next.shutdown()
-            #expect(first.map { ProcessIdentity(pid: $0) == nil } == true)
+            expectEqual(first.map { ProcessIdentity(pid: $0) == nil }, true)
         }
     }
 
@@ -402,7 +404,7 @@ struct ContainerdTests {
             _ = try await fixture.exit(of: spec.id)
             let again = try await fixture.runtime.start(spec)
             #expect(again.pid > 0)
-            #expect(try await fixture.exit(of: spec.id).code == 0)
+            try await expectEqual(fixture.exit(of: spec.id).code, 0)
         }
     }
 
@@ -454,8 +456,8 @@ struct ContainerdTests {
     }
 
     @Test func `a unary call sends its message once, also if the first read misses it`() async throws {
-        #expect(try await sent(.unary, emptyReads: 0) == [7])
-        #expect(try await sent(.unary, emptyReads: 1) == [7])
+        try await expectEqual(sent(.unary, emptyReads: 0), [7])
+        try await expectEqual(sent(.unary, emptyReads: 1), [7])
     }
 
     @Test func `a stream may stay empty`() async throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import CLinux
+import Expectations
 import Glibc
 import Programs
 import Synchronization
@@ -63,7 +64,7 @@ import Testing
                 }
             } catch { fault.withLock { $0 = error } }
         }
-        #expect(status == 0)
+        expectEqual(status, 0)
         if let error = fault.withLock({ $0 }) { throw error }
         #expect(try shell("stat -c %a new plain plain/sub >modes && printf '1757\\n755\\n755\\n' | cmp - modes"))
     }

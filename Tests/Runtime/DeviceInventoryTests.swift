@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -104,8 +105,9 @@ struct DeviceInventoryTests {
         try machine.add(["dev/nvidia0", "dev/nvidia1", "dev/dri/renderD128", "dev/dri/renderD129"])
         try machine.card(0, "NVIDIA GeForce RTX 3090")
         try machine.card(1, "Tesla T4")
-        #expect(
-            machine.inventory.read() == [
+        expectEqual(
+            machine.inventory.read(),
+            [
                 NodeDevice(
                     name: "nvidia.com/gpu=0", aliases: ["nvidia.com/gpu=GPU-4cf8db2d-06c0-7d70-1a51-e59b25b2c16c"],
                     model: "NVIDIA GeForce RTX 3090", memoryBytes: 24 << 30),
@@ -118,13 +120,13 @@ struct DeviceInventoryTests {
     @Test func `cards that no specification names are told of, with what helps`() throws {
         let machine = try Machine()
         defer { machine.directory.remove() }
-        #expect(machine.inventory.unnamedCards() == nil)
+        expectEqual(machine.inventory.unnamedCards(), nil)
         try machine.card(0, "Tesla T4")
         let reason = try #require(machine.inventory.unnamedCards())
         #expect(machine.inventory.read().isEmpty && reason.message.contains("Tesla T4"))
-        #expect(reason.hint?.contains("nvidia-ctk cdi generate") == true)
+        expectEqual(reason.hint?.contains("nvidia-ctk cdi generate"), true)
         try machine.directory.write(Self.nvidia, to: "etc/nvidia.yaml")
-        #expect(machine.inventory.unnamedCards() == nil)
+        expectEqual(machine.inventory.unnamedCards(), nil)
     }
 
     @Test func `what changes in the files is seen, and a card that is gone is not there`() throws {
@@ -134,9 +136,9 @@ struct DeviceInventoryTests {
         #expect(inventory.read().isEmpty)
         try machine.directory.write(Self.nvidia, to: "etc/nvidia.yaml")
         try machine.add(["dev/nvidia0", "dev/nvidia1", "dev/dri/renderD128", "dev/dri/renderD129"])
-        #expect(inventory.read().count == 2)
+        expectEqual(inventory.read().count, 2)
         try FileManager.default.removeItem(atPath: machine.directory.file("dev/nvidia1"))
-        #expect(inventory.read().map(\.name) == ["nvidia.com/gpu=0"])
+        expectEqual(inventory.read().map(\.name), ["nvidia.com/gpu=0"])
         try FileManager.default.removeItem(atPath: machine.directory.file("etc/nvidia.yaml"))
         #expect(inventory.read().isEmpty)
     }
@@ -163,7 +165,7 @@ struct DeviceInventoryTests {
         _ = try machine.directory.subdirectory("sys/class/drm/renderD128/device")
         try machine.directory.write("68702699520\n", to: "sys/class/drm/renderD128/device/mem_info_vram_total")
         try machine.directory.write("\n", to: "sys/class/drm/renderD128/device/product_name")
-        #expect(machine.inventory.read() == [NodeDevice(name: "amd.com/gpu=0", memoryBytes: 68_702_699_520)])
+        expectEqual(machine.inventory.read(), [NodeDevice(name: "amd.com/gpu=0", memoryBytes: 68_702_699_520)])
     }
 
     @Test func `of one name in two directories the later one counts, in two files of one directory none`() throws {
@@ -183,7 +185,7 @@ struct DeviceInventoryTests {
         try machine.directory.write(card("1", "/dev/c"), to: "etc/third.yaml")
         try machine.directory.write(card("2", "/dev/c"), to: "etc/fourth.yml")
         try machine.directory.write("kind: [", to: "etc/broken.yaml")
-        #expect(machine.inventory.read().map(\.name) == ["x.com/y=0"])
+        expectEqual(machine.inventory.read().map(\.name), ["x.com/y=0"])
     }
 
     @Test(.enabled(if: ContainerdHost.isUsable, ContainerdHost.reason), .timeLimit(.minutes(5)))
@@ -200,14 +202,14 @@ struct DeviceInventoryTests {
                   - {name: "1", containerEdits: {deviceNodes: [{path: /dev/card1, hostPath: /dev/zero}], env: [CARD=1]}}
                 """
             try Data(text.utf8).write(to: URL(filePath: "\(directory)/card.yaml"))
-            #expect(await fixture.runtime.devices().map(\.name) == ["example.com/card=0", "example.com/card=1"])
+            await expectEqual(fixture.runtime.devices().map(\.name), ["example.com/card=0", "example.com/card=1"])
             let spec = fixture.spec(
                 "card",
                 ["/bin/sh", "-c", "echo $DRIVER $CARD $(ls /dev | grep card); id -G; echo END"]
             ) { $0.options = ContainerOptions(devices: [DeviceSpec(source: "example.com/card=1")]) }
             let lines = try await fixture.output(of: spec).split(separator: "\n")
-            #expect(lines.first == "9 1 card1", "\(lines)")
-            #expect(lines.dropFirst().first?.split(separator: " ").contains("44") == true, "\(lines)")
+            expectEqual(lines.first, "9 1 card1", "\(lines)")
+            expectEqual(lines.dropFirst().first?.split(separator: " ").contains("44"), true, "\(lines)")
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Testing
@@ -29,7 +30,7 @@ import Testing
     }
 
     private func shell(_ script: String, in volume: OwnedDirectory) throws {
-        #expect(try OwnedProcess.run("/bin/sh", ["-c", "cd '\(volume.path)' && \(script)"]) == 0, "\(script)")
+        try expectEqual(OwnedProcess.run("/bin/sh", ["-c", "cd '\(volume.path)' && \(script)"]), 0, "\(script)")
     }
 
     @Test func `updates and rollbacks arrive, and what containers wrote stays`() throws {
@@ -40,7 +41,7 @@ import Testing
         #expect(try start(first, in: volume).isEmpty)
         try shell("grep -q rows db && [ \"$(ls -A | xargs)\" = 'code db lib run.sh upload' ]", in: volume)
 
-        #expect(try start(["code": "2", "db": "other", "lib": "a file now", "new": "n"], in: volume) == ["db"])
+        try expectEqual(start(["code": "2", "db": "other", "lib": "a file now", "new": "n"], in: volume), ["db"])
         try shell("grep -q 2 code && grep -q rows db && grep -q other db.hivemind-new && [ -f lib ]", in: volume)
         try start(first, in: volume)
         try shell("grep -q 1 code && grep -q rows db && [ -f lib/old ] && [ ! -e new ] && [ -f upload ]", in: volume)
@@ -49,7 +50,7 @@ import Testing
     @Test func `a file that was in the volume first is not overwritten, and links do not lead out`() throws {
         let (volume, outside) = (try OwnedDirectory(), try OwnedDirectory())
         try shell("echo mine > a && ln -s \(outside.path) sub && ln -s \(outside.path)/b b", in: volume)
-        #expect(try start(["a": "1", "b": "2", "sub/c": "3"], in: volume) == ["a", "b", "sub/c"])
+        try expectEqual(start(["a": "1", "b": "2", "sub/c": "3"], in: volume), ["a", "b", "sub/c"])
         try shell("grep -q mine a && [ -z \"$(ls -A \(outside.path))\" ]", in: volume)
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Testing
 
@@ -29,7 +30,7 @@ import Testing
     }
 
     private func shell(_ script: String, in directory: OwnedDirectory) throws {
-        #expect(try OwnedProcess.run("/bin/sh", ["-c", "cd '\(directory.path)' && \(script)"]) == 0, "\(script)")
+        try expectEqual(OwnedProcess.run("/bin/sh", ["-c", "cd '\(directory.path)' && \(script)"]), 0, "\(script)")
     }
 
     private func stream(_ path: String, in directory: OwnedDirectory, sparse: Bool = true) throws -> [UInt8] {
@@ -130,7 +131,7 @@ import Testing
         try shell(
             "mkdir a && echo x | dd of=a/f bs=64k seek=2 status=none && truncate -s 1M a/f && : > a/g", in: directory)
         let first = try reduced(sparse: true)
-        #expect(try reduced(sparse: false) == first)
+        try expectEqual(reduced(sparse: false), first)
         try shell(
             "echo x | dd of=a/f bs=64k seek=3 status=none && fallocate -p -l 192k a/f && truncate -s 1M a/f",
             in: directory)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -41,7 +42,7 @@ import Testing
             await GRPCHealthCheck.call(
                 IPv4Address(value: 0x7F00_0001), port: port, service: service, timeoutMilliseconds: limit)
         }
-        #expect(await call("") == ProbeResult(.passed))
+        await expectEqual(call(""), ProbeResult(.passed))
         #expect(await call("down").detail.hasSuffix("reports NOT_SERVING"))
         #expect(await call("other").detail.contains("has no service `other`"))
         #expect(await call("slow", within: 300).detail.contains("no response within"))
@@ -49,6 +50,6 @@ import Testing
         child.signal(SIGSTOP)
         #expect(await call("", within: 300).detail.contains("no response within"))
         try await child.kill9()
-        #expect(await call("", within: 2000).outcome == .failed)
+        await expectEqual(call("", within: 2000).outcome, .failed)
     }
 }

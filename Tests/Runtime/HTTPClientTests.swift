@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Synchronization
 import Testing
@@ -16,10 +17,10 @@ struct HTTPClientTests {
         }
         defer { server.stop() }
         let response = try await client.send(HTTPRequest(url: server.url + "/a?b=c", headers: ["X-Own": "yes"]))
-        #expect(response.status == 404)
-        #expect(response.headers["x-thing"] == "one")
-        #expect(String(decoding: response.body, as: UTF8.self) == "gone /a?b=c")
-        #expect(server.requests.first?.headers["x-own"] == "yes")
+        expectEqual(response.status, 404)
+        expectEqual(response.headers["x-thing"], "one")
+        expectEqual(String(decoding: response.body, as: UTF8.self), "gone /a?b=c")
+        expectEqual(server.requests.first?.headers["x-own"], "yes")
         #expect(!response.isSuccess)
     }
 
@@ -29,9 +30,9 @@ struct HTTPClientTests {
         defer { server.stop() }
         _ = try await client.send(HTTPRequest(method: method, url: server.url, body: .bytes(Array("hello".utf8))))
         let request = try #require(server.requests.first)
-        #expect(request.method == method)
-        #expect(request.body == Array("hello".utf8))
-        #expect(request.headers["expect"] == nil)
+        expectEqual(request.method, method)
+        expectEqual(request.body, Array("hello".utf8))
+        expectEqual(request.headers["expect"], nil)
     }
 
     @Test
@@ -51,13 +52,13 @@ struct HTTPClientTests {
         var bytes = [UInt8](repeating: 7, count: 1 << 20)
         let stream = try await begin(bytes)
         try await stream.waitUntilSent()
-        #expect(server.requests.map(\.body.count) == [1 << 20, 1 << 20])
+        expectEqual(server.requests.map(\.body.count), [1 << 20, 1 << 20])
         // An array moves on a write only if its storage has another owner.
         let before = bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
         let after = bytes.withUnsafeMutableBytes { Int(bitPattern: $0.baseAddress) }
-        #expect(before == after)
+        expectEqual(before, after)
         isDone.withLock { $0 = true }
-        #expect(try await stream.body.collect(bytesMax: 100) == Array("rest".utf8))
+        try await expectEqual(stream.body.collect(bytesMax: 100), Array("rest".utf8))
     }
 
     @Test
@@ -65,7 +66,8 @@ struct HTTPClientTests {
         let source = UploadSource(bytes: [1, 2, 3])
         var buffer: [UInt8] = [0, 0]
         let first = buffer.withUnsafeMutableBytes { source.read(into: $0) }
-        #expect(first == 2 && !source.dropIfRead())
+        expectEqual(first, 2)
+        #expect(!source.dropIfRead())
         let second = buffer.withUnsafeMutableBytes { source.read(into: $0) }
         #expect(second == 1 && buffer[0] == 3)
         #expect(source.dropIfRead() && !source.seek(to: 0))
@@ -80,9 +82,9 @@ struct HTTPClientTests {
         defer { server.stop() }
         let request = HTTPRequest(
             method: "POST", url: "http://hivemind/v1/x", body: .file(path: file), unixSocket: directory.path + "/s")
-        #expect(try await client.send(request).status == 204)
-        #expect(server.requests.first?.body == bytes)
-        #expect(server.requests.first?.path == "/v1/x")
+        try await expectEqual(client.send(request).status, 204)
+        expectEqual(server.requests.first?.body, bytes)
+        expectEqual(server.requests.first?.path, "/v1/x")
     }
 
     @Test
@@ -94,10 +96,10 @@ struct HTTPClientTests {
         let writer = try OwnedProcess("/bin/sh", ["-c", "cat \(file) > \(pipe)"])
         let server = try HTTPTestServer { _, connection in connection.answer(204) }
         defer { server.stop() }
-        #expect(
-            try await client.send(HTTPRequest(method: "POST", url: server.url, body: .file(path: pipe))).status == 204)
-        #expect(writer.wait() == 0)
-        #expect(server.requests.first?.body == bytes)
+        try await expectEqual(
+            client.send(HTTPRequest(method: "POST", url: server.url, body: .file(path: pipe))).status, 204)
+        expectEqual(writer.wait(), 0)
+        expectEqual(server.requests.first?.body, bytes)
     }
 
     @Test
@@ -114,12 +116,12 @@ struct HTTPClientTests {
         }
         defer { server.stop() }
         let same = try await client.send(HTTPRequest(url: server.url + "/same", headers: ["Authorization": "Bearer t"]))
-        #expect(same.body == Array("own".utf8))
-        #expect(same.url == server.url + "/end")
-        #expect(server.requests.last?.headers["authorization"] == "Bearer t")
+        expectEqual(same.body, Array("own".utf8))
+        expectEqual(same.url, server.url + "/end")
+        expectEqual(server.requests.last?.headers["authorization"], "Bearer t")
         let away = try await client.send(HTTPRequest(url: server.url + "/away", headers: ["Authorization": "Bearer t"]))
-        #expect(away.body == Array("other".utf8))
-        #expect(other.requests.first.map { $0.headers["authorization"] == nil } == true)
+        expectEqual(away.body, Array("other".utf8))
+        expectEqual(other.requests.first.map { $0.headers["authorization"] == nil }, true)
     }
 
     @Test
@@ -175,9 +177,9 @@ struct HTTPClientTests {
             for try await _ in client.lines(HTTPRequest(url: server.url)) { Issue.record("no line expected") }
             Issue.record("an error was expected")
         } catch let error as HTTPError {
-            #expect(error.code == .status)
-            #expect(error.response?.status == 409)
-            #expect(error.response?.body == Array("{\"code\":\"x\"}".utf8))
+            expectEqual(error.code, .status)
+            expectEqual(error.response?.status, 409)
+            expectEqual(error.response?.body, Array("{\"code\":\"x\"}".utf8))
         }
     }
 
@@ -205,7 +207,7 @@ struct HTTPClientTests {
         }
         #expect(sent.withLock { $0 } < 32 << 20)
         while let bytes = try await iterator.next() { count += bytes.count }
-        #expect(count == total)
+        expectEqual(count, total)
     }
 
     @Test
@@ -216,7 +218,7 @@ struct HTTPClientTests {
             let error = await #expect(throws: HTTPError.self) {
                 _ = try await client.send(HTTPRequest(url: server.url, limits: limits))
             }
-            #expect(error?.code == .timeout)
+            expectEqual(error?.code, .timeout)
         }
     }
 
@@ -247,8 +249,8 @@ struct HTTPClientTests {
         ]
         for (request, code) in cases {
             let error = await #expect(throws: HTTPError.self, "\(request.url)") { _ = try await client.send(request) }
-            #expect(error?.code == code, "\(request.url): \(error?.description ?? "")")
-            #expect(error?.message.isEmpty == false)
+            expectEqual(error?.code, code, "\(request.url): \(error?.description ?? "")")
+            expectEqual(error?.message.isEmpty, false)
         }
     }
 
@@ -277,12 +279,13 @@ struct HTTPClientTests {
             while queue.start() != nil { started += 1 }
             return started
         }
-        #expect(run(2_000, for: "slow") == 8)
-        #expect(run(5, for: "shop") == 2)
+        expectEqual(run(2_000, for: "slow"), 8)
+        expectEqual(run(5, for: "shop"), 2)
         queue.finish("shop")
         let next = queue.start()
-        #expect(next?.share == "shop" && next?.item == 2)
-        #expect((0..<100).map { run(1, for: "team\($0)") }.reduce(0, +) == 62)
+        expectEqual(next?.share, "shop")
+        expectEqual(next?.item, 2)
+        expectEqual((0..<100).map { run(1, for: "team\($0)") }.reduce(0, +), 62)
     }
 
     @Test
@@ -305,8 +308,8 @@ struct HTTPClientTests {
     @Test
     func `a missing library is named`() {
         let error = CurlErrors.libraryMissing("libnothing.so.9: cannot open shared object file")
-        #expect(error.code == .libraryMissing)
+        expectEqual(error.code, .libraryMissing)
         #expect(error.message.contains("libnothing.so.9"))
-        #expect(error.hint?.contains("libcurl4") == true)
+        expectEqual(error.hint?.contains("libcurl4"), true)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import TestSupport
 import Testing
@@ -12,11 +13,11 @@ import Testing
 
     @Test func `each scheme has its proxy, in either case`() {
         let both = ["HTTP_PROXY": "http://a:1", "https_proxy": "http://b:2", "HTTPS_PROXY": "http://c:3"]
-        #expect(proxy(both, "http://registry.example/v2/") == "http://a:1")
-        #expect(proxy(both, "https://registry.example/v2/") == "http://b:2")
-        #expect(proxy(["ALL_PROXY": "http://d:4"], "https://registry.example") == "http://d:4")
-        #expect(proxy(["https_proxy": ""], "https://registry.example") == nil)
-        #expect(HTTPProxies.none.proxy(for: "https://registry.example") == nil)
+        expectEqual(proxy(both, "http://registry.example/v2/"), "http://a:1")
+        expectEqual(proxy(both, "https://registry.example/v2/"), "http://b:2")
+        expectEqual(proxy(["ALL_PROXY": "http://d:4"], "https://registry.example"), "http://d:4")
+        expectEqual(proxy(["https_proxy": ""], "https://registry.example"), nil)
+        expectEqual(HTTPProxies.none.proxy(for: "https://registry.example"), nil)
     }
 
     @Test(
@@ -31,7 +32,7 @@ import Testing
         let variables = [
             "HTTPS_PROXY": "http://proxy:1", "NO_PROXY": ".corp.example:443, 10.0.0.0/8,HOST lan:5000",
         ]
-        #expect((proxy(variables, "https://\(host)/v2/") == nil) == isException)
+        expectEqual((proxy(variables, "https://\(host)/v2/") == nil), isException)
     }
 
     @Test(
@@ -44,7 +45,7 @@ import Testing
         let proxies = HTTPProxies { $0 == "HTTP_PROXY" ? "http://proxy:1" : nil }
         let own: [String] = ["hive.internal", "10.211.0.0/16", "fd12:3456:789a::/96", "192.0.2.7"]
         let found: String? = proxies.proxy(for: "http://\(host)/v2/", standing: own)
-        #expect((found == nil) == isOwn)
+        expectEqual((found == nil), isOwn)
     }
 
     @Test func `where a redirect leads decides anew about the proxy`() async throws {
@@ -69,7 +70,7 @@ import Testing
         let cases: [(String, String)] = [("http://registry.invalid/in", "inside -"), (inside.url + "/out", "proxy -")]
         for (url, expected) in cases {
             let answer = try await client.send(HTTPRequest(url: url, headers: ["Authorization": "Bearer secret"]))
-            #expect(String(decoding: answer.body, as: UTF8.self) == expected)
+            expectEqual(String(decoding: answer.body, as: UTF8.self), expected)
         }
     }
 
@@ -80,7 +81,7 @@ import Testing
         let proxies = HTTPProxies { $0 == "HTTP_PROXY" ? server.url : nil }
         let url = "http://registry.invalid/v2/"
         let answer = try await HTTPClient(proxies: proxies).send(HTTPRequest(url: url))
-        #expect(String(decoding: answer.body, as: UTF8.self) == url)
+        expectEqual(String(decoding: answer.body, as: UTF8.self), url)
     }
 }
 
@@ -110,9 +111,9 @@ import Testing
                     ).status
                 }
                 for _ in 0..<2 {
-                    #expect(try await ask(authority.certificate) == 200)
+                    try await expectEqual(ask(authority.certificate), 200)
                     let error = await #expect(throws: HTTPError.self) { try await ask(stranger.certificate) }
-                    #expect(error?.code == .tls)
+                    expectEqual(error?.code, .tls)
                 }
             } catch {
                 try await server.kill9()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import CoreFoundation
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -14,7 +15,7 @@ struct InspectionTests {
         (task.usage, task.user) = (InspectedTask.Usage(), InspectedTask.User(uid: 1, gid: 1))
         task.spaces = [.init(target: "/", bytes: 1, freeBytes: 1, inodes: 1, freeInodes: 1)]
         task.files["/myApp/a_b"] = .init("/myApp/a_b", exists: true, entries: [.init("/", mode: 0o040755)])
-        #expect(try JSON.decode(InspectedTask.self, from: try JSON.encode(task)) == task)
+        try expectEqual(JSON.decode(InspectedTask.self, from: try JSON.encode(task)), task)
     }
 
     @Test func `both cgroup versions give the same counters`() {
@@ -31,7 +32,7 @@ struct InspectionTests {
                 usage.periods, usage.throttledPeriodsEver, usage.memoryBytes, usage.refaults, usage.threads,
                 usage.refusedForks,
             ]
-            #expect(found == [9, 7, 120, 5, 3, 2])
+            expectEqual(found, [9, 7, 120, 5, 3, 2])
         }
     }
 
@@ -58,8 +59,8 @@ struct InspectionTests {
             root: "\(base)/root", sources: ["/data": "\(base)/volume"], targets: ["/data": "/data"])
         let names: [String] = ["/up", "/host", "/in", "/loop", "/pipe"]
         let exists: [Bool?] = names.map { view.find($0).exists }
-        #expect(exists == [false, false, true, nil, true])
-        #expect(names.map(view.text) == ["", "", "mounted", "", ""])
-        #expect(view.find("/in").mount == "/data")
+        expectEqual(exists, [false, false, true, nil, true])
+        expectEqual(names.map(view.text), ["", "", "mounted", "", ""])
+        expectEqual(view.find("/in").mount, "/data")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -8,8 +9,8 @@ struct ListeningWaitTests {
     @Test(.timeLimit(.minutes(1)))
     func `nobody waits for the ports of a process that has ended`() async throws {
         let process = try OwnedProcess("/bin/true", [])
-        #expect(process.wait() == 0)
+        expectEqual(process.wait(), 0)
         let result = await ListeningWait.result(for: [.init(80)], of: process.pid, withinMilliseconds: 3_600_000)
-        #expect(result.outcome == .failed)
+        expectEqual(result.outcome, .failed)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -19,8 +20,8 @@ struct MemoryFilesTests {
         let before = try FileManager.default.attributesOfItem(atPath: path)[.systemFileNumber] as? Int
         try files.rewrite(0, of: "abc.0", Array("longer".utf8))
         try files.rewrite(0, of: "abc.0", Array("new".utf8))
-        #expect(try String(contentsOfFile: path, encoding: .utf8) == "new")
-        #expect(try FileManager.default.attributesOfItem(atPath: path)[.systemFileNumber] as? Int == before)
+        try expectEqual(String(contentsOfFile: path, encoding: .utf8), "new")
+        try expectEqual(FileManager.default.attributesOfItem(atPath: path)[.systemFileNumber] as? Int, before)
         #expect(throws: RuntimeError.self) { try files.rewrite(0, of: "abc.1", Array("new".utf8)) }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -15,13 +16,13 @@ import Testing
     }
 
     @Test func `versions are tried in turn unless one is named, and flags are no options`() {
-        #expect(Self.request().tries(address: "a").first == "vers=3,addr=a")
-        #expect(
-            Self.request("nfsvers=4", "soft").tries(address: "a")
-                == ["soft,vers=4.2,addr=a", "soft,vers=4.1,addr=a", "soft,vers=4.0,addr=a"])
+        expectEqual(Self.request().tries(address: "a").first, "vers=3,addr=a")
+        expectEqual(
+            Self.request("nfsvers=4", "soft").tries(address: "a"),
+            ["soft,vers=4.2,addr=a", "soft,vers=4.1,addr=a", "soft,vers=4.0,addr=a"])
         let exact = Self.request("vers=4.1", "noexec", "_netdev")
-        #expect(exact.tries(address: "a") == ["vers=4.1,addr=a"])
-        #expect(exact.flags == UInt(MS_NOEXEC))
+        expectEqual(exact.tries(address: "a"), ["vers=4.1,addr=a"])
+        expectEqual(exact.flags, UInt(MS_NOEXEC))
     }
 
     @Test(arguments: [(ENODEV, "does not support NFS"), (EACCES, "denied"), (ECONNREFUSED, "is not responding")])
@@ -30,8 +31,8 @@ import Testing
         defer { directory.remove() }
         let mounts = NFSMounts(dataDirectory: "/a", root: directory.path, call: { _, _, _, _ in number })
         let error = await #expect(throws: RuntimeError.self) { _ = try await mounts.mount(Self.request()) }
-        #expect(error?.reason.code == .mountSourceMissing)
-        #expect(error?.reason.message.contains(words) == true)
+        expectEqual(error?.reason.code, .mountSourceMissing)
+        expectEqual(error?.reason.message.contains(words), true)
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
     }
 
@@ -48,7 +49,7 @@ import Testing
         let error = await #expect(throws: RuntimeError.self) {
             _ = try await hasty.mount(Self.request(server: "127.0.0.2"))
         }
-        #expect(error?.reason.message.contains("is not responding") == true)
+        expectEqual(error?.reason.message.contains("is not responding"), true)
         let patient = NFSMounts(dataDirectory: "/a", root: directory.path, call: call)
         let mounted = try await patient.mount(Self.request(server: "localhost"))
         #expect(mounted.point.hasPrefix(directory.path))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -40,19 +41,24 @@ struct NamedDeviceTests {
         try directory.write("no: [yaml", to: "broken.yaml")
         try directory.write(#"{"kind": "example.com/toy", "devices": [{"name": "all"}]}"#, to: "toy.json")
         let one = try edits(["example.com/card=1", "/dev/null"], in: directory.path)
-        #expect(one.devices.map(\.node.path) == ["/dev/card1"] && one.devices.map(\.permissions) == ["r"])
-        #expect(one.environment == ["CARD_DRIVER=9", "CARD=1"] && one.mounts.isEmpty)
-        #expect(one.hooks?["createContainer"]?.map(\.path) == ["/usr/bin/true"])
+        expectEqual(one.devices.map(\.node.path), ["/dev/card1"])
+        expectEqual(one.devices.map(\.permissions), ["r"])
+        expectEqual(one.environment, ["CARD_DRIVER=9", "CARD=1"])
+        #expect(one.mounts.isEmpty)
+        expectEqual(one.hooks?["createContainer"]?.map(\.path), ["/usr/bin/true"])
         let all = try edits(["example.com/card=all"], in: directory.path)
-        #expect(all.devices.map(\.node.path) == ["/dev/card0", "/dev/card1"] && all.mounts.count == 1)
-        #expect(try edits(["example.com/toy=all"], in: directory.path) == NamedDevices.Edits())
-        #expect(try edits([], in: directory.path) == NamedDevices.Edits())
+        expectEqual(all.devices.map(\.node.path), ["/dev/card0", "/dev/card1"])
+        expectEqual(all.mounts.count, 1)
+        try expectEqual(edits(["example.com/toy=all"], in: directory.path), NamedDevices.Edits())
+        try expectEqual(edits([], in: directory.path), NamedDevices.Edits())
         for name in ["example.com/card=7", "other.com/card=0"] {
             let error = #expect(throws: RuntimeError.self) { try edits([name], in: directory.path) }
-            #expect(error?.reason.code == .mountSourceMissing && error?.reason.message.contains(name) == true)
+            expectEqual(error?.reason.code, .mountSourceMissing)
+            expectEqual(error?.reason.message.contains(name), true)
         }
-        #expect(
-            NamedDevices.Catalogue([directory.path]).names == [
+        expectEqual(
+            NamedDevices.Catalogue([directory.path]).names,
+            [
                 "example.com/card=0", "example.com/card=1", "example.com/toy=all",
             ])
     }
@@ -83,14 +89,15 @@ struct NamedDeviceTests {
         defer { directory.remove() }
         try directory.write(Self.details, to: "card.yaml")
         let found = try edits(["example.com/card=render"], in: directory.path, uid: 1000)
-        #expect(found.groups == [44, 109])
-        #expect(
-            found.devices.map(\.node.uid) == [1000, 0, 1000] && found.devices.map(\.node.gid) == [1000, 109, 1000])
-        #expect(found.devices.map(\.node.fileMode) == [0o666, 0o660, 0o666])
-        #expect(found.devices.map(\.permissions) == ["rwm", "rwm", "rwm"])
-        #expect(found.devices.last?.node.major == 226 && found.devices.last?.node.minor == 128)
-        #expect(found.mounts.map(\.type) == ["tmpfs", "bind"])
-        #expect(found.mounts.map(\.options) == [[], ["ro", "rbind"]])
+        expectEqual(found.groups, [44, 109])
+        expectEqual(found.devices.map(\.node.uid), [1000, 0, 1000])
+        expectEqual(found.devices.map(\.node.gid), [1000, 109, 1000])
+        expectEqual(found.devices.map(\.node.fileMode), [0o666, 0o660, 0o666])
+        expectEqual(found.devices.map(\.permissions), ["rwm", "rwm", "rwm"])
+        expectEqual(found.devices.last?.node.major, 226)
+        expectEqual(found.devices.last?.node.minor, 128)
+        expectEqual(found.mounts.map(\.type), ["tmpfs", "bind"])
+        expectEqual(found.mounts.map(\.options), [[], ["ro", "rbind"]])
     }
 
     @Test func `a missing device file is an error`() throws {
@@ -98,7 +105,7 @@ struct NamedDeviceTests {
         defer { directory.remove() }
         try directory.write(Self.details, to: "card.yaml")
         let error = #expect(throws: RuntimeError.self) { try edits(["example.com/card=gone"], in: directory.path) }
-        #expect(
-            error?.reason.code == .mountSourceMissing && error?.reason.message.contains("/dev/no-such-card") == true)
+        expectEqual(error?.reason.code, .mountSourceMissing)
+        expectEqual(error?.reason.message.contains("/dev/no-such-card"), true)
     }
 }

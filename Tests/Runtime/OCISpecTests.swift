@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ContainerdAPI
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -42,13 +43,14 @@ struct OCISpecTests {
         options.hostNamespaces = HostNamespace.allCases
         let made = try document(host: host) { ($0.options, $0.resources.memoryBytes) = (options, 1 << 30) }
         let resources = made.linux.resources
-        #expect(resources.cpu == .init(shares: 300, cpus: "0"))
-        #expect(resources.memory == .init(limit: 1 << 30, swap: 2 << 30, swappiness: isUnified ? nil : 7))
-        #expect(resources.blockIO?.weight == (isUnified ? 50 : nil))
-        #expect(resources.devices.last == .init(allow: true, type: "c", major: 189, access: "rw"))
-        #expect(made.linux.namespaces.map(\.type) == ["mount", "pid", "network"] && made.hostname == nil)
+        expectEqual(resources.cpu, .init(shares: 300, cpus: "0"))
+        expectEqual(resources.memory, .init(limit: 1 << 30, swap: 2 << 30, swappiness: isUnified ? nil : 7))
+        expectEqual(resources.blockIO?.weight, (isUnified ? 50 : nil))
+        expectEqual(resources.devices.last, .init(allow: true, type: "c", major: 189, access: "rw"))
+        expectEqual(made.linux.namespaces.map(\.type), ["mount", "pid", "network"])
+        expectEqual(made.hostname, nil)
         // This host lacks the capability to go below its own score.
-        #expect(made.process.oomScoreAdj == -500)
+        expectEqual(made.process.oomScoreAdj, -500)
     }
 
     @Test
@@ -56,31 +58,33 @@ struct OCISpecTests {
         let table = MountTable(
             text: "1 0 8:1 / / rw shared:1 - ext4 a rw\n2 1 0:2 / /no/a rw shared:2 - tmpfs a rw\n"
                 + "3 2 0:3 / /no/a rw master:2 - tmpfs shared:a rw\n")
-        #expect(table.mount(of: "/no/ab")?.isShared == true)
-        #expect(table.mount(of: "/no/a/b")?.point == "/no/a" && table.mount(of: "/no/a")?.isShared == false)
+        expectEqual(table.mount(of: "/no/ab")?.isShared, true)
+        expectEqual(table.mount(of: "/no/a/b")?.point, "/no/a")
+        expectEqual(table.mount(of: "/no/a")?.isShared, false)
     }
 
     @Test
     func `entrypoint and command combine as in Docker`() throws {
-        #expect(try document().process.args == ["/entry", "image"])
-        #expect(try document { $0.command = ["own"] }.process.args == ["/entry", "own"])
-        #expect(try document { $0.entrypoint = ["/other"] }.process.args == ["/other"])
-        #expect(
-            try document {
+        try expectEqual(document().process.args, ["/entry", "image"])
+        try expectEqual(document { $0.command = ["own"] }.process.args, ["/entry", "own"])
+        try expectEqual(document { $0.entrypoint = ["/other"] }.process.args, ["/other"])
+        try expectEqual(
+            document {
                 $0.entrypoint = ["/other"]
                 $0.command = ["own"]
-            }.process.args == ["/other", "own"])
+            }.process.args, ["/other", "own"])
         #expect(throws: RuntimeError.self) { try document(image: ImageConfig()) }
     }
 
     @Test
     func `a container may have the node's network, or none, and a first process that clears up`() throws {
         let own = try document()
-        #expect(own.linux.namespaces.first { $0.type == "network" }?.path == "/run/netns/x")
+        expectEqual(own.linux.namespaces.first { $0.type == "network" }?.path, "/run/netns/x")
         let host = try document { $0.options = ContainerOptions(network: .host) }
         #expect(!host.linux.namespaces.contains { $0.type == "network" } && host.linux.sysctl.isEmpty)
         let unfiltered = try document { $0.options = ContainerOptions(unconfined: [.seccomp]) }
-        #expect(unfiltered.linux.seccomp == nil && !unfiltered.linux.maskedPaths.isEmpty)
+        expectEqual(unfiltered.linux.seccomp, nil)
+        #expect(!unfiltered.linux.maskedPaths.isEmpty)
         let unmasked = try document { $0.options = ContainerOptions(unconfined: [.systempaths]) }
         #expect(unmasked.linux.seccomp != nil && unmasked.linux.maskedPaths.isEmpty)
         let watcher = try document { $0.options = ContainerOptions(hostProcesses: true) }
@@ -92,8 +96,9 @@ struct OCISpecTests {
         var facts = Self.host
         facts.initProgram = "/usr/bin/tini-static"
         let kept = try document(host: facts) { $0.options = ContainerOptions(initProcess: true) }
-        #expect(kept.process.args == ["/dev/init", "--", "/entry", "image"])
-        #expect(kept.mounts.last?.source == "/usr/bin/tini-static" && kept.mounts.last?.destination == "/dev/init")
+        expectEqual(kept.process.args, ["/dev/init", "--", "/entry", "image"])
+        expectEqual(kept.mounts.last?.source, "/usr/bin/tini-static")
+        expectEqual(kept.mounts.last?.destination, "/dev/init")
         #expect(throws: RuntimeError.self) { try document { $0.options = ContainerOptions(initProcess: true) } }
     }
 
@@ -101,7 +106,7 @@ struct OCISpecTests {
     func `the service's environment wins over the image's, which wins over ours`() throws {
         let image = ImageConfig(command: ["x"], environment: ["PATH=/image", "A=1"])
         let environment = try document(image: image) { $0.environment = ["A": "2", "B": "3=4"] }.process.env
-        #expect(environment == ["PATH=/image", "HOSTNAME=web-1", "A=2", "B=3=4"])
+        expectEqual(environment, ["PATH=/image", "HOSTNAME=web-1", "A=2", "B=3=4"])
     }
 
     @Test
@@ -145,9 +150,10 @@ struct OCISpecTests {
             container: container, image: ImageConfig(command: ["x"], environment: ["A=0"]), user: Self.root,
             host: Self.host, filesDirectory: "/data/tasks/abc.0", memoryDirectory: "/data/memory/abc.0", node: "n1"
         ).document()
-        #expect(document.process.env.last == "A=one\n")
+        expectEqual(document.process.env.last, "A=one\n")
         let mount = document.mounts.filter { $0.destination == "/etc/hosts" }
-        #expect(mount.map(\.source) == ["/data/memory/abc.0/1"] && mount.first?.options.contains("ro") == true)
+        expectEqual(mount.map(\.source), ["/data/memory/abc.0/1"])
+        expectEqual(mount.first?.options.contains("ro"), true)
     }
 
     @Test
@@ -155,15 +161,16 @@ struct OCISpecTests {
         var document = try document(image: ImageConfig(command: ["x"], stopSignal: "SIGQUIT")) {
             $0.stopTimeoutMilliseconds = 3000
         }
-        #expect(document.annotations == ["hivemind/stop-signal": "SIGQUIT", "hivemind/stop-timeout": "3000"])
-        #expect(ContainerHalt.signal(document.annotations ?? [:]) == SIGQUIT)
-        #expect(ContainerHalt.grace(document.annotations ?? [:]) == .seconds(3))
-        #expect(ContainerHalt.signal([:]) == SIGTERM && ContainerHalt.grace([:]) == .seconds(10))
-        #expect(document.process.apparmorProfile == nil)
+        expectEqual(document.annotations, ["hivemind/stop-signal": "SIGQUIT", "hivemind/stop-timeout": "3000"])
+        expectEqual(ContainerHalt.signal(document.annotations ?? [:]), SIGQUIT)
+        expectEqual(ContainerHalt.grace(document.annotations ?? [:]), .seconds(3))
+        expectEqual(ContainerHalt.signal([:]), SIGTERM)
+        expectEqual(ContainerHalt.grace([:]), .seconds(10))
+        expectEqual(document.process.apparmorProfile, nil)
         var host = Self.host
         host.appArmorProfile = AppArmor.profile
         document = try self.document(host: host)
-        #expect(document.process.apparmorProfile == "hivemind-default")
+        expectEqual(document.process.apparmorProfile, "hivemind-default")
     }
 
     @Test
@@ -180,25 +187,25 @@ struct OCISpecTests {
         let resources = try document {
             $0.resources = Resources(cpuMillis: 250, memoryBytes: 1 << 20, pidsMax: 9)
         }.linux.resources
-        #expect(resources.cpu == .init(shares: 256, quota: 25_000, period: 100_000))
-        #expect(resources.memory == .init(limit: 1 << 20, swap: 1 << 20))
-        #expect(resources.pids == .init(limit: 9))
+        expectEqual(resources.cpu, .init(shares: 256, quota: 25_000, period: 100_000))
+        expectEqual(resources.memory, .init(limit: 1 << 20, swap: 1 << 20))
+        expectEqual(resources.pids, .init(limit: 9))
         let tiny = try document { $0.resources.cpuMillis = 1 }.linux.resources
-        #expect(tiny.cpu == .init(shares: 2, quota: 1000, period: 100_000))
+        expectEqual(tiny.cpu, .init(shares: 2, quota: 1000, period: 100_000))
         var host = Self.host
         host.cgroups.limitsSwap = false
         let unswapped = try document(host: host) { $0.resources.memoryBytes = 5 }.linux.resources
-        #expect(unswapped.memory == .init(limit: 5, swap: nil))
+        expectEqual(unswapped.memory, .init(limit: 5, swap: nil))
         host.cgroups.missing = ["memory"]
-        #expect(try document(host: host) { $0.resources.memoryBytes = 5 }.linux.resources.memory == nil)
+        try expectEqual(document(host: host) { $0.resources.memoryBytes = 5 }.linux.resources.memory, nil)
     }
 
     @Test
     func `what this process may not grant is not asked for`() throws {
         let process = try document().process
-        #expect(process.rlimits == [.init(type: "RLIMIT_NOFILE", hard: 20_000, soft: 20_000)])
-        #expect(process.oomScoreAdj == 0)
-        #expect(process.capabilities.bounding == Capabilities.standard)
+        expectEqual(process.rlimits, [.init(type: "RLIMIT_NOFILE", hard: 20_000, soft: 20_000)])
+        expectEqual(process.oomScoreAdj, 0)
+        expectEqual(process.capabilities.bounding, Capabilities.standard)
         #expect(throws: RuntimeError.self) { try document { $0.capabilitiesAdd = ["SYS_RESOURCE"] } }
     }
 
@@ -214,20 +221,22 @@ struct OCISpecTests {
                     "core": ResourceLimit(soft: 0, hard: -1),
                 ], shmSize: 1 << 28)
         }
-        #expect(
-            document.process.rlimits == [
+        expectEqual(
+            document.process.rlimits,
+            [
                 .init(type: "RLIMIT_CORE", hard: .max, soft: 0),
                 .init(type: "RLIMIT_MEMLOCK", hard: 8 << 20, soft: 8 << 20),
                 .init(type: "RLIMIT_NOFILE", hard: 2000, soft: 1000),
             ])
-        #expect(document.linux.sysctl["net.core.somaxconn"] == "1024")
-        #expect(document.linux.sysctl["net.ipv4.ip_unprivileged_port_start"] == "1024")
-        #expect(document.mounts.first { $0.destination == "/dev/shm" }?.options.last == "size=268435456")
+        expectEqual(document.linux.sysctl["net.core.somaxconn"], "1024")
+        expectEqual(document.linux.sysctl["net.ipv4.ip_unprivileged_port_start"], "1024")
+        expectEqual(document.mounts.first { $0.destination == "/dev/shm" }?.options.last, "size=268435456")
         document = try self.document { $0.options = ContainerOptions(privileged: true) }
-        #expect(document.linux.seccomp == nil && document.linux.maskedPaths.isEmpty)
-        #expect(document.process.capabilities.bounding == Self.host.capabilities.sorted())
-        #expect(document.linux.resources.devices.last == .init(allow: true, access: "rwm"))
-        #expect(document.mounts.first { $0.destination == "/sys" }?.options.contains("ro") == false)
+        expectEqual(document.linux.seccomp, nil)
+        #expect(document.linux.maskedPaths.isEmpty)
+        expectEqual(document.process.capabilities.bounding, Self.host.capabilities.sorted())
+        expectEqual(document.linux.resources.devices.last, .init(allow: true, access: "rwm"))
+        expectEqual(document.mounts.first { $0.destination == "/sys" }?.options.contains("ro"), false)
     }
 
     @Test
@@ -237,7 +246,9 @@ struct OCISpecTests {
         }
         let zero = try #require(
             try devices(DeviceSpec(source: "/dev/zero", target: "/dev/nil", permissions: "r")).first)
-        #expect(zero.node.path == "/dev/nil" && zero.node.type == "c" && zero.permissions == "r")
+        expectEqual(zero.node.path, "/dev/nil")
+        expectEqual(zero.node.type, "c")
+        expectEqual(zero.permissions, "r")
         #expect((zero.node.major, zero.node.minor) == (1, 5))
         #expect(throws: RuntimeError.self) { try devices(DeviceSpec(source: "/dev/none")) }
         #expect(throws: RuntimeError.self) { try devices(DeviceSpec(source: "/etc/passwd")) }
@@ -253,17 +264,17 @@ struct OCISpecTests {
                 ContainerMount(kind: .tmpfs(sizeBytes: 64), target: "/data", readOnly: false),
                 ContainerMount(kind: .bind(source: "/hosts"), target: "/etc/hosts", readOnly: false),
             ]).mounts
-        #expect(mounts.filter { $0.destination == "/etc/hosts" }.map(\.source) == ["/hosts"])
-        #expect(mounts.suffix(3).map(\.destination) == ["/data", "/data/deep", "/etc/hosts"])
-        #expect(mounts[mounts.count - 2].options == ["rbind", "rprivate", "ro"])
+        expectEqual(mounts.filter { $0.destination == "/etc/hosts" }.map(\.source), ["/hosts"])
+        expectEqual(mounts.suffix(3).map(\.destination), ["/data", "/data/deep", "/etc/hosts"])
+        expectEqual(mounts[mounts.count - 2].options, ["rbind", "rprivate", "ro"])
         #expect(mounts[mounts.count - 3].options.contains("size=64"))
-        #expect(mounts.first?.destination == "/proc")
+        expectEqual(mounts.first?.destination, "/proc")
     }
 
     @Test
     func `namespaces and cgroup path are those of the node`() throws {
         let linux = try document().linux
-        #expect(linux.cgroupsPath == "/hivemind/n1/abc.0")
+        expectEqual(linux.cgroupsPath, "/hivemind/n1/abc.0")
         #expect(linux.namespaces.contains(.init(type: "network", path: "/run/netns/x")))
         #expect(!linux.namespaces.contains(.init(type: "cgroup")))
         var host = Self.host
@@ -273,8 +284,8 @@ struct OCISpecTests {
 
     @Test
     func `a relative working directory is refused`() throws {
-        #expect(try document().process.cwd == "/")
-        #expect(try document(image: ImageConfig(command: ["x"], workingDirectory: "/srv")).process.cwd == "/srv")
+        try expectEqual(document().process.cwd, "/")
+        try expectEqual(document(image: ImageConfig(command: ["x"], workingDirectory: "/srv")).process.cwd, "/srv")
         #expect(throws: RuntimeError.self) { try document { $0.workingDirectory = "srv" } }
     }
 
@@ -298,14 +309,14 @@ struct CapabilitiesTests {
         let granted = try Capabilities.granted(add: ["net_admin"], drop: ["CAP_MKNOD", "chown"], available: Self.all)
         #expect(granted.contains("CAP_NET_ADMIN"))
         #expect(!granted.contains("CAP_MKNOD") && !granted.contains("CAP_CHOWN"))
-        #expect(granted == granted.sorted())
+        expectEqual(granted, granted.sorted())
     }
 
     @Test
     func `ALL drops everything that was not added, and adds everything there is`() throws {
-        #expect(try Capabilities.granted(add: ["NET_RAW"], drop: ["ALL"], available: Self.all) == ["CAP_NET_RAW"])
-        #expect(
-            try Capabilities.granted(add: ["ALL"], drop: ["SYS_ADMIN"], available: Self.all).count == Self.all.count - 1
+        try expectEqual(Capabilities.granted(add: ["NET_RAW"], drop: ["ALL"], available: Self.all), ["CAP_NET_RAW"])
+        try expectEqual(
+            Capabilities.granted(add: ["ALL"], drop: ["SYS_ADMIN"], available: Self.all).count, Self.all.count - 1
         )
     }
 
@@ -316,7 +327,7 @@ struct CapabilitiesTests {
 
     @Test
     func `a mask reads as names`() {
-        #expect(Capabilities.names(mask: 1 | 1 << 24) == ["CAP_CHOWN", "CAP_SYS_RESOURCE"])
+        expectEqual(Capabilities.names(mask: 1 | 1 << 24), ["CAP_CHOWN", "CAP_SYS_RESOURCE"])
     }
 }
 
@@ -346,7 +357,7 @@ struct SeccompProfileTests {
             }
         }
         let denied: [UInt64] = (0...45).filter { !admits($0) }
-        #expect(denied == [38, 40])
+        expectEqual(denied, [38, 40])
         #expect(!admits(1 << 32 | 38) && !admits(1 << 32 | 40))
     }
 
@@ -354,7 +365,7 @@ struct SeccompProfileTests {
     func `names this machine does not know are left out`() {
         #expect(SeccompProfile.isKnown("openat"))
         #expect(!SeccompProfile.isKnown("no_such_call"))
-        #expect(SeccompProfile.make(capabilities: [], isKnown: { $0 == "read" }).syscalls[0].names == ["read"])
+        expectEqual(SeccompProfile.make(capabilities: [], isKnown: { $0 == "read" }).syscalls[0].names, ["read"])
     }
 }
 
@@ -362,13 +373,13 @@ struct AppArmorTests {
     @Test(arguments: [true, false])
     func `the profile compiles, and pins its ABI where the host has it`(hasABI: Bool) throws {
         let text: String = AppArmor.text(hasABI: hasABI, daemonLabel: "my daemon (enforce)\n")
-        #expect(text.hasPrefix("abi <abi/3.0>,\n") == hasABI)
+        expectEqual(text.hasPrefix("abi <abi/3.0>,\n"), hasABI)
         let lines: [Substring] = text.split(separator: "\n").map { $0.drop { $0 == " " } }
         #expect(lines.contains("deny network vsock,"))
         #expect(lines.contains("deny network alg,") && lines.contains("signal (receive) peer=\"my daemon\","))
         let script: String = #"printf %s "$1" | /sbin/apparmor_parser --skip-kernel-load --skip-cache --quiet"#
         let parser: Int32 = try ProgramStart("/bin/sh", ["-c", script, "sh", text]).begin()
-        #expect(ProgramStart.wait(for: parser) == 0, "the test needs the package apparmor: run scripts/setup test")
+        expectEqual(ProgramStart.wait(for: parser), 0, "the test needs the package apparmor: run scripts/setup test")
     }
 }
 
@@ -379,18 +390,18 @@ struct UserDatabaseTests {
 
     @Test
     func `users resolve as in Docker`() throws {
-        #expect(try database.resolve("") == .init(uid: 0, gid: 0, additionalGids: [0, 10]))
-        #expect(try database.resolve("web") == .init(uid: 1000, gid: 1001, additionalGids: [1001, 10, 2000]))
-        #expect(try database.resolve("1000") == .init(uid: 1000, gid: 1001, additionalGids: [1001, 10, 2000]))
-        #expect(try database.resolve("77") == .init(uid: 77, gid: 0, additionalGids: [0]))
-        #expect(try database.resolve("web:extra") == .init(uid: 1000, gid: 2000, additionalGids: [2000]))
-        #expect(try database.resolve("5:6") == .init(uid: 5, gid: 6, additionalGids: [6]))
+        try expectEqual(database.resolve(""), .init(uid: 0, gid: 0, additionalGids: [0, 10]))
+        try expectEqual(database.resolve("web"), .init(uid: 1000, gid: 1001, additionalGids: [1001, 10, 2000]))
+        try expectEqual(database.resolve("1000"), .init(uid: 1000, gid: 1001, additionalGids: [1001, 10, 2000]))
+        try expectEqual(database.resolve("77"), .init(uid: 77, gid: 0, additionalGids: [0]))
+        try expectEqual(database.resolve("web:extra"), .init(uid: 1000, gid: 2000, additionalGids: [2000]))
+        try expectEqual(database.resolve("5:6"), .init(uid: 5, gid: 6, additionalGids: [6]))
     }
 
     @Test(arguments: ["nobody", "web:nobody"])
     func `an unknown name is a final reason`(text: String) throws {
         let error = #expect(throws: RuntimeError.self) { try database.resolve(text) }
-        #expect(error?.reason.code == .userNotFound)
+        expectEqual(error?.reason.code, .userNotFound)
     }
 }
 
@@ -420,15 +431,15 @@ struct StartFailureTests {
             ("something else altogether", .startFailed),
         ] as [(String, Reason.Code)])
     func `runc's texts become reasons`(text: String, code: Reason.Code) {
-        #expect(StartFailure.reason(text: text).code == code)
+        expectEqual(StartFailure.reason(text: text).code, code)
     }
 
     @Test
     func `messages name the thing and stay short`() {
         let reason = StartFailure.reason(text: "exec: \"foo\": executable file not found in $PATH: unknown")
-        #expect(reason.message == "the image has no command `foo`")
+        expectEqual(reason.message, "the image has no command `foo`")
         let flag = StartFailure.reason(text: "exec: \"-p\": executable file not found in $PATH: unknown")
-        #expect(flag.hint?.contains("before the image") == true)
+        expectEqual(flag.hint?.contains("before the image"), true)
         let long = StartFailure.reason(text: "runc create failed: exec /bin/sh: argument list too long: unknown")
         #expect(long.code == .startFailed && long.message.contains("exceed the Linux size limit"), "\(long)")
         #expect(StartFailure.reason(text: String(repeating: "x", count: 5000)).message.count < 500)
@@ -453,13 +464,13 @@ struct ContainerdPartsTests {
 
     @Test
     func `signals are known by name and number`() {
-        #expect(Signal.number("SIGTERM") == 15)
-        #expect(Signal.number("int") == 2)
-        #expect(Signal.number("9") == 9)
-        #expect(Signal.number("SIGRTMIN+3") == 37)
-        #expect(Signal.number("RTMAX-1") == 63)
-        #expect(Signal.number("0") == nil)
-        #expect(Signal.number("SIGNOTHING") == nil)
+        expectEqual(Signal.number("SIGTERM"), 15)
+        expectEqual(Signal.number("int"), 2)
+        expectEqual(Signal.number("9"), 9)
+        expectEqual(Signal.number("SIGRTMIN+3"), 37)
+        expectEqual(Signal.number("RTMAX-1"), 63)
+        expectEqual(Signal.number("0"), nil)
+        expectEqual(Signal.number("SIGNOTHING"), nil)
     }
 
     @Test
@@ -472,14 +483,16 @@ struct ContainerdPartsTests {
     func `files of etc carry the address and ask for no search`() {
         let server = AddressRanges.nameServer
         var own = ContainerOptions(dns: ["192.0.2.53"], dnsOptions: ["ndots:2"])
-        #expect(TaskFiles.resolver([server], searching: [], options: own) == "nameserver \(server)\noptions ndots:2\n")
+        expectEqual(
+            TaskFiles.resolver([server], searching: [], options: own), "nameserver \(server)\noptions ndots:2\n")
         own.network = .host
-        #expect(TaskFiles.resolver([server], searching: [], options: own) == "nameserver 192.0.2.53\noptions ndots:2\n")
-        #expect(TaskFiles.resolver([server], searching: []) == "nameserver 169.254.20.10\noptions ndots:1\n")
-        #expect(
-            TaskFiles.resolver([server], searching: ["shop.prod.hive.internal", "lan"])
-                == "nameserver 169.254.20.10\nsearch shop.prod.hive.internal lan\noptions ndots:1\n")
-        #expect(ContainerdRuntime.escaped("/a b/ü.log") == "/a%20b/%C3%BC.log")
+        expectEqual(
+            TaskFiles.resolver([server], searching: [], options: own), "nameserver 192.0.2.53\noptions ndots:2\n")
+        expectEqual(TaskFiles.resolver([server], searching: []), "nameserver 169.254.20.10\noptions ndots:1\n")
+        expectEqual(
+            TaskFiles.resolver([server], searching: ["shop.prod.hive.internal", "lan"]),
+            "nameserver 169.254.20.10\nsearch shop.prod.hive.internal lan\noptions ndots:1\n")
+        expectEqual(ContainerdRuntime.escaped("/a b/ü.log"), "/a%20b/%C3%BC.log")
     }
 
     @Test
@@ -489,13 +502,14 @@ struct ContainerdPartsTests {
                 $0.type = "overlay"
                 $0.options = ["index=off", "workdir=/w", "upperdir=/u", "lowerdir=/s/2/fs:/s/1/fs"]
             })
-        #expect(several.data == "index=off,lowerdir=/s/2/fs:/s/1/fs")
+        expectEqual(several.data, "index=off,lowerdir=/s/2/fs:/s/1/fs")
         let one = ImageRoot.readOnly(
             .with {
                 $0.type = "overlay"
                 $0.options = ["workdir=/w", "upperdir=/u", "lowerdir=/s/1/fs"]
             })
-        #expect(one.type == "bind" && one.source == "/s/1/fs")
+        expectEqual(one.type, "bind")
+        expectEqual(one.source, "/s/1/fs")
         let many = ImageRoot.readOnly(
             .with {
                 $0.type = "overlay"
@@ -503,7 +517,7 @@ struct ContainerdPartsTests {
                     "lowerdir=" + (1...120).map { "/var/lib/somewhere/snapshots/\($0)/fs" }.joined(separator: ":")
                 ]
             })
-        #expect(many.workingDirectory == "/var/lib/somewhere/snapshots/")
+        expectEqual(many.workingDirectory, "/var/lib/somewhere/snapshots/")
         #expect(many.data.utf8.count < 4000)
     }
 
@@ -511,7 +525,7 @@ struct ContainerdPartsTests {
     func `a process is told apart from a later one of the same number`() throws {
         let own = try #require(ProcessIdentity(pid: getpid()))
         #expect(own.isRunning)
-        #expect(ProcessIdentity(text: own.text) == own)
+        expectEqual(ProcessIdentity(text: own.text), own)
         var other = own
         other.startTicks += 1
         #expect(!other.isRunning && other.hasEnded)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Programs
@@ -27,10 +28,10 @@ import Testing
             write(output.input, "late", 4)
             close(output.input)
         }
-        #expect(status == 0)
-        #expect(try await session.read() == .output(Array("late".utf8)))
-        #expect(try await session.read() == .ended(code: 7))
-        #expect(try await session.read() == nil)
+        expectEqual(status, 0)
+        try await expectEqual(session.read(), .output(Array("late".utf8)))
+        try await expectEqual(session.read(), .ended(code: 7))
+        try await expectEqual(session.read(), nil)
     }
 
     @Test func `a program that has ended is not waited for because another holds its output`() async throws {
@@ -38,7 +39,7 @@ import Testing
         defer { close(output.input) }
         close(process.input)
         let session = PipeSession(PipeSession.Ends(output: output.output, process: process.output), PipeSession.Peer())
-        #expect(try await session.read() == .ended(code: 0))
+        try await expectEqual(session.read(), .ended(code: 0))
     }
 
     /// `backup >/data/log 2>&1` writes to its outputs no more, and works on.
@@ -55,8 +56,8 @@ import Testing
             code.withLock { $0 = 7 }
             close(process.input)
         }
-        #expect(status == 0)
-        #expect(try await session.read() == .ended(code: 7))
+        expectEqual(status, 0)
+        try await expectEqual(session.read(), .ended(code: 7))
     }
 
     @Test func `a session is closed also while its program is silent`() async throws {

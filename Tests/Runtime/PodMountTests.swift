@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -27,7 +28,7 @@ struct PodMountTests {
         #expect(try mount("a/b", 0) && !mount("file", 1) && mount("inside/c", 2))
         for path in ["up", "up/new", "absolute", "absolute/new"] {
             let error = #expect(throws: RuntimeError.self) { try mount(path, 3) }
-            #expect(error?.reason.message.contains("points outside its volume") == true, "\(path)")
+            expectEqual(error?.reason.message.contains("points outside its volume"), true, "\(path)")
         }
         // The mount stays where it was checked, whatever takes the place of its path.
         let seen = try await shell(
@@ -35,9 +36,9 @@ struct PodMountTests {
             mv volume/a volume/moved; ln -s ../outside volume/a; touch subpath-0/x
             stat -c '%a %u:%g' subpath-0; cat subpath-1; ls volume/moved/b; ls volume/real; ls outside
             """, in: directory)
-        #expect(seen == "2770 5:6\ntext\nx\nc")
+        expectEqual(seen, "2770 5:6\ntext\nx\nc")
         SubPathMount.detachAll(in: directory.path)
-        #expect(try await shell("ls; ls volume/moved/b", in: directory) == "outside\nvolume\nx")
+        try await expectEqual(shell("ls; ls volume/moved/b", in: directory), "outside\nvolume\nx")
     }
 
     @Test func `empty directories keep their files until their task is removed`() async throws {
@@ -56,10 +57,11 @@ struct PodMountTests {
             touch kept; ln -s "$0" pods/t/disk/link; cd pods; stat -c '%a %g' . t/disk t/ram; cat t/*/f | wc -l
             head -c 9000 /dev/zero >t/ram/big 2>/dev/null || echo full
             """, in: directory)
-        #expect(seen == "700 0\n777 0\n2777 9\n4\nfull" && store.tasks() == ["t"])
+        expectEqual(seen, "700 0\n777 0\n2777 9\n4\nfull")
+        expectEqual(store.tasks(), ["t"])
         try store.remove(of: "t")
         #expect(store.tasks().isEmpty)
-        #expect(try await shell("ls", in: directory) == "kept\npods")
+        try await expectEqual(shell("ls", in: directory), "kept\npods")
     }
 
     @Test func `a file group gets a volume, but not the target of a link in it`() async throws {
@@ -69,16 +71,16 @@ struct PodMountTests {
             "umask 077; mkdir -p volume/sub; touch volume/sub/f outside; ln -s ../outside volume/link", in: directory)
         try VolumeGroup.give(directory.file("volume"), to: 2000)
         let seen = try await shell("stat -c '%a %g' volume volume/sub volume/sub/f outside", in: directory)
-        #expect(seen == "2770 2000\n2770 2000\n660 2000\n600 0")
+        expectEqual(seen, "2770 2000\n2770 2000\n660 2000\n600 0")
     }
 
     @Test func `a variable cannot lead a subpath out of its volume, and is not quoted`() throws {
         var mount = MountSpec(source: .volume("data"), target: "/data")
         mount.subPathExpression = "logs/$(NAME)"
-        #expect(try ContainerdRuntime.subPath(of: mount, environment: ["NAME=a=b"]) == "logs/a=b")
+        try expectEqual(ContainerdRuntime.subPath(of: mount, environment: ["NAME=a=b"]), "logs/a=b")
         let error = #expect(throws: RuntimeError.self) {
             try ContainerdRuntime.subPath(of: mount, environment: ["NAME=../../password"])
         }
-        #expect(error?.reason.message.contains("password") == false)
+        expectEqual(error?.reason.message.contains("password"), false)
     }
 }

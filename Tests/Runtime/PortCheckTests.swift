@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Testing
@@ -22,13 +23,13 @@ import Testing
             await PortCheck.connect(to: loopback, port: port, timeoutMilliseconds: $0)
         }
         // The first connection fills the backlog.
-        #expect(await check(60_000) == ProbeResult(.passed))
+        await expectEqual(check(60_000), ProbeResult(.passed))
         await withTaskGroup(of: ProbeResult.self) { group in
             for _ in 0..<100 { group.addTask { await check(3_600_000) } }
             let timedOut = await check(20)
             #expect("\(timedOut)".contains("timed out"))
             group.cancelAll()
-            for await result in group { #expect(result == timedOut) }
+            for await result in group { expectEqual(result, timedOut) }
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
+import Expectations
 import Glibc
 import HTTPClient
 import Model
@@ -23,12 +24,12 @@ struct ProbeTests {
                    4: 00000000000000000000000001000000:0019 00000000000000000000000000000000:0000 0A 0
                    5: 0000000000000000FFFF00000100007F:001A 00000000000000000000000000000000:0000 0A 0
                 """, udp: Self.head + "   0: 00000000:0035 00000000:0000 07 0\n")
-        #expect(ports.reachable == [.init(80), .init(8080), .init(53, .udp)])
-        #expect(ports.loopback == [.init(5432), .init(25), .init(26)])
-        #expect(ports.result(for: [.init(80), .init(53, .udp)]).outcome == .passed)
-        #expect(ports.result(for: [.init(80), .init(443)]).outcome == .partly)
+        expectEqual(ports.reachable, [.init(80), .init(8080), .init(53, .udp)])
+        expectEqual(ports.loopback, [.init(5432), .init(25), .init(26)])
+        expectEqual(ports.result(for: [.init(80), .init(53, .udp)]).outcome, .passed)
+        expectEqual(ports.result(for: [.init(80), .init(443)]).outcome, .partly)
         let alone = ports.result(for: [.init(5432)])
-        #expect(alone.outcome == .failed)
+        expectEqual(alone.outcome, .failed)
         #expect(alone.detail.contains("port 5432/tcp of 127.0.0.1 only"))
     }
 
@@ -37,12 +38,12 @@ struct ProbeTests {
         let web = Self.head + "   0: 00000000:1F90 00000000:0000 0A 0\n"
         let asker = Self.head + "   0: 00000000:9C40 00000000:0000 07 0\n"
         let ports = ListeningPorts(tcp: web, udp: asker)
-        #expect(ports.result(for: [.init(80)]).outcome == .elsewhere)
-        #expect(
-            ports.result(for: [.init(80)]).detail
-                == "nothing is listening on port 80/tcp yet; the container listens on 8080/tcp")
-        #expect(ports.result(for: [.init(53, .udp)]).detail == "nothing is listening on port 53/udp yet")
-        #expect(ListeningPorts().result(for: [.init(80)]).detail == "nothing is listening on port 80/tcp yet")
+        expectEqual(ports.result(for: [.init(80)]).outcome, .elsewhere)
+        expectEqual(
+            ports.result(for: [.init(80)]).detail,
+            "nothing is listening on port 80/tcp yet; the container listens on 8080/tcp")
+        expectEqual(ports.result(for: [.init(53, .udp)]).detail, "nothing is listening on port 53/udp yet")
+        expectEqual(ListeningPorts().result(for: [.init(80)]).detail, "nothing is listening on port 80/tcp yet")
     }
 
     @Test func `a list of sockets that ends with an error is not whole`() {
@@ -66,10 +67,10 @@ struct ProbeTests {
         let socket = message(20, [UInt8](repeating: 0, count: 72))
         // -ENOENT, as of a kernel without the module for UDP.
         let error = withUnsafeBytes(of: Int32(-2)) { Array($0) }
-        #expect(read(socket + socket) == Answer(isWhole: nil, sockets: 2))
-        #expect(read(socket + message(3, [0, 0, 0, 0])) == Answer(isWhole: true, sockets: 1))
-        #expect(read(message(3, error)) == Answer(isWhole: false, sockets: 0))
-        #expect(read(message(2, error)) == Answer(isWhole: false, sockets: 0))
+        expectEqual(read(socket + socket), Answer(isWhole: nil, sockets: 2))
+        expectEqual(read(socket + message(3, [0, 0, 0, 0])), Answer(isWhole: true, sockets: 1))
+        expectEqual(read(message(3, error)), Answer(isWhole: false, sockets: 0))
+        expectEqual(read(message(2, error)), Answer(isWhole: false, sockets: 0))
     }
 
     @Test(.enabled(if: getuid() == 0, "needs root to enter a network namespace"))
@@ -134,20 +135,20 @@ struct ProbeTests {
     }
 
     @Test func `an answer that comes piece by piece is open until it pauses`() {
-        #expect(Self.isOpen(sentAgo: 300, receivedAgo: 5000, answered: 900, received: 40) == true)
-        #expect(Self.isOpen(sentAgo: 2000, receivedAgo: 9000, answered: 900, received: 40) == false)
-        #expect(Self.isOpen(sentAgo: 300, receivedAgo: 320, answered: 900, received: 40) == false, "it was quick")
+        expectEqual(Self.isOpen(sentAgo: 300, receivedAgo: 5000, answered: 900, received: 40), true)
+        expectEqual(Self.isOpen(sentAgo: 2000, receivedAgo: 9000, answered: 900, received: 40), false)
+        expectEqual(Self.isOpen(sentAgo: 300, receivedAgo: 320, answered: 900, received: 40), false, "it was quick")
     }
 
     @Test func `who has just connected is about to ask, who said nothing for a second is not`() {
-        #expect(Self.isOpen(sentAgo: 20, receivedAgo: 20) == true)
-        #expect(Self.isOpen(sentAgo: 1000, receivedAgo: 1000) == false)
+        expectEqual(Self.isOpen(sentAgo: 20, receivedAgo: 20), true)
+        expectEqual(Self.isOpen(sentAgo: 1000, receivedAgo: 1000), false)
         // As a mail server greets.
-        #expect(Self.isOpen(sentAgo: 10, receivedAgo: 20, answered: 40) == true)
-        #expect(Self.isOpen(sentAgo: 10, receivedAgo: 20, answered: 40, received: 40) == false)
-        #expect(Self.isOpen(sentAgo: 20, receivedAgo: 10, answered: 40, received: 40) == true)
-        #expect(Self.isOpen(.opening) == true)
-        #expect(Self.isOpen(.opening, repeats: 2) == false, "its client is gone")
+        expectEqual(Self.isOpen(sentAgo: 10, receivedAgo: 20, answered: 40), true)
+        expectEqual(Self.isOpen(sentAgo: 10, receivedAgo: 20, answered: 40, received: 40), false)
+        expectEqual(Self.isOpen(sentAgo: 20, receivedAgo: 10, answered: 40, received: 40), true)
+        expectEqual(Self.isOpen(.opening), true)
+        expectEqual(Self.isOpen(.opening, repeats: 2), false, "its client is gone")
     }
 
     @Test(.enabled(if: getuid() == 0, "needs root to enter a network namespace"))
@@ -185,15 +186,15 @@ struct ProbeTests {
         // So that it ends also when the test does early.
         defer { isDone.signal() }
         let requests = OpenRequests(try await SocketList(pid: getpid()), ports: [server.port])
-        #expect(await requests.end(withinMilliseconds: 0).outcome == .passed)
+        await expectEqual(requests.end(withinMilliseconds: 0).outcome, .passed)
 
         async let answer = HTTPClient().send(HTTPRequest(url: server.url))
         try await eventually("the kernel tells of the request") { requests.connections().contains(where: \.isOpen) }
-        #expect(await requests.end(withinMilliseconds: 50).outcome == .failed)
+        await expectEqual(requests.end(withinMilliseconds: 50).outcome, .failed)
         async let end = requests.end(withinMilliseconds: 60_000)
         isDone.signal()
-        #expect(await end.outcome == .passed)
-        #expect(try await answer.body == Array("done".utf8))
+        await expectEqual(end.outcome, .passed)
+        try await expectEqual(answer.body, Array("done".utf8))
     }
 
     @Test func `a program ends with all it has started, and each is taken note of`() async throws {
@@ -214,37 +215,37 @@ struct ProbeTests {
         let own = HealthCheck(.tcp(port: 1)), given = HealthCheck(.tcp(port: 2))
         var service = ServiceSpec(name: "web", image: "web")
         var image = ImageConfig(exposedPorts: ["80/tcp", "53/udp", "nonsense", "0"])
-        #expect(
-            Readiness.of(service, image)
-                == .listening(Listening([.init(80), .init(53, .udp)], patienceMilliseconds: 60_000)))
+        expectEqual(
+            Readiness.of(service, image),
+            .listening(Listening([.init(80), .init(53, .udp)], patienceMilliseconds: 60_000)))
         // Another program of the same image, a worker for one.
         service.command = ["work"]
-        #expect(
-            Readiness.of(service, image)
-                == .listening(Listening([.init(80), .init(53, .udp)], patienceMilliseconds: 3_000)))
+        expectEqual(
+            Readiness.of(service, image),
+            .listening(Listening([.init(80), .init(53, .udp)], patienceMilliseconds: 3_000)))
         service.ports = [PortSpec(hostPort: 80, containerPort: 8080)]
-        #expect(Readiness.of(service, image) == .listening(Listening([.init(8080)])))
+        expectEqual(Readiness.of(service, image), .listening(Listening([.init(8080)])))
         image.health = given
-        #expect(Readiness.of(service, image) == .healthy(given))
+        expectEqual(Readiness.of(service, image), .healthy(given))
         service.health = own
-        #expect(Readiness.of(service, image) == .healthy(own))
+        expectEqual(Readiness.of(service, image), .healthy(own))
         service.health = HealthCheck(.disabled)
-        #expect(Readiness.of(service, image) == .listening(Listening([.init(8080)])))
-        #expect(Readiness.of(ServiceSpec(name: "job", image: "job"), ImageConfig()) == .running)
+        expectEqual(Readiness.of(service, image), .listening(Listening([.init(8080)])))
+        expectEqual(Readiness.of(ServiceSpec(name: "job", image: "job"), ImageConfig()), .running)
     }
 
     @Test func `an image's check is read with Docker's own times where it names none`() throws {
         func check(_ json: String) throws -> HealthCheck? {
             try ImageConfig(document: .init("{\"config\": {\"Healthcheck\": \(json)}}".utf8)).health
         }
-        #expect(
-            try check(#"{"Test": ["CMD-SHELL", "pg_isready -U postgres"], "Interval": 5000000000, "Retries": 7}"#)
-                == HealthCheck(
-                    .command(["/bin/sh", "-c", "pg_isready -U postgres"]), intervalMilliseconds: 5000,
-                    timeoutMilliseconds: 30_000, retries: 7, startPeriodMilliseconds: 0))
-        #expect(try check(#"{"Test": ["CMD", "redis-cli", "ping"]}"#)?.probe == .command(["redis-cli", "ping"]))
-        #expect(try check(#"{"Test": ["NONE"]}"#)?.probe == .disabled)
-        #expect(try check(#"{"Test": []}"#) == nil)
+        try expectEqual(
+            check(#"{"Test": ["CMD-SHELL", "pg_isready -U postgres"], "Interval": 5000000000, "Retries": 7}"#),
+            HealthCheck(
+                .command(["/bin/sh", "-c", "pg_isready -U postgres"]), intervalMilliseconds: 5000,
+                timeoutMilliseconds: 30_000, retries: 7, startPeriodMilliseconds: 0))
+        try expectEqual(check(#"{"Test": ["CMD", "redis-cli", "ping"]}"#)?.probe, .command(["redis-cli", "ping"]))
+        try expectEqual(check(#"{"Test": ["NONE"]}"#)?.probe, .disabled)
+        try expectEqual(check(#"{"Test": []}"#), nil)
     }
 
     @Test(.enabled(if: ContainerdHost.isUsable, ContainerdHost.reason))
@@ -258,34 +259,34 @@ struct ProbeTests {
                     service.environment = ["WORD": "well"]
                 })
             let started = try await fixture.runtime.start(spec)
-            #expect(started.readiness == .listening(Listening([.init(8080)])))
+            expectEqual(started.readiness, .listening(Listening([.init(8080)])))
             func ask(_ question: ProbeRequest.Question, _ timeout: Int64 = 10_000) async throws -> ProbeResult {
                 try await fixture.runtime.probe(
                     ProbeRequest(
                         container: spec.id, pid: started.pid, address: IPv4Address(value: 0x7F00_0001),
                         question: question, timeoutMilliseconds: timeout))
             }
-            #expect(try await ask(.listening([.init(81)]), 50).outcome == .failed)
-            #expect(try await ask(.listening([.init(8080)])).outcome == .passed)
+            try await expectEqual(ask(.listening([.init(81)]), 50).outcome, .failed)
+            try await expectEqual(ask(.listening([.init(8080)])).outcome, .passed)
             func run(_ line: String, _ timeout: Int64 = 10_000) async throws -> ProbeResult {
                 try await ask(.check(.command(["/bin/sh", "-c", line])), timeout)
             }
-            #expect(try await run("echo $WORD; exit 0") == ProbeResult(.passed, "well"))
-            #expect(try await run("echo not yet >&2; exit 3") == ProbeResult(.failed, "exit code 3: not yet"))
-            #expect(try await run("echo; while :; do echo much; done", 500).outcome == .failed)
-            #expect(try await ask(.check(.command(["/nothing"]))).outcome == .failed)
-            #expect(try await fixture.state(spec.id) == .running(pid: started.pid))
+            try await expectEqual(run("echo $WORD; exit 0"), ProbeResult(.passed, "well"))
+            try await expectEqual(run("echo not yet >&2; exit 3"), ProbeResult(.failed, "exit code 3: not yet"))
+            try await expectEqual(run("echo; while :; do echo much; done", 500).outcome, .failed)
+            try await expectEqual(ask(.check(.command(["/nothing"]))).outcome, .failed)
+            try await expectEqual(fixture.state(spec.id), .running(pid: started.pid))
             // Nothing of a check that was cut short is left.
-            #expect(try await run("/bin/busybox ps | grep -c '[m]uch' || true") == ProbeResult(.passed, "0"))
-            #expect(try await run("/bin/busybox sleep 4321 || exit 1", 500).outcome == .failed)
-            #expect(try await run("/bin/busybox ps | grep -c '[s]leep 4321' || true") == ProbeResult(.passed, "0"))
+            try await expectEqual(run("/bin/busybox ps | grep -c '[m]uch' || true"), ProbeResult(.passed, "0"))
+            try await expectEqual(run("/bin/busybox sleep 4321 || exit 1", 500).outcome, .failed)
+            try await expectEqual(run("/bin/busybox ps | grep -c '[s]leep 4321' || true"), ProbeResult(.passed, "0"))
 
             try await fixture.runtime.remove(spec.id)
             spec.attempt = 1
             spec.id = ContainerID(task: spec.task, attempt: 1)
             spec.service.command = ["/bin/sh", "-c", "cat /tmp/runs | /bin/busybox wc -l; echo END"]
-            #expect(try await fixture.output(of: spec) == "1\nEND\n")
-            #expect(try await fixture.runtime.tasksWithFiles() == [spec.task])
+            try await expectEqual(fixture.output(of: spec), "1\nEND\n")
+            try await expectEqual(fixture.runtime.tasksWithFiles(), [spec.task])
             try await fixture.runtime.removeFiles(task: spec.task)
             #expect(try await fixture.runtime.tasksWithFiles().isEmpty)
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Archive
@@ -22,23 +23,23 @@ struct TarBlockTests {
     @Test(arguments: ["-5", "x", "9223372036854775807"])
     func `a stream with an invalid pax size is rejected`(size: String) {
         let stream = TestTar.pax(["size": size]) + TestTar.entry("a", [1])
-        #expect(failure(stream) == "invalid tar stream: corrupt pax header")
+        expectEqual(failure(stream), "invalid tar stream: corrupt pax header")
     }
 
     @Test func `a name may have 256 KiB`() {
         func stream(_ count: Int) -> [UInt8] {
             TestTar.pax(["path": String(repeating: "a", count: count)]) + TestTar.entry("a")
         }
-        #expect(failure(stream(262_144)) == nil)
-        #expect(failure(stream(262_145)) == "invalid tar stream: a file name is too long (262145 bytes)")
+        expectEqual(failure(stream(262_144)), nil)
+        expectEqual(failure(stream(262_145)), "invalid tar stream: a file name is too long (262145 bytes)")
     }
 
     @Test func `the extensions of one member are limited in total`() {
         let pax = TestTar.pax(["comment": String(repeating: "a", count: 1_000_000)])
         let member = pax + TestTar.entry("a")
-        #expect(failure(Array(repeatElement(member, count: 4).joined())) == nil)
+        expectEqual(failure(Array(repeatElement(member, count: 4).joined())), nil)
         let run = Array(repeatElement(pax, count: 3).joined()) + member
-        #expect(failure(run)?.hasPrefix("invalid tar stream: a header is too large") == true)
+        expectEqual(failure(run)?.hasPrefix("invalid tar stream: a header is too large"), true)
     }
 
     @Test func `binary numbers are read, unless they are negative or too large`() throws {
@@ -48,8 +49,8 @@ struct TarBlockTests {
             guard let block = try TarBlock(bytes, verifiesChecksum: false) else { return nil }
             return try TarHeader(block, TarExtension())
         }
-        #expect(try header([0x80, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 1], at: 124)?.size == 4 << 32 + 1)
-        #expect(try header([0x80, 0, 0, 0, 1, 0, 0, 0], at: 108)?.user == 1 << 24)
+        try expectEqual(header([0x80, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 1], at: 124)?.size, 4 << 32 + 1)
+        try expectEqual(header([0x80, 0, 0, 0, 1, 0, 0, 0], at: 108)?.user, 1 << 24)
         let sizes: [[UInt8]] = [
             [0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], [0x80, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1],
             [0x80, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff],

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -66,33 +67,34 @@ import Testing
 
     @Test func `version 2 gives memory without what it can take back, and disk traffic once`() {
         let counters = CgroupCounters.unified(isStacked: { $0 == "254:0" }) { Self.unified[$0] }
-        #expect(
-            counters
-                == CgroupCounters(
-                    cpuNanoseconds: 2_512_345_000, memoryBytes: 14_680_064, memoryLimitBytes: 67_108_864,
-                    memoryPeakBytes: 41_943_040, disk: DiskTraffic(read: 1_048_576, written: 8192), threads: 5))
+        expectEqual(
+            counters,
+            CgroupCounters(
+                cpuNanoseconds: 2_512_345_000, memoryBytes: 14_680_064, memoryLimitBytes: 67_108_864,
+                memoryPeakBytes: 41_943_040, disk: DiskTraffic(read: 1_048_576, written: 8192), threads: 5))
         var old = Self.unified
         old["memory.peak"] = nil
         old["memory.max"] = "max\n"
         let without = CgroupCounters.unified(isStacked: { _ in false }) { old[$0] }
-        #expect(without.memoryPeakBytes == nil && without.memoryLimitBytes == nil)
-        #expect(without.disk == DiskTraffic(read: 2_097_152, written: 12_288))
+        expectEqual(without.memoryPeakBytes, nil)
+        expectEqual(without.memoryLimitBytes, nil)
+        expectEqual(without.disk, DiskTraffic(read: 2_097_152, written: 12_288))
     }
 
     @Test func `version 1 gives the same from its many trees`() {
         let text = { (controller: String, file: String) in Self.divided["\(controller)/\(file)"] }
-        #expect(
-            CgroupCounters.divided(isStacked: { _ in false }, text)
-                == CgroupCounters(
-                    cpuNanoseconds: 47_004_613, memoryBytes: 3_000_000, memoryLimitBytes: nil,
-                    memoryPeakBytes: 4_000_000,
-                    disk: DiskTraffic(read: 4096, written: 12_288), threads: 3))
+        expectEqual(
+            CgroupCounters.divided(isStacked: { _ in false }, text),
+            CgroupCounters(
+                cpuNanoseconds: 47_004_613, memoryBytes: 3_000_000, memoryLimitBytes: nil,
+                memoryPeakBytes: 4_000_000,
+                disk: DiskTraffic(read: 4096, written: 12_288), threads: 3))
     }
 
     @Test func `a group without controllers, or that has just gone, has used nothing`() {
-        #expect(CgroupCounters.unified(isStacked: { _ in false }) { _ in nil } == CgroupCounters())
-        #expect(CgroupCounters.divided(isStacked: { _ in false }) { _, _ in nil } == CgroupCounters())
-        #expect(CgroupCounters.unified(isStacked: { _ in false }) { _ in "?\n\n x" } == CgroupCounters())
+        expectEqual(CgroupCounters.unified(isStacked: { _ in false }) { _ in nil }, CgroupCounters())
+        expectEqual(CgroupCounters.divided(isStacked: { _ in false }) { _, _ in nil }, CgroupCounters())
+        expectEqual(CgroupCounters.unified(isStacked: { _ in false }) { _ in "?\n\n x" }, CgroupCounters())
     }
 
     @Test func `all links of a container count but its loopback`() {
@@ -105,8 +107,9 @@ import Testing
 
             """
         let counters = NetworkCounters(text)
-        #expect(counters.received == 123_457 && counters.sent == 6545)
-        #expect(NetworkCounters("") == NetworkCounters("eth0: 1 2"))
+        expectEqual(counters.received, 123_457)
+        expectEqual(counters.sent, 6545)
+        expectEqual(NetworkCounters(""), NetworkCounters("eth0: 1 2"))
     }
 
     /// Daemons of one name on one machine were counted together, and an upgrade leaves containers where they run.
@@ -125,16 +128,17 @@ import Testing
         try make("n/theirs.0", 44)
         for id in ["new.0", "old.3"] { try TaskFiles.makeDirectories("\(one.path)/tasks/\(id)") }
         let groups = ContainerGroups(place: place, isUnified: true, root: "\(one.path)/tree")
-        #expect(groups.running(nil).map(\.container) == ["new.0", "old.3"])
-        #expect(groups.running(nil).map(\.processes) == [[41], [43]])
+        expectEqual(groups.running(nil).map(\.container), ["new.0", "old.3"])
+        expectEqual(groups.running(nil).map(\.processes), [[41], [43]])
     }
 
     @Test func `a process that ends while its links are read takes nobody with it`() {
         let group = ContainerGroups.Group(container: "t.0", task: "t", processes: [7, 8, 9])
         var texts = ["/proc/7/net/dev": "", "/proc/8/net/dev": "eth0: 5 0 0 0 0 0 0 0 6 0 0 0 0 0 0 0\n"]
         let counters = ContainerdRuntime.network(of: group) { texts.removeValue(forKey: $0) }
-        #expect(counters.received == 5 && counters.sent == 6)
-        #expect(ContainerdRuntime.network(of: group) { texts.removeValue(forKey: $0) } == NetworkCounters(""))
+        expectEqual(counters.received, 5)
+        expectEqual(counters.sent, 6)
+        expectEqual(ContainerdRuntime.network(of: group) { texts.removeValue(forKey: $0) }, NetworkCounters(""))
     }
 
     @Test func `processor time is shared out over the time between two readings`() {
@@ -143,10 +147,10 @@ import Testing
         func percent(_ container: ContainerID, _ at: UInt64, _ used: UInt64) -> Double {
             before.percent(of: container, now: .init(at: at, cpuNanoseconds: used))
         }
-        #expect(percent("a.0", 2_000_000_000, 2_000_000_000) == 150)
-        #expect(percent("a.0", 2_000_000_000, 500_123_456) == 0.01)
-        #expect(percent("a.0", 1_000_000_000, 900_000_000) == 0, "no time has gone by")
-        #expect(percent("b.0", 2_000_000_000, 250_000_000) == 25, "it began meanwhile")
+        expectEqual(percent("a.0", 2_000_000_000, 2_000_000_000), 150)
+        expectEqual(percent("a.0", 2_000_000_000, 500_123_456), 0.01)
+        expectEqual(percent("a.0", 1_000_000_000, 900_000_000), 0, "no time has gone by")
+        expectEqual(percent("b.0", 2_000_000_000, 250_000_000), 25, "it began meanwhile")
     }
 
     @Test func `a process is read from its texts, whatever it calls itself`() throws {
@@ -166,13 +170,19 @@ import Testing
 
             """
         let facts = try #require(ProcessFacts(stat: stat, status: status))
-        #expect(facts.name == "we) (b\n S" && facts.state == "S" && facts.parent == 4700)
-        #expect(facts.cpuTicks == 325 && facts.startTicks == 123_456 && facts.threads == 4)
-        #expect(facts.uid == 1000 && facts.innerPID == 1 && facts.memoryBytes == 2 << 20)
-        #expect(facts.command("nginx\0-g\0daemon off;\0") == "nginx -g daemon off;")
-        #expect(facts.command("") == "[we) (b\n S]")
-        #expect(facts.command(String(repeating: "x", count: 9000)).count == 4096)
-        #expect(ProcessFacts(stat: "", status: "") == nil)
-        #expect(ProcessFacts(stat: stat, status: "") == nil)
+        expectEqual(facts.name, "we) (b\n S")
+        expectEqual(facts.state, "S")
+        expectEqual(facts.parent, 4700)
+        expectEqual(facts.cpuTicks, 325)
+        expectEqual(facts.startTicks, 123_456)
+        expectEqual(facts.threads, 4)
+        expectEqual(facts.uid, 1000)
+        expectEqual(facts.innerPID, 1)
+        expectEqual(facts.memoryBytes, 2 << 20)
+        expectEqual(facts.command("nginx\0-g\0daemon off;\0"), "nginx -g daemon off;")
+        expectEqual(facts.command(""), "[we) (b\n S]")
+        expectEqual(facts.command(String(repeating: "x", count: 9000)).count, 4096)
+        expectEqual(ProcessFacts(stat: "", status: ""), nil)
+        expectEqual(ProcessFacts(stat: stat, status: ""), nil)
     }
 }

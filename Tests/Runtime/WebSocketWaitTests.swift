@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -21,21 +22,21 @@ struct WebSocketWaitTests {
 
     @Test func `a WebSocket is waited for until it pauses or closes`() {
         var seen = Conversations()
-        #expect(Self.waited(&seen, at: 0, received: 100, silent: 150) == 1)
-        #expect(Self.waited(&seen, at: 100, received: 108, silent: 50, isFramed: true) == 1)
-        #expect(Self.waited(&seen, at: 5000, received: 300, silent: 1900) == 1)
-        #expect(Self.waited(&seen, at: 5100, received: 300, silent: 2000) == 0)
-        #expect(Self.waited(&seen, at: 5200, received: 308, silent: nil) == 0)
+        expectEqual(Self.waited(&seen, at: 0, received: 100, silent: 150), 1)
+        expectEqual(Self.waited(&seen, at: 100, received: 108, silent: 50, isFramed: true), 1)
+        expectEqual(Self.waited(&seen, at: 5000, received: 300, silent: 1900), 1)
+        expectEqual(Self.waited(&seen, at: 5100, received: 300, silent: 2000), 0)
+        expectEqual(Self.waited(&seen, at: 5200, received: 308, silent: nil), 0)
     }
 
     @Test func `other connections are listened to for a second at most`() {
         var (busy, calm, idle) = (Conversations(), Conversations(), Conversations())
-        #expect(Self.waited(&busy, at: 0, received: 100, silent: 0) == 1)
-        #expect(Self.waited(&busy, at: 5, received: 200, silent: 0) == 1, "that may have been the upgrade")
-        #expect(Self.waited(&busy, at: 12, received: 300, silent: 0) == 0)
-        #expect(Self.waited(&calm, at: 900, received: 100, silent: 0) == 1)
-        #expect(Self.waited(&calm, at: 1000, received: 100, silent: 100) == 0)
-        #expect(Self.waited(&idle, at: 0, received: 100, silent: 1000) == 0)
+        expectEqual(Self.waited(&busy, at: 0, received: 100, silent: 0), 1)
+        expectEqual(Self.waited(&busy, at: 5, received: 200, silent: 0), 1, "that may have been the upgrade")
+        expectEqual(Self.waited(&busy, at: 12, received: 300, silent: 0), 0)
+        expectEqual(Self.waited(&calm, at: 900, received: 100, silent: 0), 1)
+        expectEqual(Self.waited(&calm, at: 1000, received: 100, silent: 100), 0)
+        expectEqual(Self.waited(&idle, at: 0, received: 100, silent: 1000), 0)
     }
 
     @Test(.enabled(if: getuid() == 0, "needs root to enter a network namespace"), arguments: [AF_INET, AF_INET6])
@@ -62,7 +63,7 @@ struct WebSocketWaitTests {
         let short: [UInt8] = [0x81, 0x82, 1, 2, 3, 4, 5, 6]
         let long: [UInt8] = [0x82, 0xfe, 1, 0] + [UInt8](repeating: 7, count: 260)
         for (file, bytes) in zip(files[1...], [almost, short, long]) {
-            #expect(send(file, bytes, bytes.count, 0) == bytes.count)
+            expectEqual(send(file, bytes, bytes.count, 0), bytes.count)
         }
         var heard: Set<WebSocketFrames.Client> = []
         try await eventually("both frames are heard") {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Testing
@@ -32,15 +33,16 @@ import Testing
         for number in [0, 1, 3_000_000] {
             var received = 0
             let answer: Int = try worker.answer(to: number, output: { received += $0.count })
-            #expect(answer == 2 * number && received == number)
+            expectEqual(answer, 2 * number)
+            expectEqual(received, number)
         }
     }
 
     @Test func `a job that fails or ends without an answer is an error`() {
         let failure = #expect(throws: WorkerError.self) { try Worker.run(Job.fail, share: nil) as Int }
-        #expect(failure?.reason == Reason(.noSpace, "the disk is full", hint: "free some"))
+        expectEqual(failure?.reason, Reason(.noSpace, "the disk is full", hint: "free some"))
         let silence = #expect(throws: WorkerError.self) { try Worker.run(Job.vanish, share: nil) as Int? }
-        #expect(silence?.reason.message.contains("killed or crashed") == true)
+        expectEqual(silence?.reason.message.contains("killed or crashed"), true)
     }
 
     @Test func `a cancelled call returns only after its job has ended`() throws {
@@ -49,14 +51,14 @@ import Testing
         defer { close(file) }
         let worker = try Worker(Job.spin, files: [file], share: nil)
         #expect(throws: CancellationError.self) { try worker.answer(check: { throw CancellationError() }) as Int }
-        #expect(lseek(file, 0, SEEK_END) == 1)
+        expectEqual(lseek(file, 0, SEEK_END), 1)
     }
 
     @Test func `the share that uses the most memory loses workers, although another has the largest one`() {
         let workers = [("a", 50), ("b", 20), ("b", 30), ("b", 25), ("b", 10)].map(WorkerShares.Usage.init)
-        #expect(WorkerShares.victims(among: workers, bytesMax: 135) == [])
-        #expect(WorkerShares.victims(among: workers, bytesMax: 100) == [2, 3])
-        #expect(WorkerShares.victims(among: workers, bytesMax: 79) == [2, 3, 0])
+        expectEqual(WorkerShares.victims(among: workers, bytesMax: 135), [])
+        expectEqual(WorkerShares.victims(among: workers, bytesMax: 100), [2, 3])
+        expectEqual(WorkerShares.victims(among: workers, bytesMax: 79), [2, 3, 0])
     }
 
     @Test func `more workers give a share hardly more CPU time`() {
@@ -70,6 +72,6 @@ import Testing
         let quiet = copies.begin("\(directory.path)/quiet", for: "quiet")
         let noisy = (0..<100).map { copies.begin("\(directory.path)/\($0)", for: "noisy") }
         #expect(copies.end("\(directory.path)/quiet") === quiet)
-        #expect(noisy.indices.filter { copies.end("\(directory.path)/\($0)") === noisy[$0] } == [96, 97, 98, 99])
+        expectEqual(noisy.indices.filter { copies.end("\(directory.path)/\($0)") === noisy[$0] }, [96, 97, 98, 99])
     }
 }

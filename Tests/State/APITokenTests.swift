@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -13,10 +14,10 @@ import Testing
     @Test func `a token is kept as it was made, and gone when it is removed`() throws {
         let fixture = try StateFixture()
         try fixture.apply(.putAPIToken(Self.row("a")))
-        #expect(try fixture.state.read { try $0.apiToken("a") } == Self.row("a"))
-        #expect(try fixture.refusal(.putAPIToken(Self.row("a")))?.code == .conflict, "none is replaced")
-        #expect(try fixture.apply(.removeAPIToken(APITokenChange(id: "a"))).outcome == .done(.changed))
-        #expect(try fixture.apply(.removeAPIToken(APITokenChange(id: "a"))).outcome == .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.apiToken("a") }, Self.row("a"))
+        try expectEqual(fixture.refusal(.putAPIToken(Self.row("a")))?.code, .conflict, "none is replaced")
+        try expectEqual(fixture.apply(.removeAPIToken(APITokenChange(id: "a"))).outcome, .done(.changed))
+        try expectEqual(fixture.apply(.removeAPIToken(APITokenChange(id: "a"))).outcome, .done(.unchanged))
         #expect(try fixture.state.read { try $0.apiTokens() }.isEmpty)
     }
 
@@ -24,14 +25,15 @@ import Testing
         let fixture = try StateFixture()
         var limited = Self.row("a")
         limited.without = [.exec, .forward]
-        #expect(Change.putAPIToken(limited).level == .level5 && Change.putAPIToken(Self.row("b")).level == .first)
+        expectEqual(Change.putAPIToken(limited).level, .level5)
+        expectEqual(Change.putAPIToken(Self.row("b")).level, .first)
         #expect(try fixture.refusal(.putAPIToken(limited)) != nil)
         #expect(try await fixture.state.read { try $0.apiTokens() }.isEmpty)
         try fixture.rise()
         try fixture.apply(.putAPIToken(limited))
         try fixture.apply(.putAPIToken(Self.row("b")))
-        #expect(try await fixture.state.read { try $0.apiToken("a") } == limited)
-        #expect(try await fixture.state.read { try $0.apiTokens() }.map(\.without) == [[.exec, .forward], nil])
+        try await expectEqual(fixture.state.read { try $0.apiToken("a") }, limited)
+        try await expectEqual(fixture.state.read { try $0.apiTokens() }.map(\.without), [[.exec, .forward], nil])
         try fixture.apply(.removeAPIToken(APITokenChange(id: "a")))
         #expect(try await !fixture.dump().contains { $0.hasPrefix("api_token_limits") })
     }
@@ -41,11 +43,12 @@ import Testing
         // Ended long before the fixture's time.
         try fixture.apply(.putAPIToken(Self.row("old", expires: 1)))
         for number in 0..<1_000 { try fixture.apply(.putAPIToken(Self.row("t\(number)"))) }
-        #expect(try fixture.state.read { try $0.apiToken("old") } == nil)
+        try expectEqual(fixture.state.read { try $0.apiToken("old") }, nil)
         let refusal = try fixture.refusal(.putAPIToken(Self.row("more")))
-        #expect(refusal?.code == .conflict && refusal?.hint?.contains("revoke") == true)
+        expectEqual(refusal?.code, .conflict)
+        expectEqual(refusal?.hint?.contains("revoke"), true)
         try fixture.apply(.removeAPIToken(APITokenChange(id: "t7")))
         try fixture.apply(.putAPIToken(Self.row("more")))
-        #expect(try fixture.state.read { try $0.apiTokens() }.count == 1_000)
+        try expectEqual(fixture.state.read { try $0.apiTokens() }.count, 1_000)
     }
 }

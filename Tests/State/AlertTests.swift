@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -17,15 +18,17 @@ import Testing
         alert.message = "0 of 2"
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [alert], told: [alert.id])))
         let lasting = try #require(try alerts().first)
-        #expect(lasting.since == first.since && lasting.ackedBy == "ann" && lasting.alert.message == "0 of 2")
+        expectEqual(lasting.since, first.since)
+        expectEqual(lasting.ackedBy, "ann")
+        expectEqual(lasting.alert.message, "0 of 2")
         #expect(lasting.isTold && !lasting.isEndTold)
         try fixture.apply(.changeAlerts(ChangeAlerts(over: [alert.id])))
         try fixture.apply(.changeAlerts(ChangeAlerts(told: [alert.id])))
-        #expect(try alerts().first?.isEndTold == true)
+        try expectEqual(alerts().first?.isEndTold, true)
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [alert])))
         let again = try #require(try alerts().first)
         #expect(again.since > first.since && again.ackedBy == nil && !again.isTold && again.endedAt == nil)
-        #expect(try fixture.refusal(.answerAlert(AnswerAlert(id: "none", actor: "ann")))?.code == .notFound)
+        try expectEqual(fixture.refusal(.answerAlert(AnswerAlert(id: "none", actor: "ann")))?.code, .notFound)
     }
 
     @Test func `an alert keeps the ID that its rule chose`() throws {
@@ -34,7 +37,7 @@ import Testing
         var alert = Alert(rule: "backup_test_failed", kind: "database", namespace: "shop", name: "db", message: "no")
         alert.id = "backup_test_failed/shop/database/db"
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [alert])))
-        #expect(try fixture.state.read { try $0.alerts() }.map(\.alert) == [alert])
+        try expectEqual(fixture.state.read { try $0.alerts() }.map(\.alert), [alert])
     }
 
     @Test func `an alert that comes again stays silent for as long as somebody said`() throws {
@@ -47,7 +50,8 @@ import Testing
         try fixture.apply(.changeAlerts(ChangeAlerts(over: [alert.id])))
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [alert])))
         let again = try #require(try fixture.state.read { try $0.alerts() }.first)
-        #expect(again.endedAt == nil && again.silencedUntil == until)
+        expectEqual(again.endedAt, nil)
+        expectEqual(again.silencedUntil, until)
     }
 
     @Test func `a rule that is switched off says nothing until it is on again`() throws {
@@ -58,14 +62,14 @@ import Testing
         let short = Alert(rule: "app_short", kind: "app", namespace: "default", name: "web", message: "1 of 2")
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [down, short])))
         try fixture.apply(.switchAlertRule(SwitchAlertRule(rule: down.rule, isOn: false)))
-        #expect(try fixture.state.read { try $0.alertRulesOff() } == [down.rule])
+        try expectEqual(fixture.state.read { try $0.alertRulesOff() }, [down.rule])
         let ended = try #require(try alerts().first { $0.alert.id == down.id })
         #expect(ended.endedAt != nil && ended.isEndTold, "without a word")
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [down])))
-        #expect(try alerts().filter { $0.endedAt == nil }.map(\.alert.id) == [short.id])
+        try expectEqual(alerts().filter { $0.endedAt == nil }.map(\.alert.id), [short.id])
         try fixture.apply(.switchAlertRule(SwitchAlertRule(rule: down.rule, isOn: true)))
         try fixture.apply(.changeAlerts(ChangeAlerts(present: [down])))
-        #expect(try alerts().filter { $0.endedAt == nil }.count == 2)
+        try expectEqual(alerts().filter { $0.endedAt == nil }.count, 2)
     }
 
     @Test func `whoever asks for it hears how jobs ended from then on, each once`() throws {
@@ -87,12 +91,13 @@ import Testing
         var target = NotifyTargetRow(
             name: "ci", kind: .webhook, host: "ci.example", sealedURL: "AA==", createdAt: fixture.now, events: [.jobs])
         try fixture.apply(.putNotifyTarget(target))
-        #expect(try fixture.state.read { try $0.notifyTargets() }.first?.topics == [.jobs])
+        try expectEqual(fixture.state.read { try $0.notifyTargets() }.first?.topics, [.jobs])
         #expect(try news().isEmpty, "it ended before")
         let first = try end(), second = try end()
         try fixture.apply(.removeJob(JobChange(job: second)))
         let both = try news()
-        #expect(both.map(\.key) == [first, second] && both.map(\.detail) == ["by hand", "by hand"])
+        expectEqual(both.map(\.key), [first, second])
+        expectEqual(both.map(\.detail), ["by hand", "by hand"])
         #expect(both.first?.job?.state == .cancelled && both.last?.job == nil, "also of one that was deleted")
         func tell(_ end: JobEnd) throws {
             try fixture.apply(.changeAlerts(ChangeAlerts(jobs: [ToldJobs(target: "ci", place: end.place)])))
@@ -103,11 +108,11 @@ import Testing
         target.events = [.alerts, .jobs]
         let third = try end()
         try fixture.apply(.putNotifyTarget(target))
-        #expect(try news().map(\.key) == [third], "who hears of jobs already misses none")
+        try expectEqual(news().map(\.key), [third], "who hears of jobs already misses none")
         target.events = nil
         try fixture.apply(.putNotifyTarget(target))
         #expect(try fixture.state.read { try $0.jobListeners() }.isEmpty)
-        #expect(try fixture.state.read { try $0.notifyTargets() }.first?.topics == [.alerts])
+        try expectEqual(fixture.state.read { try $0.notifyTargets() }.first?.topics, [.alerts])
     }
 
     @Test func `who is told has a name, and goes by it`() throws {
@@ -115,10 +120,10 @@ import Testing
         try fixture.rise()
         let target = NotifyTargetRow(
             name: "team", kind: .slack, host: "hooks.example", sealedURL: "AA==", createdAt: fixture.now)
-        #expect(try fixture.apply(.putNotifyTarget(target)).outcome == .done(.created))
-        #expect(try fixture.apply(.putNotifyTarget(target)).outcome == .done(.changed))
-        #expect(try fixture.state.read { try $0.notifyTargets() }.map(\.name) == ["team"])
-        #expect(try fixture.apply(.removeNotifyTarget(NotifyTargetChange(name: "team"))).outcome == .done(.changed))
-        #expect(try fixture.refusal(.removeNotifyTarget(NotifyTargetChange(name: "team")))?.code == .notFound)
+        try expectEqual(fixture.apply(.putNotifyTarget(target)).outcome, .done(.created))
+        try expectEqual(fixture.apply(.putNotifyTarget(target)).outcome, .done(.changed))
+        try expectEqual(fixture.state.read { try $0.notifyTargets() }.map(\.name), ["team"])
+        try expectEqual(fixture.apply(.removeNotifyTarget(NotifyTargetChange(name: "team"))).outcome, .done(.changed))
+        try expectEqual(fixture.refusal(.removeNotifyTarget(NotifyTargetChange(name: "team")))?.code, .notFound)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -32,12 +33,12 @@ import Testing
     }
 
     private func up(_ deploy: PutApp) throws {
-        #expect(try fixture.refusal(.putApp(deploy)) == nil)
+        try expectEqual(fixture.refusal(.putApp(deploy)), nil)
         try fixture.endRollout(deploy.spec.key.name, .succeeded)
     }
 
     private func rollBack(to release: Int) throws {
-        #expect(try fixture.refusal(.rollBackApp(RollBackApp(app: Self.shop, release: release))) == nil)
+        try expectEqual(fixture.refusal(.rollBackApp(RollBackApp(app: Self.shop, release: release))), nil)
         try fixture.endRollout("shop", .succeeded)
     }
 
@@ -75,14 +76,14 @@ import Testing
     @Test func `changed files and variables are one release, and a rollback restores all of it`() throws {
         try up(Self.deploy("c1", "k1"))
         try up(Self.deploy("c2", "k2") { $0.environment = ["V": "2"] })
-        #expect(try releases().map(\.number) == [2, 1])
-        #expect(try running() == ["k2", "c2"])
+        try expectEqual(releases().map(\.number), [2, 1])
+        try expectEqual(running(), ["k2", "c2"])
         try rollBack(to: 1)
-        #expect(try running() == ["k1", "c1"])
-        #expect(try newest() == ["k1", "c1"])
-        #expect(try fixture.apply(.putApp(Self.deploy("c1", "k1"))).outcome == .done(.unchanged))
+        try expectEqual(running(), ["k1", "c1"])
+        try expectEqual(newest(), ["k1", "c1"])
+        try expectEqual(fixture.apply(.putApp(Self.deploy("c1", "k1"))).outcome, .done(.unchanged))
         try rollBack(to: 2)
-        #expect(try running() == ["k2", "c2"])
+        try expectEqual(running(), ["k2", "c2"])
     }
 
     @Test func `a failed deploy restores the files, and a failed secret set keeps its value`() throws {
@@ -94,8 +95,8 @@ import Testing
             try fixture.apply(change)
             try fixture.fail("shop")
             try fixture.endRollout("shop", .rolledBack)
-            #expect(try running() == ["k1", "c1"])
-            #expect(try newest() == [key, "c1"])
+            try expectEqual(running(), ["k1", "c1"])
+            try expectEqual(newest(), [key, "c1"])
         }
     }
 
@@ -109,7 +110,7 @@ import Testing
         try up(Self.deploy("c2", "", edit: external))
         try rotate("new")
         try rollBack(to: 1)
-        #expect(try running() == ["new", "c1"])
+        try expectEqual(running(), ["new", "c1"])
     }
 
     @Test func `a Compose project that 0.2.0 deployed owns the files that are named after it`() throws {
@@ -123,19 +124,19 @@ import Testing
             try up(deploy)
         }
         try rollBack(to: 1)
-        #expect(try running() == ["c1"])
+        try expectEqual(running(), ["c1"])
     }
 
     @Test func `a refused deploy writes no file`() async throws {
         try fixture.apply(F.put("other", [F.service("other", ports: [F.port(80)])]))
         let refused = Change.putApp(Self.deploy("c2", "k2") { $0.ports = [F.port(80)] })
-        #expect(try fixture.refusal(refused)?.code == .portConflict)
-        #expect(try newest() == [nil, nil])
-        #expect(try await rows("app_files") == 0)
+        try expectEqual(fixture.refusal(refused)?.code, .portConflict)
+        try expectEqual(newest(), [nil, nil])
+        try await expectEqual(rows("app_files"), 0)
         try up(Self.deploy("c1", "k1"))
-        #expect(try fixture.refusal(refused)?.code == .portConflict)
-        #expect(try newest() == ["k1", "c1"])
-        #expect(try releases().count == 1)
+        try expectEqual(fixture.refusal(refused)?.code, .portConflict)
+        try expectEqual(newest(), ["k1", "c1"])
+        try expectEqual(releases().count, 1)
     }
 
     @Test func `another app that uses the files gets one release, unless it is skipped`() throws {
@@ -153,19 +154,19 @@ import Testing
 
     @Test func `old content lasts as long as a kept release needs it`() async throws {
         for number in 1...14 { try up(Self.deploy("c\(number)", number < 3 ? "k\(number)" : "k")) }
-        #expect(try await rows("config_versions") == 10)
-        #expect(try await rows("secret_versions") == 1)
+        try await expectEqual(rows("config_versions"), 10)
+        try await expectEqual(rows("secret_versions"), 1)
         for number in 1...10 {
-            #expect(try newest() == ["k", "c14"])
+            try expectEqual(newest(), ["k", "c14"])
             try up(Self.deploy("", "k") { ($0.configs, $0.environment) = (nil, ["V": "\(number)"]) })
         }
-        #expect(try newest() == ["k", nil])
+        try expectEqual(newest(), ["k", nil])
         try up(Self.deploy("c", "last"))
         try fixture.apply(.deleteApp(AppChange(app: Self.shop)))
         try fixture.apply(.removeApp(AppChange(app: Self.shop)))
-        #expect(try newest() == ["last", "c"])
+        try expectEqual(newest(), ["last", "c"])
         for (table, count) in [("config_versions", 0), ("secret_versions", 1), ("app_files", 0)] {
-            #expect(try await rows(table) == count, "\(table)")
+            try await expectEqual(rows(table), count, "\(table)")
         }
     }
 
@@ -182,7 +183,7 @@ import Testing
             } else {
                 try fixture.apply(.putApp(Self.deploy(wanted[1] ?? "", wanted[0] ?? "")))
             }
-            #expect(try running() == wanted, "seed \(seed)")
+            try expectEqual(running(), wanted, "seed \(seed)")
             if let number = try releases().first?.number, !kept.contains(number) { deployed[number] = wanted }
             if !kept.isEmpty, Int.random(in: 0..<4, using: &random) == 0 {
                 try fixture.fail("shop")
@@ -190,9 +191,9 @@ import Testing
             } else {
                 try fixture.endRollout("shop", .succeeded)
             }
-            #expect(try running() == newest(), "seed \(seed)")
+            try expectEqual(running(), newest(), "seed \(seed)")
             for release in try releases() {
-                #expect(try contents(of: release.services) == deployed[release.number], "seed \(seed)")
+                try expectEqual(contents(of: release.services), deployed[release.number], "seed \(seed)")
             }
         }
     }
@@ -206,14 +207,14 @@ import Testing
             return deploy
         }
         let late = try stage()
-        #expect(try newest() == [nil, nil])
+        try expectEqual(newest(), [nil, nil])
         try fixture.apply(.stageFile(StageFile(kind: .secret, file: Self.shop, data: "x")), after: 3_700_000)
-        #expect(try fixture.refusal(.putApp(late))?.code == .conflict)
+        try expectEqual(fixture.refusal(.putApp(late))?.code, .conflict)
         try up(try stage())
-        #expect(try running() == ["k", "large"])
-        #expect(try await rows("staged_files") == 1)
+        try expectEqual(running(), ["k", "large"])
+        try await expectEqual(rows("staged_files"), 1)
         for _ in 0..<64 { try fixture.apply(.compareState, after: 3_600_000) }
-        #expect(try await rows("staged_files") == 0)
+        try await expectEqual(rows("staged_files"), 0)
     }
 
     @Test func `uploads and the files of a deploy are limited by the quota`() throws {
@@ -223,14 +224,14 @@ import Testing
         let large = String(repeating: "x", count: 11)
         let upload = Change.stageFile(StageFile(kind: .config, file: Self.shop, data: large))
         for change in [upload, .putApp(Self.deploy(large, "k"))] {
-            #expect(try fixture.refusal(change)?.detail.contains("quota") == true)
+            try expectEqual(fixture.refusal(change)?.detail.contains("quota"), true)
         }
-        #expect(try newest() == [nil, nil])
+        try expectEqual(newest(), [nil, nil])
     }
 
     @Test func `files in a deploy need feature level 6`() throws {
         let change = Change.putApp(Self.deploy("c", "k"))
-        #expect(change.level == .level6)
-        #expect(try F().refusal(change)?.detail.contains("feature level 6") == true)
+        expectEqual(change.level, .level6)
+        try expectEqual(F().refusal(change)?.detail.contains("feature level 6"), true)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -31,19 +32,20 @@ import Testing
         try fixture.apply(F.put("web", [F.service("web", replicas: 3, ports: [F.port(8080)], volumes: ["data"])]))
         try fixture.endRollout("web", .succeeded)
         let before = try fixture.services("web")
-        #expect(try stop(fixture) == .done(.changed))
-        #expect(try stop(fixture) == .done(.unchanged))
-        #expect(try fixture.services("web") == before)
-        #expect(try fixture.ports() == ["web/web 8080"])
-        #expect(try fixture.refusal(F.put("other", [F.service("other", ports: [F.port(8080)])]))?.code == .portConflict)
+        try expectEqual(stop(fixture), .done(.changed))
+        try expectEqual(stop(fixture), .done(.unchanged))
+        try expectEqual(fixture.services("web"), before)
+        try expectEqual(fixture.ports(), ["web/web 8080"])
+        try expectEqual(
+            fixture.refusal(F.put("other", [F.service("other", ports: [F.port(8080)])]))?.code, .portConflict)
         // Chosen before it was stopped, and agreed on after.
-        #expect(try fixture.assign("web", "web", id: "t1", offset: 2).outcome == .done(.unchanged))
+        try expectEqual(fixture.assign("web", "web", id: "t1", offset: 2).outcome, .done(.unchanged))
         try fixture.apply(.scaleService(ScaleService(app: key, service: "web", replicas: 5)))
         #expect(try isStopped(fixture))
-        #expect(try start(fixture) == .done(.changed), "its release has worked: there is nothing to roll out")
-        #expect(try start(fixture) == .done(.unchanged))
-        #expect(try fixture.services("web").first?.replicas == 5)
-        #expect(try fixture.assign("web", "web", id: "t2", offset: 3).outcome == .done(.changed))
+        try expectEqual(start(fixture), .done(.changed), "its release has worked: there is nothing to roll out")
+        try expectEqual(start(fixture), .done(.unchanged))
+        try expectEqual(fixture.services("web").first?.replicas, 5)
+        try expectEqual(fixture.assign("web", "web", id: "t2", offset: 3).outcome, .done(.changed))
     }
 
     @Test func `a release that was stopped half way is rolled out again by the start, and may still go back`() throws {
@@ -52,16 +54,16 @@ import Testing
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(F.put("web", [F.service("web", image: "web:2")]))
         _ = try stop(fixture)
-        #expect(try fixture.rollout("web")?.state == .superseded)
+        try expectEqual(fixture.rollout("web")?.state, .superseded)
         for _ in 0..<12 {
             #expect(Self.isRollout(try start(fixture)))
             _ = try stop(fixture)
         }
         _ = try start(fixture)
-        #expect(try fixture.rollout("web")?.release == 2)
-        #expect(try fixture.rollout("web")?.previousRelease == 1, "also after many attempts")
+        try expectEqual(fixture.rollout("web")?.release, 2)
+        try expectEqual(fixture.rollout("web")?.previousRelease, 1, "also after many attempts")
         try fixture.fail("web")
-        #expect(try fixture.services("web").first?.spec.image == "web:1")
+        try expectEqual(fixture.services("web").first?.spec.image, "web:1")
     }
 
     @Test func `an app that is stopped while it goes back starts as what it went back to`() throws {
@@ -71,9 +73,9 @@ import Testing
         try fixture.apply(F.put("web", [F.service("web", image: "web:2")]))
         try fixture.fail("web")
         _ = try stop(fixture)
-        #expect(try fixture.rollout("web")?.state == .rolledBack)
-        #expect(try start(fixture) == .done(.changed))
-        #expect(try fixture.services("web").first?.spec.image == "web:1")
+        try expectEqual(fixture.rollout("web")?.state, .rolledBack)
+        try expectEqual(start(fixture), .done(.changed))
+        try expectEqual(fixture.services("web").first?.spec.image, "web:1")
     }
 
     @Test func `deploying, restarting and rolling back a stopped app start it, also with nothing new`() throws {
@@ -90,7 +92,7 @@ import Testing
         _ = try stop(fixture)
         // A refusal leaves it as it was.
         try fixture.apply(F.put("other", [F.service("other", ports: [F.port(80)])]))
-        #expect(try fixture.refusal(F.put("web", [F.service("web", ports: [F.port(80)])]))?.code == .portConflict)
+        try expectEqual(fixture.refusal(F.put("web", [F.service("web", ports: [F.port(80)])]))?.code, .portConflict)
         #expect(try isStopped(fixture))
     }
 
@@ -107,10 +109,12 @@ import Testing
         try fixture.apply(.scaleService(ScaleService(app: key, service: "web", replicas: 7)))
         try fixture.apply(.rollBackApp(RollBackApp(app: key, release: 1)))
         let now = try #require(try fixture.services("web").first)
-        #expect(now.spec.imageDigest == "sha256:web:1" && now.spec.environment == ["A": "1"] && now.replicas == 7)
-        #expect(try releases(fixture).map(\.number) == [3, 2, 1])
-        #expect(try releases(fixture).map(\.rollbackTo) == [1, nil, nil])
-        #expect(try fixture.refusal(.rollBackApp(RollBackApp(app: key, release: 9)))?.code == .notFound)
+        expectEqual(now.spec.imageDigest, "sha256:web:1")
+        expectEqual(now.spec.environment, ["A": "1"])
+        expectEqual(now.replicas, 7)
+        try expectEqual(releases(fixture).map(\.number), [3, 2, 1])
+        try expectEqual(releases(fixture).map(\.rollbackTo), [1, nil, nil])
+        try expectEqual(fixture.refusal(.rollBackApp(RollBackApp(app: key, release: 9)))?.code, .notFound)
     }
 
     @Test func `a port that another app has by now is refused by name before anything changes`() throws {
@@ -122,8 +126,8 @@ import Testing
         try fixture.apply(F.put("thief", [F.service("thief", ports: [F.port(8080)])]))
         let before = try fixture.services("web")
         let refusal = try fixture.refusal(.rollBackApp(RollBackApp(app: key, release: 1)))
-        #expect(refusal?.detail == "port 8080/tcp is published by app `thief`")
-        #expect(try fixture.services("web") == before)
+        expectEqual(refusal?.detail, "port 8080/tcp is published by app `thief`")
+        try expectEqual(fixture.services("web"), before)
     }
 
     @Test func `a release that was given up is remembered as it was, and what ran after it too`() throws {
@@ -134,8 +138,10 @@ import Testing
         try fixture.fail("web")
         try fixture.endRollout("web", .rolledBack)
         let newest = try #require(try releases(fixture).first)
-        #expect(newest.services.map(\.image) == ["web:2"] && newest.inForce.map(\.image) == ["web:1"])
-        #expect(newest.rollout?.state == .rolledBack && newest.rollout?.reason?.message == "keeps ending")
+        expectEqual(newest.services.map(\.image), ["web:2"])
+        expectEqual(newest.inForce.map(\.image), ["web:1"])
+        expectEqual(newest.rollout?.state, .rolledBack)
+        expectEqual(newest.rollout?.reason?.message, "keeps ending")
     }
 
     @Test func `a release says who asked for it, whatever the app is called since`() throws {
@@ -149,17 +155,17 @@ import Testing
         _ = try stop(fixture)
         let started = try fixture.apply(.startApp(AppChange(app: key))).index
         try record("bob", started)
-        #expect(try releases(fixture).map(\.author) == [nil], "who starts it did not make it")
+        try expectEqual(releases(fixture).map(\.author), [nil], "who starts it did not make it")
         try record("ann", first)
-        #expect(try releases(fixture).map(\.author) == ["ann"])
+        try expectEqual(releases(fixture).map(\.author), ["ann"])
         try fixture.endRollout("web", .succeeded)
         let second = try fixture.apply(F.put("web", [F.service("web", image: "web:2")])).index
-        #expect(try releases(fixture).map(\.author) == [nil, "ann"])
+        try expectEqual(releases(fixture).map(\.author), [nil, "ann"])
         try record("ci", second)
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(.renameApp(RenameApp(app: key, name: "shop")))
         let renamed = try fixture.state.read { try $0.releases(of: ObjectKey(name: "shop")) }
-        #expect(renamed.map(\.author) == ["ci", "ann"])
+        expectEqual(renamed.map(\.author), ["ci", "ann"])
     }
 
     @Test func `nothing is left of a deleted app, and notes go with their releases`() async throws {
@@ -172,8 +178,8 @@ import Testing
             try fixture.apply(.rollBackApp(RollBackApp(app: key, release: number + 1)))
             try fixture.endRollout("web", .succeeded)
         }
-        #expect(try releases(fixture).count == 10)
-        #expect(try await fixture.state.query("SELECT count(*) FROM release_notes").rows == [[.integer(10)]])
+        try expectEqual(releases(fixture).count, 10)
+        try await expectEqual(fixture.state.query("SELECT count(*) FROM release_notes").rows, [[.integer(10)]])
         _ = try stop(fixture)
         try fixture.apply(.deleteApp(AppChange(app: key)))
         try fixture.apply(.removeApp(AppChange(app: key)))
@@ -184,6 +190,6 @@ import Testing
         let fixture = try F()
         try fixture.apply(F.put("web", [F.service("web")]))
         #expect(try fixture.refusal(.stopApp(AppChange(app: key))) != nil)
-        #expect(try releases(fixture).map(\.services) == [[F.service("web")]])
+        try expectEqual(releases(fixture).map(\.services), [[F.service("web")]])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -30,7 +31,7 @@ import Testing
         var audited = command("ann", "é")
         audited.request = "r1"
         let bytes = try audited.encoded()
-        #expect(try Command(decoding: bytes) == audited)
+        try expectEqual(Command(decoding: bytes), audited)
         for count in 0..<bytes.count {
             #expect(throws: Command.Unknown.self) { try Command(decoding: Array(bytes.prefix(count))) }
         }
@@ -41,7 +42,8 @@ import Testing
             command("ann", "a"), command("ann", "a", at: 500), command("ann", "refused", at: 600, condition: .absent),
             command("ann", "a", at: 5_000),
         ])
-        #expect(rows.map(\.name) == ["a", "a"] && rows.map(\.times) == [1, 2])
+        expectEqual(rows.map(\.name), ["a", "a"])
+        expectEqual(rows.map(\.times), [1, 2])
     }
 
     @Test func `a flood by one token pushes out no record of another`() throws {
@@ -53,7 +55,7 @@ import Testing
 
     @Test func `a full log cuts its largest shares to the same size`() {
         let counts = ["a/app": 10, "b/app": 900, "c/config": 5_000]
-        #expect(AuditTable.kept(of: counts, recordsMax: 1_010) == ["a/app": 10, "b/app": 500, "c/config": 500])
-        #expect(AuditTable.kept(of: ["a/refused": 5_000]) == ["a/refused": AuditTable.refusalsMax])
+        expectEqual(AuditTable.kept(of: counts, recordsMax: 1_010), ["a/app": 10, "b/app": 500, "c/config": 500])
+        expectEqual(AuditTable.kept(of: ["a/refused": 5_000]), ["a/refused": AuditTable.refusalsMax])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -17,14 +18,14 @@ import Testing
             try fixture.apply(.recordScalingFault(RecordScalingFault(app: web, service: "web", reason: reason))).outcome
         }
         let reason = Reason(.exited, "ended with 1", hint: "try it")
-        #expect(try record(reason) == .done(.unchanged), "nothing is scaled")
+        try expectEqual(record(reason), .done(.unchanged), "nothing is scaled")
         let put = Change.putAutoscaler(PutAutoscaler(app: web, service: "web", rule: rule))
         try fixture.apply(put)
         #expect(try record(reason) == .done(.changed) && record(reason) == .done(.unchanged))
-        #expect(try fault() == reason)
+        try expectEqual(fault(), reason)
         #expect(try record(nil) == .done(.changed) && fault() == nil)
         _ = try record(reason)
         try fixture.apply(put)
-        #expect(try fault() == nil)
+        try expectEqual(fault(), nil)
     }
 }

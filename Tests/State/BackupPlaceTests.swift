@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -37,13 +38,13 @@ import Testing
         try fixture.apply(
             .putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: rule, zoneRule: "UTC0", nextAt: due)))
         #expect(try isGiven(fixture.node) && !isGiven("other"), "the node of the volume makes them")
-        #expect(try fixture.refusal(delete)?.detail.contains("backups of volume `data`") == true)
+        try expectEqual(fixture.refusal(delete)?.detail.contains("backups of volume `data`"), true)
         let end = RecordVolumeBackup.End(at: due, next: nil, files: [Self.file(1)], reason: nil)
         try fixture.apply(.recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: due, end: end)))
         try fixture.apply(.putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: nil)))
-        #expect(try places(fixture).map(\.files) == [[Self.file(1)]])
+        try expectEqual(places(fixture).map(\.files), [[Self.file(1)]])
         #expect(try places(fixture).first?.bucket == Self.access && isGiven(fixture.node), "it can be restored")
-        #expect(try fixture.refusal(delete) == nil)
+        try expectEqual(fixture.refusal(delete), nil)
     }
 
     @Test func `a node with a repository in a directory is given its password also when the volume has moved`() throws {
@@ -58,7 +59,8 @@ import Testing
                 at: fixture.now, path: "\(place)/1", node: node.name, bytes: 1, sha256: "00")
             try fixture.apply(
                 .putBackupPlace(PutBackupPlace(volume: volume, place: place, bucket: Self.access, file: file)))
-            #expect(try fixture.state.read { try $0.isBackupCredential(keys, on: fixture.node) } == isGiven, "\(place)")
+            try expectEqual(
+                fixture.state.read { try $0.isBackupCredential(keys, on: fixture.node) }, isGiven, "\(place)")
         }
     }
 
@@ -73,15 +75,17 @@ import Testing
         }
         for number in 1...120 { try put(Self.place, Self.file(Int64(number))) }
         let files = try #require(try places(fixture).first?.files)
-        #expect(files.count == 100 && files.first == Self.file(120) && files.last == Self.file(21))
+        expectEqual(files.count, 100)
+        expectEqual(files.first, Self.file(120))
+        expectEqual(files.last, Self.file(21))
         try put("s3://typo", forgets: nil)
-        #expect(try places(fixture).count == 2)
+        try expectEqual(places(fixture).count, 2)
         try put("s3://typo", forgets: true)
         try put(Self.place, forgets: true)
-        #expect(try places(fixture).map(\.place) == [Self.place], "there are backups in it")
+        try expectEqual(places(fixture).map(\.place), [Self.place], "there are backups in it")
         for number in 1...30 { try put("/b/\(number)") }
-        #expect(try places(fixture).map(\.place).prefix(2) == ["/b/30", "/b/29"])
-        #expect(try places(fixture).count == 20)
+        try expectEqual(places(fixture).map(\.place).prefix(2), ["/b/30", "/b/29"])
+        try expectEqual(places(fixture).count, 20)
     }
 
     @Test func `the last proof is kept as long as the volume`() throws {
@@ -91,10 +95,10 @@ import Testing
             let proof = VolumeProof(at: fixture.now, path: "/b/f", entries: entries, reason: Reason(.volumeFailed, "x"))
             try fixture.apply(.putVolumeProof(PutVolumeProof(volume: Self.volume, proof: proof)))
         }
-        #expect(try proof()?.entries == 2)
+        try expectEqual(proof()?.entries, 2)
         try fixture.apply(.deleteVolume(VolumeChange(volume: Self.volume)))
         try fixture.apply(.removeVolume(VolumeChange(volume: Self.volume)))
-        #expect(try proof() == nil)
+        try expectEqual(proof(), nil)
     }
 
     private func schedule(_ place: String, _ fixture: StateFixture) throws {
@@ -112,26 +116,26 @@ import Testing
     @Test func `a volume has one schedule for each target, and each is recorded and removed separately`() throws {
         let fixture = try Self.fixture()
         for place in ["/b", Self.place, "/c", "/b", Self.place] { try schedule(place, fixture) }
-        #expect(try schedules(fixture).map(\.rule.directory) == ["/b", "/c", Self.place])
+        try expectEqual(schedules(fixture).map(\.rule.directory), ["/b", "/c", Self.place])
         let due = try #require(try schedules(fixture).last?.nextAt)
         let end = RecordVolumeBackup.End(at: due, next: due + 1, files: [Self.file(1)], reason: nil)
         try fixture.apply(
             .recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: due, end: end, place: Self.place)))
-        #expect(try schedules(fixture).map(\.files.count) == [0, 0, 1])
+        try expectEqual(schedules(fixture).map(\.files.count), [0, 0, 1])
 
         func off(_ place: String?) -> Change {
             .putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: nil, place: place))
         }
         try fixture.apply(off("/b"))
-        #expect(try fixture.refusal(off("/b"))?.hint?.contains("`/c`") == true)
+        try expectEqual(fixture.refusal(off("/b"))?.hint?.contains("`/c`"), true)
         try schedule("/c", fixture)
-        #expect(try schedules(fixture).map(\.rule.directory) == ["/c", Self.place])
+        try expectEqual(schedules(fixture).map(\.rule.directory), ["/c", Self.place])
         for number in 1...6 { try schedule("/more/\(number)", fixture) }
         try? schedule("/ninth", fixture)
-        #expect(try schedules(fixture).count == 8)
+        try expectEqual(schedules(fixture).count, 8)
         try fixture.apply(off(nil))
         #expect(try schedules(fixture).isEmpty)
-        #expect(try fixture.state.read { try $0.knownBackups(of: Self.volume) } == [Self.file(1)])
+        try expectEqual(fixture.state.read { try $0.knownBackups(of: Self.volume) }, [Self.file(1)])
     }
 
     @Test func `targets outlive their volume, and its schedules wait for a restore`() throws {
@@ -139,9 +143,9 @@ import Testing
         try schedule(Self.place, fixture)
         try fixture.apply(.deleteVolume(VolumeChange(volume: Self.volume)))
         try fixture.apply(.removeVolume(VolumeChange(volume: Self.volume)))
-        #expect(try places(fixture).map(\.bucket) == [Self.access])
+        try expectEqual(places(fixture).map(\.bucket), [Self.access])
         try fixture.apply(.putVolume(PutVolume(volume: Self.volume, node: fixture.node)))
-        #expect(try schedules(fixture).map(\.nextAt) == [nil], "backups of the empty volume would push out real ones")
+        try expectEqual(schedules(fixture).map(\.nextAt), [nil], "backups of the empty volume would push out real ones")
         try fixture.apply(.restoreVolume(RestoreVolume(volume: Self.volume, node: fixture.node, step: .resumeBackups)))
         #expect(try schedules(fixture).first?.nextAt != nil)
         try fixture.apply(.putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: nil, forgets: true)))
@@ -153,7 +157,7 @@ import Testing
         try schedule("/b", fixture)
         try fixture.apply(.putBackupPlace(PutBackupPlace(volume: other, place: "/b")))
         try fixture.apply(.renameVolume(RenameVolume(volume: Self.volume, name: other.name)))
-        #expect(try fixture.state.read { try $0.volumeBackups(of: other) }.count == 1)
+        try expectEqual(fixture.state.read { try $0.volumeBackups(of: other) }.count, 1)
     }
 
     @Test func `a namespace remembers the targets of a limited number of deleted volumes`() throws {
@@ -163,7 +167,8 @@ import Testing
             try fixture.apply(.putBackupPlace(PutBackupPlace(volume: ObjectKey(name: "gone-\(number)"), place: "/b")))
         }
         let known = try fixture.state.read { try $0.volumesWithBackups() }
-        #expect(known.count == 201 && known.contains(Self.volume))
+        expectEqual(known.count, 201)
+        #expect(known.contains(Self.volume))
     }
 
     @Test func `a backup that names its data needs level 7`() {
@@ -171,8 +176,8 @@ import Testing
         func level() -> FeatureLevel {
             Change.putBackupPlace(PutBackupPlace(volume: ObjectKey(name: "v"), place: "/b", file: file)).level
         }
-        #expect(level() == .level5)
+        expectEqual(level(), .level5)
         file.dataId = "d1"
-        #expect(level() == .level7)
+        expectEqual(level(), .level7)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -51,34 +52,34 @@ import Testing
                     id: "t", hash: "00", role: .auto, usesLeft: nil, createdAt: Timestamp(milliseconds: 0),
                     expiresAt: Timestamp(milliseconds: .max / 4))))
         for node in nodes { try fixture.apply(Self.record(node, "1", trusts: ["1"])) }
-        #expect(try Self.exchange(fixture).step == .none)
-        #expect(try fixture.apply(.changeAuthority(.add(Self.authority("2")))).outcome == .done(.created))
+        try expectEqual(Self.exchange(fixture).step, .none)
+        try expectEqual(fixture.apply(.changeAuthority(.add(Self.authority("2")))).outcome, .done(.created))
         func phases() throws -> [String] {
             try fixture.state.read { try $0.authorities() }.map { "\($0.id) \($0.phase)" }
         }
-        #expect(try phases() == ["1 issuing", "2 coming"])
+        try expectEqual(phases(), ["1 issuing", "2 coming"])
         for (count, node) in nodes.enumerated() {
-            #expect(try Self.exchange(fixture).waiting == Array(nodes[count...]))
+            try expectEqual(Self.exchange(fixture).waiting, Array(nodes[count...]))
             // Too early, whoever asks for it.
-            #expect(try fixture.apply(.changeAuthority(.issue("2"))).outcome == .done(.unchanged))
+            try expectEqual(fixture.apply(.changeAuthority(.issue("2"))).outcome, .done(.unchanged))
             try fixture.apply(Self.record(node, "1", trusts: ["1", "2"]))
         }
-        #expect(try Self.exchange(fixture).next == .issue("2"))
-        #expect(try fixture.apply(.changeAuthority(.drop("1"))).outcome == .done(.unchanged))
-        #expect(try fixture.state.read { try $0.joinTokens() }.count == 1)
-        #expect(try fixture.apply(.changeAuthority(.issue("2"))).outcome == .done(.changed))
-        #expect(try phases() == ["2 issuing", "1 going"])
+        try expectEqual(Self.exchange(fixture).next, .issue("2"))
+        try expectEqual(fixture.apply(.changeAuthority(.drop("1"))).outcome, .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.joinTokens() }.count, 1)
+        try expectEqual(fixture.apply(.changeAuthority(.issue("2"))).outcome, .done(.changed))
+        try expectEqual(phases(), ["2 issuing", "1 going"])
         #expect(try fixture.state.read { try $0.joinTokens() }.isEmpty, "they name the one that goes")
         for (count, node) in nodes.enumerated() {
-            #expect(try Self.exchange(fixture).waiting == Array(nodes[count...]))
-            #expect(try fixture.apply(.changeAuthority(.drop("1"))).outcome == .done(.unchanged))
+            try expectEqual(Self.exchange(fixture).waiting, Array(nodes[count...]))
+            try expectEqual(fixture.apply(.changeAuthority(.drop("1"))).outcome, .done(.unchanged))
             try fixture.apply(Self.record(node, "2", trusts: ["1", "2"]))
         }
-        #expect(try Self.exchange(fixture).next == .drop("1"))
-        #expect(try fixture.apply(.changeAuthority(.drop("1"))).outcome == .done(.changed))
-        #expect(try phases() == ["2 issuing", "1 gone"])
-        #expect(try fixture.state.read { try $0.authorities() }.last?.sealedKey == "", "its key is erased")
-        #expect(try Self.exchange(fixture).step == .none)
+        try expectEqual(Self.exchange(fixture).next, .drop("1"))
+        try expectEqual(fixture.apply(.changeAuthority(.drop("1"))).outcome, .done(.changed))
+        try expectEqual(phases(), ["2 issuing", "1 gone"])
+        try expectEqual(fixture.state.read { try $0.authorities() }.last?.sealedKey, "", "its key is erased")
+        try expectEqual(Self.exchange(fixture).step, .none)
     }
 
     @Test func `a node that comes meanwhile is waited for, one that is removed is not`() throws {
@@ -86,20 +87,22 @@ import Testing
         for node in nodes { try fixture.apply(Self.record(node, "1", trusts: ["1", "2"])) }
         try fixture.apply(.putNode(F.node("d", subnet: "10.210.99.0/24")))
         try fixture.apply(.changeAuthority(.add(Self.authority("2"))))
-        #expect(try Self.exchange(fixture).waiting == ["d"])
+        try expectEqual(Self.exchange(fixture).waiting, ["d"])
         try fixture.apply(.removeNode(NodeChange(node: "d")))
-        #expect(try Self.exchange(fixture).next == .issue("2"))
-        #expect(try fixture.refusal(Self.record("d", "1", trusts: ["1"]))?.code == .notFound)
+        try expectEqual(Self.exchange(fixture).next, .issue("2"))
+        try expectEqual(fixture.refusal(Self.record("d", "1", trusts: ["1"]))?.code, .notFound)
     }
 
     @Test func `only one exchange at a time, and none without an authority`() throws {
         let (fixture, _) = try Self.cluster()
         try fixture.apply(.changeAuthority(.add(Self.authority("2"))))
         let refusal = try fixture.refusal(.changeAuthority(.add(Self.authority("3"))))
-        #expect(refusal?.code == .conflict && refusal?.detail.contains("under way") == true)
-        #expect(try fixture.state.read { try $0.authorities() }.count == 2)
+        expectEqual(refusal?.code, .conflict)
+        expectEqual(refusal?.detail.contains("under way"), true)
+        try expectEqual(fixture.state.read { try $0.authorities() }.count, 2)
         let bare = try StateFixture()
-        #expect(try bare.refusal(.changeAuthority(.add(Self.authority("2"))))?.detail.contains("no authority") == true)
+        try expectEqual(
+            bare.refusal(.changeAuthority(.add(Self.authority("2"))))?.detail.contains("no authority"), true)
     }
 
     /// Any two nodes must believe what the other one shows, in whatever order they do their part.
@@ -153,15 +156,15 @@ import Testing
         try fixture.apply(Self.record(nodes[0], "1", trusts: ["1"], serial: "old"))
         try fixture.apply(.changeCertificates(.renew(nodes)))
         func row() throws -> CertificateRow? { try fixture.state.read { try $0.certificate(of: nodes[0]) } }
-        #expect(try row()?.isToBeRenewed == true)
+        try expectEqual(row()?.isToBeRenewed, true)
         // Another authority is believed, the certificate is the old one.
         try fixture.apply(Self.record(nodes[0], "1", trusts: ["1", "2"], serial: "old"))
-        #expect(try row()?.isToBeRenewed == true)
+        try expectEqual(row()?.isToBeRenewed, true)
         try fixture.apply(Self.record(nodes[0], "1", trusts: ["1", "2"], serial: "new"))
-        #expect(try row()?.isToBeRenewed == false)
-        #expect(
-            try fixture.apply(Self.record(nodes[0], "1", trusts: ["1", "2"], serial: "new")).outcome
-                == .done(.unchanged))
-        #expect(try fixture.state.read { try $0.certificates() }.count == 1, "nobody else has shown one")
+        try expectEqual(row()?.isToBeRenewed, false)
+        try expectEqual(
+            fixture.apply(Self.record(nodes[0], "1", trusts: ["1", "2"], serial: "new")).outcome,
+            .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.certificates() }.count, 1, "nobody else has shown one")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -24,19 +25,19 @@ import Testing
         try fixture.apply(.putVolume(PutVolume(volume: Self.volume, node: fixture.node)))
         try fixture.apply(Self.put(Self.place, .ofCluster))
         try fixture.apply(Self.put("/own", addressed: false))
-        #expect(try targets() == ["/own", Self.place])
-        for number in 2...8 { #expect(try fixture.refusal(Self.put("/own\(number)")) == nil) }
-        #expect(try fixture.refusal(Self.put("/own9"))?.code == .conflict)
+        try expectEqual(targets(), ["/own", Self.place])
+        for number in 2...8 { try expectEqual(fixture.refusal(Self.put("/own\(number)")), nil) }
+        try expectEqual(fixture.refusal(Self.put("/own9"))?.code, .conflict)
 
         try fixture.apply(.putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: nil, forgets: true)))
-        #expect(try targets() == [Self.place])
-        #expect(try fixture.state.read { try $0.backupPlaces(namespace: "default").map(\.place) } == [Self.place])
+        try expectEqual(targets(), [Self.place])
+        try expectEqual(fixture.state.read { try $0.backupPlaces(namespace: "default").map(\.place) }, [Self.place])
     }
 
     @Test func `the mark of the cluster's target needs level 7, and no request may have it`() {
-        #expect(Self.put(Self.place, .ofCluster).level == .level7)
+        expectEqual(Self.put(Self.place, .ofCluster).level, .level7)
         let place = PutBackupPlace(volume: Self.volume, place: Self.place, bucket: .ofCluster)
-        #expect(Change.putBackupPlace(place).level == .level7)
+        expectEqual(Change.putBackupPlace(place).level, .level7)
         var access = BucketAccess(credentials: "keys")
         access.cluster = true
         #expect(throws: Problem.self) { try VolumeBackupOrder(directory: Self.place, bucket: access).validated() }

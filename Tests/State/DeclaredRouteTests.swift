@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -24,7 +25,7 @@ import Testing
     }
 
     private func up(_ services: ServiceSpec..., app: String = "shop") throws {
-        #expect(try fixture.refusal(F.put(app, services)) == nil)
+        try expectEqual(fixture.refusal(F.put(app, services)), nil)
         try fixture.endRollout(app, .succeeded)
     }
 
@@ -34,11 +35,11 @@ import Testing
 
     private func add(_ address: String, _ spec: WebRouteSpec) throws {
         let change = PutWebRoute(address: try WebAddress(address), namespace: "default", spec: spec)
-        #expect(try fixture.refusal(.putWebRoute(change)) == nil)
+        try expectEqual(fixture.refusal(.putWebRoute(change)), nil)
     }
 
     private func rollBack(to release: Int, app: ObjectKey = shop) throws {
-        #expect(try fixture.refusal(.rollBackApp(RollBackApp(app: app, release: release))) == nil)
+        try expectEqual(fixture.refusal(.rollBackApp(RollBackApp(app: app, release: release))), nil)
         try fixture.endRollout(app.name, .succeeded)
     }
 
@@ -52,22 +53,22 @@ import Testing
         try add("manual.example", WebRouteSpec(app: "shop", port: 1))
         let first = try routes()
         try up(Self.service("web", ["a.example": 81, "c.example": 80]))
-        #expect(try routes() == ["a.example shop/web:81", "c.example shop/web:80", "manual.example shop:1"])
-        #expect(try fixture.services("shop").map(\.generation) == [1])
+        try expectEqual(routes(), ["a.example shop/web:81", "c.example shop/web:80", "manual.example shop:1"])
+        try expectEqual(fixture.services("shop").map(\.generation), [1])
         try rollBack(to: 1)
-        #expect(try routes() == first)
+        try expectEqual(routes(), first)
         try up(Self.service("web", [:]))
-        #expect(try routes() == ["manual.example shop:1"])
+        try expectEqual(routes(), ["manual.example shop:1"])
         try rollBack(to: 1)
         try rollBack(to: 4)
-        #expect(try routes() == ["manual.example shop:1"])
+        try expectEqual(routes(), ["manual.example shop:1"])
     }
 
     @Test func `a deploy that states no routes keeps them, also under a new service name`() throws {
         try up(Self.service("web", ["a.example": 80]))
-        #expect(try fixture.apply(F.put("shop", [Self.service("web", nil)])).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(F.put("shop", [Self.service("web", nil)])).outcome, .done(.unchanged))
         try up(Self.service("shop", nil, image: "web:2"))
-        #expect(try routes() == ["a.example shop/shop:80"])
+        try expectEqual(routes(), ["a.example shop/shop:80"])
     }
 
     @Test func `a route moves only when its new service is ready, and moves back after a failure`() throws {
@@ -76,11 +77,11 @@ import Testing
         let first = try routes()
         let next = Self.service("new", ["a.example": 80, "a.example/api": 80, "new.example": 80])
         try fixture.apply(F.put("shop", [Self.service("old", [:]), next]))
-        #expect(try routes() == first + ["new.example shop/new:80"])
+        try expectEqual(routes(), first + ["new.example shop/new:80"])
         try start("new", id: "t2", offset: 3)
-        #expect(try routes() == ["a.example", "a.example/api", "new.example"].map { "\($0) shop/new:80" })
+        try expectEqual(routes(), ["a.example", "a.example/api", "new.example"].map { "\($0) shop/new:80" })
         try fixture.fail("shop")
-        #expect(try routes() == first)
+        try expectEqual(routes(), first)
     }
 
     @Test func `a canary changes no route until it is promoted`() throws {
@@ -90,20 +91,20 @@ import Testing
         try start("web", id: "t1", offset: 2)
         web.routes?[0].spec.port = 81
         let canary = PutApp(spec: AppSpec(key: Self.shop, services: [web]), canary: .replicas(1))
-        #expect(try fixture.refusal(.putApp(canary)) == nil)
-        #expect(try routes() == ["a.example shop/web:80"])
+        try expectEqual(fixture.refusal(.putApp(canary)), nil)
+        try expectEqual(routes(), ["a.example shop/web:80"])
         try fixture.apply(.guideRollout(GuideRollout(app: Self.shop, step: .take(.promote))))
-        #expect(try routes() == ["a.example shop/web:81"])
+        try expectEqual(routes(), ["a.example shop/web:81"])
         try fixture.apply(.guideRollout(GuideRollout(app: Self.shop, step: .take(.abort))))
-        #expect(try routes() == ["a.example shop/web:80"])
+        try expectEqual(routes(), ["a.example shop/web:80"])
     }
 
     @Test func `a taken address or a full quota rejects the whole deploy`() throws {
         try up(Self.service("web", ["a.example": 80], app: "other"), app: "other")
-        #expect(try fixture.refusal(F.put("shop", [Self.service("web", ["a.example": 80])]))?.code == .conflict)
+        try expectEqual(fixture.refusal(F.put("shop", [Self.service("web", ["a.example": 80])]))?.code, .conflict)
         let foreign = AppSpec(
             key: ObjectKey(namespace: "team", name: "shop"), services: [Self.service("web", ["a.example/x": 80])])
-        #expect(try fixture.refusal(.putApp(PutApp(spec: foreign)))?.code == .conflict)
+        try expectEqual(fixture.refusal(.putApp(PutApp(spec: foreign)))?.code, .conflict)
         var limits = NamespaceQuota()
         limits.routes = 2
         try fixture.apply(.putQuota(PutQuota(namespace: "default", limits: limits)))
@@ -112,7 +113,7 @@ import Testing
         #expect(try fixture.services("shop").isEmpty)
         try up(Self.service("web", ["b.example": 80]))
         try up(Self.service("web", ["c.example": 80]))
-        #expect(try routes() == ["a.example other/web:80", "c.example shop/web:80"])
+        try expectEqual(routes(), ["a.example other/web:80", "c.example shop/web:80"])
     }
 
     @Test func `an adopted route survives a rollback to a release from before`() throws {
@@ -120,7 +121,7 @@ import Testing
         try add("a.example", WebRouteSpec(app: "shop", service: "web", port: 80))
         try up(Self.service("web", ["a.example": 81]))
         try rollBack(to: 1)
-        #expect(try routes() == ["a.example shop/web:80"])
+        try expectEqual(routes(), ["a.example shop/web:80"])
         try up(Self.service("web", [:]))
         #expect(try routes().isEmpty)
     }
@@ -131,9 +132,9 @@ import Testing
         try add("a.example", WebRouteSpec(app: "shop", port: 81))
         try fixture.apply(.removeWebRoute(WebRouteChange(address: try WebAddress("b.example"), namespace: "default")))
         try up(Self.service("web", nil, image: "web:2"))
-        #expect(try routes() == ["a.example shop/web:81"])
+        try expectEqual(routes(), ["a.example shop/web:81"])
         try up(file)
-        #expect(try routes() == ["a.example shop/web:80", "b.example shop/web:80"])
+        try expectEqual(routes(), ["a.example shop/web:80", "b.example shop/web:80"])
     }
 
     @Test func `kept releases follow the rename and the deletion of the apps that their routes name`() throws {
@@ -147,9 +148,9 @@ import Testing
         try fixture.apply(.renameApp(RenameApp(app: Self.shop, name: "store")))
         try fixture.apply(.renameApp(RenameApp(app: ObjectKey(name: "next"), name: "beta")))
         try rollBack(to: 1, app: store)
-        #expect(try fixture.state.read { try $0.webRoutes() }.first?.spec.goals.map(\.app) == ["store", "beta"])
+        try expectEqual(fixture.state.read { try $0.webRoutes() }.first?.spec.goals.map(\.app), ["store", "beta"])
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "beta"))))
-        #expect(try fixture.services("store").first?.spec.routes?.first?.spec.goals.map(\.app) == ["store"])
+        try expectEqual(fixture.services("store").first?.spec.routes?.first?.spec.goals.map(\.app), ["store"])
         try fixture.apply(.deleteApp(AppChange(app: store)))
         #expect(try routes().isEmpty)
         #expect(try fixture.state.read { try $0.ownedRoutes(of: store) }.isEmpty)
@@ -164,7 +165,7 @@ import Testing
             let problem = #expect(throws: Problem.self) {
                 try Validation.app(AppSpec(key: Self.shop, services: services))
             }
-            #expect(problem?.detail.contains(".routes") == true)
+            expectEqual(problem?.detail.contains(".routes"), true)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -16,7 +17,7 @@ import Testing
     private func fixture() throws -> F {
         let fixture = try F()
         try fixture.rise()
-        #expect(try record(fixture, Self.cards) == .done(.changed))
+        try expectEqual(record(fixture, Self.cards), .done(.changed))
         var spec = F.service("web", replicas: 3)
         spec.resources.reservedDevices = [DeviceReservation(kind: Self.kind, count: 1)]
         try fixture.apply(F.put("web", [spec, F.service("plain")]))
@@ -46,9 +47,9 @@ import Testing
     @Test func `what a node has comes back as it was, numbers in their order, and goes with the node`() async throws {
         let fixture = try fixture()
         let devices = try devices(fixture)
-        #expect(devices?.map(\.name) == ["\(Self.kind)=0", "\(Self.kind)=2", "\(Self.kind)=10"])
-        #expect(devices?.first == Self.cards[0])
-        #expect(try record(fixture, Self.cards.reversed()) == .done(.unchanged))
+        expectEqual(devices?.map(\.name), ["\(Self.kind)=0", "\(Self.kind)=2", "\(Self.kind)=10"])
+        expectEqual(devices?.first, Self.cards[0])
+        try expectEqual(record(fixture, Self.cards.reversed()), .done(.unchanged))
         try fixture.apply(.putNode(F.node("node2", subnet: "10.210.1.0/24")))
         try fixture.apply(.recordDevices(RecordDevices(node: "node2", devices: Self.cards)))
         try fixture.apply(.removeNode(NodeChange(node: "node2")))
@@ -59,10 +60,10 @@ import Testing
         let fixture = try fixture()
         try fixture.apply(.putNode(F.node("node2", subnet: "10.210.1.0/24")))
         let report = RecordDevices(node: "node2", devices: [], platform: "linux/arm64")
-        #expect(try fixture.apply(.recordDevices(report)).outcome == .done(.changed))
-        #expect(try fixture.apply(.recordDevices(report)).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(.recordDevices(report)).outcome, .done(.changed))
+        try expectEqual(fixture.apply(.recordDevices(report)).outcome, .done(.unchanged))
         try fixture.apply(.recordDevices(RecordDevices(node: "node2", devices: Self.cards)))
-        #expect(try platforms(fixture) == ["linux/arm64"])
+        try expectEqual(platforms(fixture), ["linux/arm64"])
         try fixture.apply(.removeNode(NodeChange(node: "node2")))
         #expect(try await !fixture.dump().contains { $0.hasPrefix("node_platforms") })
     }
@@ -82,7 +83,7 @@ import Testing
         #expect(try !assign(fixture, "t2", ["2"], service: "plain"), "its service reserves none")
         #expect(try assign(fixture, "t2", ["2"]))
         #expect(try assign(fixture, "t3", nil, service: "plain"))
-        #expect(try fixture.tasks("web").map(\.devices) == [["\(Self.kind)=0"], ["\(Self.kind)=2"], []])
+        try expectEqual(fixture.tasks("web").map(\.devices), [["\(Self.kind)=0"], ["\(Self.kind)=2"], []])
     }
 
     @Test func `a device is free when its task has ended, which is remembered with it`() async throws {
@@ -92,23 +93,23 @@ import Testing
         #expect(try !assign(fixture, "t2", ["0"]), "it is still ending")
         try fixture.record("t1", TaskStatus(state: .stopped))
         #expect(try assign(fixture, "t2", ["0"]))
-        #expect(try fixture.tasks("web").map(\.devices) == [["\(Self.kind)=0"], ["\(Self.kind)=0"]])
+        try expectEqual(fixture.tasks("web").map(\.devices), [["\(Self.kind)=0"], ["\(Self.kind)=0"]])
         try fixture.apply(.removeTasks(RemoveTasks(tasks: ["t1"])))
-        #expect(try await fixture.dump().filter { $0.hasPrefix("task_devices") }.count == 1)
+        try await expectEqual(fixture.dump().filter { $0.hasPrefix("task_devices") }.count, 1)
     }
 
     @Test func `a device that goes while a task has it is told of, and so is its return`() async throws {
         let fixture = try fixture()
         #expect(try assign(fixture, "t1", ["0"]))
         _ = try record(fixture, Array(Self.cards.dropFirst()))
-        #expect(try gone(fixture) == ["t1"])
+        try expectEqual(gone(fixture), ["t1"])
         _ = try record(fixture, Self.cards)
-        #expect(try gone(fixture) == [])
+        try expectEqual(gone(fixture), [])
         let told = try await fixture.state.query(
             "SELECT what, detail FROM timeline WHERE kind = 'node' AND what LIKE 'device_%' ORDER BY log_index")
         let words = told.rows.map { row in row.map { if case .text(let text) = $0 { text } else { "?" } } }
         let detail = "nvidia.com/gpu=0, used by task t1 of app `web`"
-        #expect(words == [["device_gone", detail], ["device_back", detail]])
+        expectEqual(words, [["device_gone", detail], ["device_back", detail]])
     }
 
     @Test func `below its feature level nothing is kept of devices`() throws {
@@ -117,9 +118,9 @@ import Testing
             Issue.record("a member that does not know devices would have another state")
             return
         }
-        #expect(try devices(fixture) == nil)
+        try expectEqual(devices(fixture), nil)
         var spec = F.service("web")
         spec.resources.reservedDevices = [DeviceReservation(kind: Self.kind)]
-        #expect(spec.level == .level5)
+        expectEqual(spec.level, .level5)
     }
 }

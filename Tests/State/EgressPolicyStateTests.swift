@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -12,10 +13,10 @@ import Testing
         let fixture = try StateFixture()
         #expect(try fixture.refusal(Self.put("out", "web", "db")) != nil, "the level has none")
         try fixture.rise()
-        #expect(try fixture.apply(Self.put("out", "web", "db")).outcome == .done(.created))
-        #expect(try fixture.apply(Self.put("out", "web", "db")).outcome == .done(.unchanged))
-        #expect(try fixture.refusal(Self.put("out", "web", "cache"))?.code == .conflict)
-        #expect(try fixture.state.read { try $0.egressPolicies() }.map(\.key.name) == ["out"])
+        try expectEqual(fixture.apply(Self.put("out", "web", "db")).outcome, .done(.created))
+        try expectEqual(fixture.apply(Self.put("out", "web", "db")).outcome, .done(.unchanged))
+        try expectEqual(fixture.refusal(Self.put("out", "web", "cache"))?.code, .conflict)
+        try expectEqual(fixture.state.read { try $0.egressPolicies() }.map(\.key.name), ["out"])
     }
 
     @Test func `no two policies have one name, and each is taken away by it`() throws {
@@ -25,13 +26,13 @@ import Testing
         let wanted = try NetworkPolicySpec(to: "db", from: ["web"])
         func put(_ key: ObjectKey) -> Change { .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: wanted)) }
         try fixture.apply(Self.put("out", "web", "db"))
-        #expect(try fixture.refusal(put(out))?.code == .conflict)
+        try expectEqual(fixture.refusal(put(out))?.code, .conflict)
         try fixture.apply(put(guarding))
-        #expect(try fixture.refusal(Self.put("db", "web", "db"))?.code == .conflict)
+        try expectEqual(fixture.refusal(Self.put("db", "web", "db"))?.code, .conflict)
         for key in [out, guarding] {
             let change = Change.removeNetworkPolicy(NetworkPolicyChange(policy: key))
-            #expect(try fixture.apply(change).outcome == .done(.changed))
-            #expect(try fixture.refusal(change)?.code == .notFound)
+            try expectEqual(fixture.apply(change).outcome, .done(.changed))
+            try expectEqual(fixture.refusal(change)?.code, .notFound)
         }
         #expect(try fixture.state.read { try $0.egressPolicies() }.isEmpty)
     }
@@ -40,9 +41,9 @@ import Testing
         let fixture = try StateFixture()
         try fixture.rise()
         for range in ["10.210.3.7", "10.211.0.0/24:80"] {
-            #expect(try fixture.refusal(Self.put("a", "web", range))?.code == .invalidSpec, "\(range)")
+            try expectEqual(fixture.refusal(Self.put("a", "web", range))?.code, .invalidSpec, "\(range)")
         }
-        #expect(try fixture.apply(Self.put("b", "web", "10.0.0.0/8")).outcome == .done(.created))
+        try expectEqual(fixture.apply(Self.put("b", "web", "10.0.0.0/8")).outcome, .done(.created))
     }
 
     @Test func `a namespace denies calls until it is told otherwise, whoever may call there`() throws {
@@ -51,12 +52,12 @@ import Testing
         func set(_ denies: Bool) throws -> Applied.Outcome {
             try fixture.apply(.changeEgress(.setDefault(namespace: "team", denies: denies))).outcome
         }
-        #expect(try set(false) == .done(.unchanged))
-        #expect(try set(true) == .done(.changed))
-        #expect(try set(true) == .done(.unchanged))
-        #expect(try fixture.state.read { try $0.egressClosedNamespaces() } == ["team"])
+        try expectEqual(set(false), .done(.unchanged))
+        try expectEqual(set(true), .done(.changed))
+        try expectEqual(set(true), .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.egressClosedNamespaces() }, ["team"])
         #expect(try fixture.state.read { try $0.closedNamespaces() }.isEmpty)
-        #expect(try set(false) == .done(.changed))
+        try expectEqual(set(false), .done(.changed))
     }
 
     @Test func `an app that gets another name keeps its policies`() throws {
@@ -66,9 +67,9 @@ import Testing
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(Self.put("out", "web/web", "db:5432", "web:80"))
         let renamed = try fixture.apply(.renameApp(RenameApp(app: ObjectKey(name: "web"), name: "shop")))
-        #expect(renamed.outcome == .done(.changed))
+        expectEqual(renamed.outcome, .done(.changed))
         let spec = try #require(try fixture.state.read { try $0.egressPolicies().first?.spec })
-        #expect(spec.from.description == "shop/shop")
-        #expect(spec.to.map(\.description) == ["db:5432", "shop:80"])
+        expectEqual(spec.from.description, "shop/shop")
+        expectEqual(spec.to.map(\.description), ["db:5432", "shop:80"])
     }
 }

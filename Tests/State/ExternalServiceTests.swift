@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -12,14 +13,14 @@ import Testing
         let fixture = try StateFixture()
         #expect(try fixture.refusal(Self.put("db", "db.example.org")) != nil, "the level has none")
         try fixture.rise()
-        #expect(try fixture.apply(Self.put("db", "db.example.org:5432")).outcome == .done(.created))
-        #expect(try fixture.apply(Self.put("db", "db.example.org:5432")).outcome == .done(.unchanged))
-        #expect(try fixture.apply(Self.put("db", "192.0.2.7:5432")).outcome == .done(.changed))
+        try expectEqual(fixture.apply(Self.put("db", "db.example.org:5432")).outcome, .done(.created))
+        try expectEqual(fixture.apply(Self.put("db", "db.example.org:5432")).outcome, .done(.unchanged))
+        try expectEqual(fixture.apply(Self.put("db", "192.0.2.7:5432")).outcome, .done(.changed))
         let key = ObjectKey(name: "db")
-        #expect(try fixture.state.read { try $0.externalService(key)?.place.description } == "192.0.2.7:5432")
+        try expectEqual(fixture.state.read { try $0.externalService(key)?.place.description }, "192.0.2.7:5432")
         let change = Change.removeExternalService(ExternalServiceChange(service: key))
-        #expect(try fixture.apply(change).outcome == .done(.changed))
-        #expect(try fixture.refusal(change)?.code == .notFound)
+        try expectEqual(fixture.apply(change).outcome, .done(.changed))
+        try expectEqual(fixture.refusal(change)?.code, .notFound)
     }
 
     @Test func `an app and a name that leads out are never called alike`() throws {
@@ -27,23 +28,23 @@ import Testing
         try fixture.rise()
         let web = StateFixture.put("web", [StateFixture.service("web")])
         try fixture.apply(Self.put("web", "web.example.org"))
-        #expect(try fixture.refusal(web)?.detail.contains("web.example.org") == true)
+        try expectEqual(fixture.refusal(web)?.detail.contains("web.example.org"), true)
         try fixture.apply(Self.put("other", "192.0.2.7"))
         try fixture.apply(.removeExternalService(ExternalServiceChange(service: ObjectKey(name: "web"))))
         try fixture.apply(web)
         try fixture.endRollout("web", .succeeded)
-        #expect(try fixture.refusal(Self.put("web", "web.example.org"))?.code == .conflict)
+        try expectEqual(fixture.refusal(Self.put("web", "web.example.org"))?.code, .conflict)
         let rename = Change.renameApp(RenameApp(app: ObjectKey(name: "web"), name: "other"))
-        #expect(try fixture.refusal(rename)?.code == .conflict)
+        try expectEqual(fixture.refusal(rename)?.code, .conflict)
         let removal = Change.removeExternalService(ExternalServiceChange(service: ObjectKey(name: "web")))
-        #expect(try fixture.refusal(removal)?.detail.contains("is an app") == true)
+        try expectEqual(fixture.refusal(removal)?.detail.contains("is an app"), true)
     }
 
     @Test func `addresses that the cluster gives itself are not outside`() throws {
         let fixture = try StateFixture()
         try fixture.rise()
         for place in ["10.210.0.5:80", "10.211.0.2"] {
-            #expect(try fixture.refusal(Self.put("db", place))?.code == .invalidSpec, "\(place)")
+            try expectEqual(fixture.refusal(Self.put("db", place))?.code, .invalidSpec, "\(place)")
         }
     }
 
@@ -53,7 +54,7 @@ import Testing
         try fixture.apply(StateFixture.put("web", [StateFixture.service("web")]))
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(.renameApp(RenameApp(app: ObjectKey(name: "web"), name: "shop")))
-        #expect(try fixture.state.read { try $0.aliases() }[ObjectKey(name: "shop")] == ["web"])
+        try expectEqual(fixture.state.read { try $0.aliases() }[ObjectKey(name: "shop")], ["web"])
         try fixture.apply(Self.put("web", "192.0.2.7"))
         #expect(try fixture.state.read { try $0.aliases() }.isEmpty)
     }

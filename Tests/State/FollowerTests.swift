@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -39,11 +40,11 @@ import Testing
     @Test func `what has ended runs again with what it depends on, and what asks for it restarts`() throws {
         let fixture = try fixture()
         try fixture.apply(F.put("shop", Self.services("db:2")))
-        #expect(try generations(fixture) == ["db": 2, "migrate": 2, "page": 2, "other": 1])
+        try expectEqual(generations(fixture), ["db": 2, "migrate": 2, "page": 2, "other": 1])
         try fixture.endRollout("shop", .succeeded)
         try fixture.apply(F.put("shop", Self.services("db:2", page: "page:2")))
-        #expect(try generations(fixture) == ["db": 2, "migrate": 2, "page": 3, "other": 1])
-        #expect(try fixture.apply(F.put("shop", Self.services("db:2", page: "page:2"))).outcome == .done(.unchanged))
+        try expectEqual(generations(fixture), ["db": 2, "migrate": 2, "page": 3, "other": 1])
+        try expectEqual(fixture.apply(F.put("shop", Self.services("db:2", page: "page:2"))).outcome, .done(.unchanged))
     }
 
     @Test(arguments: [true, false])
@@ -57,14 +58,14 @@ import Testing
         try fixture.apply(F.put("shop", services))
         try fixture.endRollout("shop", .succeeded)
         try fixture.apply(.putConfig(PutConfig(config: config, data: "b", condition: .none)))
-        #expect(try generations(fixture) == ["db": 3, "migrate": 2, "page": reloads ? 2 : 3, "other": 1])
+        try expectEqual(generations(fixture), ["db": 3, "migrate": 2, "page": reloads ? 2 : 3, "other": 1])
     }
 
     @Test func `a restart takes along what asks for it, and nothing else`() throws {
         let fixture = try fixture()
         try fixture.apply(.changeService(ChangeService(app: Self.app, service: "db", action: .restart)))
-        #expect(try generations(fixture) == ["db": 2, "migrate": 1, "page": 2, "other": 1])
+        try expectEqual(generations(fixture), ["db": 2, "migrate": 1, "page": 2, "other": 1])
         try fixture.apply(.changeService(ChangeService(app: Self.app, service: "page", action: .restart)))
-        #expect(try generations(fixture) == ["db": 2, "migrate": 1, "page": 3, "other": 1])
+        try expectEqual(generations(fixture), ["db": 2, "migrate": 1, "page": 3, "other": 1])
     }
 }

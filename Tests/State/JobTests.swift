@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -23,7 +24,7 @@ import Testing
     @discardableResult
     private func run(_ name: String, _ fixture: F, _ spec: JobSpec = spec()) throws -> ObjectKey {
         let applied = try fixture.apply(.putJob(PutJob(namespace: "default", name: name, spec: spec)))
-        #expect(applied.outcome == .done(.created))
+        expectEqual(applied.outcome, .done(.created))
         return ObjectKey(name: "\(name)-\(applied.version)")
     }
 
@@ -41,9 +42,9 @@ import Testing
             keys.append(try run(name, fixture, Self.spec(after: keys.isEmpty ? nil : keys.map(\.name))))
         }
         try end(keys[0], .cancelled, fixture)
-        for key in keys { #expect(try job(key, fixture)?.state == .cancelled) }
+        for key in keys { try expectEqual(job(key, fixture)?.state, .cancelled) }
         let ends = try await fixture.state.query("SELECT 1 FROM timeline WHERE what = 'cancelled'").rows.count
-        #expect(ends == keys.count)
+        expectEqual(ends, keys.count)
     }
 
     @Test func `a tenant's cron job with a large spec keeps few runs`() throws {
@@ -57,26 +58,28 @@ import Testing
                     cron: ObjectKey(name: "large"), schedule: "0 3 * * *", zone: "UTC", zoneRule: "UTC0",
                     overlap: .skip, windowMilliseconds: nil, spec: spec, nextAt: Timestamp(milliseconds: 60_000))))
         for _ in 0..<6 { try end(run("large", fixture, spec), .cancelled, fixture) }
-        #expect(try fixture.state.read { try $0.jobs().count } == 3)
+        try expectEqual(fixture.state.read { try $0.jobs().count }, 3)
     }
 
     @Test func `a request that is repeated makes one job, and its turn comes once`() throws {
         let fixture = try fixture()
         let put = Change.putJob(PutJob(namespace: "default", name: "a", spec: Self.spec()))
         let first = try fixture.apply(put, request: "r"), second = try fixture.apply(put, request: "r")
-        #expect(first.version == second.version && first.outcome == second.outcome)
+        expectEqual(first.version, second.version)
+        expectEqual(first.outcome, second.outcome)
         let key = ObjectKey(name: "a-\(first.version)")
-        #expect(try fixture.state.read { try $0.jobs().map(\.key) } == [key])
+        try expectEqual(fixture.state.read { try $0.jobs().map(\.key) }, [key])
         let made = try fixture.state.read { try $0.job(madeBy: "r") }
-        #expect(made?.job.key == key && made?.index == first.version)
-        #expect(try fixture.state.read { try $0.job(madeBy: "other")?.job } == nil)
-        #expect(try fixture.apply(.startJob(JobChange(job: key))).outcome == .done(.changed))
-        #expect(try fixture.apply(.startJob(JobChange(job: key))).outcome == .done(.unchanged))
-        #expect(try fixture.services(key.name).map(\.name) == ["work"])
-        #expect(try fixture.rollout(key.name) == nil)
+        expectEqual(made?.job.key, key)
+        expectEqual(made?.index, first.version)
+        try expectEqual(fixture.state.read { try $0.job(madeBy: "other")?.job }, nil)
+        try expectEqual(fixture.apply(.startJob(JobChange(job: key))).outcome, .done(.changed))
+        try expectEqual(fixture.apply(.startJob(JobChange(job: key))).outcome, .done(.unchanged))
+        try expectEqual(fixture.services(key.name).map(\.name), ["work"])
+        try expectEqual(fixture.rollout(key.name), nil)
         try end(key, .completed, fixture)
-        #expect(try fixture.apply(.endJob(EndJob(job: key, state: .failed))).outcome == .done(.unchanged))
-        #expect(try job(key, fixture)?.state == .completed)
+        try expectEqual(fixture.apply(.endJob(EndJob(job: key, state: .failed))).outcome, .done(.unchanged))
+        try expectEqual(job(key, fixture)?.state, .completed)
     }
 
     @Test func `a job is not an app that people change, and goes with its output`() throws {
@@ -87,12 +90,12 @@ import Testing
             F.put(key.name, [F.service("work")]), .restartApp(AppChange(app: key)), .stopApp(AppChange(app: key)),
             .scaleService(ScaleService(app: key, service: "work", replicas: 2)), .removeJob(JobChange(job: key)),
         ] {
-            #expect(try fixture.refusal(change)?.code == .conflict, "\(change)")
+            try expectEqual(fixture.refusal(change)?.code, .conflict, "\(change)")
         }
         try end(key, .cancelled, fixture)
-        #expect(try fixture.apply(.removeJob(JobChange(job: key))).outcome == .done(.changed))
+        try expectEqual(fixture.apply(.removeJob(JobChange(job: key))).outcome, .done(.changed))
         try fixture.apply(.removeApp(AppChange(app: key)))
-        #expect(try job(key, fixture) == nil)
+        try expectEqual(job(key, fixture), nil)
     }
 
     @Test func `jobs start by priority and age, and follow those that must have completed`() throws {
@@ -104,21 +107,21 @@ import Testing
         let next = try run("d", fixture, Self.spec(after: [first.name, last.name]))
         let afterNext = try run("e", fixture, Self.spec(after: [next.name]))
         func turns() throws -> [ObjectKey] { try fixture.state.read { try $0.nextJobs(limit: 10) } }
-        #expect(try turns() == [early, first, last])
-        #expect(try fixture.state.read { try $0.jobsAhead(of: last) } == 2)
-        #expect(try fixture.state.read { try $0.jobs(before: last, limit: 9).map(\.job) } == [early, first])
-        #expect(try fixture.state.read { try $0.jobsFollowed(by: next) } == [first, last])
-        #expect(try fixture.state.read { try $0.jobs(namespace: "default", name: "b") }.map(\.key) == [last])
+        try expectEqual(turns(), [early, first, last])
+        try expectEqual(fixture.state.read { try $0.jobsAhead(of: last) }, 2)
+        try expectEqual(fixture.state.read { try $0.jobs(before: last, limit: 9).map(\.job) }, [early, first])
+        try expectEqual(fixture.state.read { try $0.jobsFollowed(by: next) }, [first, last])
+        try expectEqual(fixture.state.read { try $0.jobs(namespace: "default", name: "b") }.map(\.key), [last])
         for key in [first, last, early] { try fixture.apply(.startJob(JobChange(job: key))) }
         try end(first, .completed, fixture)
         #expect(try turns().isEmpty)
         try end(last, .failed, fixture)
         // Neither would ever start.
-        #expect(try job(next, fixture)?.state == .cancelled)
-        #expect(try job(afterNext, fixture)?.state == .cancelled)
-        #expect(
-            try fixture.refusal(.putJob(PutJob(namespace: "default", name: "f", spec: Self.spec(after: [last.name]))))?
-                .code == .conflict)
+        try expectEqual(job(next, fixture)?.state, .cancelled)
+        try expectEqual(job(afterNext, fixture)?.state, .cancelled)
+        try expectEqual(
+            fixture.refusal(.putJob(PutJob(namespace: "default", name: "f", spec: Self.spec(after: [last.name]))))?
+                .code, .conflict)
     }
 
     @Test func `a row of jobs as long as the queue ends with its first one`() throws {
@@ -129,12 +132,12 @@ import Testing
         try end(first, .failed, fixture)
         #expect(try fixture.state.read { try $0.nextJobs(limit: 10) }.isEmpty)
         func count() throws -> Int { try fixture.state.read { try $0.jobs(namespace: "default", name: "a") }.count }
-        #expect(try count() == 1_000, "who began them asks how they ended")
+        try expectEqual(count(), 1_000, "who began them asks how they ended")
         let long = try run("a", fixture)
         for _ in 0..<30 { try end(try run("a", fixture), .completed, fixture) }
         try fixture.apply(.endJob(EndJob(job: long, state: .completed)), after: 3_600_000)
-        #expect(try count() == 20, "later so many are kept of one name")
-        #expect(try job(long, fixture)?.state == .completed, "the last to end is known, however old")
+        try expectEqual(count(), 20, "later so many are kept of one name")
+        try expectEqual(job(long, fixture)?.state, .completed, "the last to end is known, however old")
     }
 
     @Test func `the finished jobs of a busy namespace do not displace those of another`() throws {
@@ -151,8 +154,8 @@ import Testing
         let kept: [Int] = try Set(names).map { name in
             try fixture.state.read { try $0.jobs(namespace: "busy", name: name) }.count
         }
-        #expect(kept.reduce(0, +) == 2_000)
-        #expect(try job(quiet, fixture)?.state == .completed)
+        expectEqual(kept.reduce(0, +), 2_000)
+        try expectEqual(job(quiet, fixture)?.state, .completed)
     }
 
     @Test func `a full queue says so, and a time of a schedule that meets it is left out and told`() throws {
@@ -165,15 +168,16 @@ import Testing
             Issue.record("the queue has no end")
             return
         }
-        #expect(problem.code == .busy)
+        expectEqual(problem.code, .busy)
         let left = try #require(try fire(key, 1, fixture))
-        #expect(left.state == .cancelled && left.reason?.message.contains("(10000 jobs)") == true)
-        #expect(try fixture.state.read { try $0.jobs(state: .cancelled, limit: 5) }.map(\.key) == [left.key])
+        expectEqual(left.state, .cancelled)
+        expectEqual(left.reason?.message.contains("(10000 jobs)"), true)
+        try expectEqual(fixture.state.read { try $0.jobs(state: .cancelled, limit: 5) }.map(\.key), [left.key])
         let first = try #require(try fixture.state.read { try $0.nextJobs(limit: 1) }.first)
         try end(first, .cancelled, fixture)
-        #expect(try fixture.apply(more, request: "r").outcome == .done(.created), "later is not for ever")
+        try expectEqual(fixture.apply(more, request: "r").outcome, .done(.created), "later is not for ever")
         let other = Change.putJob(PutJob(namespace: "other", name: "a", spec: Self.spec()))
-        #expect(try fixture.refusal(other) == nil, "the reserve is for other namespaces")
+        try expectEqual(fixture.refusal(other), nil, "the reserve is for other namespaces")
     }
 
     @Test func `a job that cannot begin has failed, and leaves nothing behind`() throws {
@@ -182,8 +186,9 @@ import Testing
         let key = try run("a", fixture, Self.spec(ports: [F.port(8080)]))
         try fixture.apply(.startJob(JobChange(job: key)))
         let row = try #require(try job(key, fixture))
-        #expect(row.state == .failed && row.reason?.message.contains("8080") == true)
-        #expect(try fixture.state.read { try $0.app(key) } == nil)
+        expectEqual(row.state, .failed)
+        expectEqual(row.reason?.message.contains("8080"), true)
+        try expectEqual(fixture.state.read { try $0.app(key) }, nil)
     }
 
     // MARK: - Schedules
@@ -235,24 +240,24 @@ import Testing
             try fixture.state.read { view in try view.forEachKeptSpec(having: words) { specs.append($1) } }
             return specs
         }
-        #expect(try kept() == [spec.service])
+        try expectEqual(kept(), [spec.service])
         for (word, count) in [("\"data\"", 1), ("\"other\"", 0)] {
-            #expect(try kept(having: (word, "none")).count == count, "\(word)")
+            try expectEqual(kept(having: (word, "none")).count, count, "\(word)")
         }
         if isSchedule {
             try fixture.apply(.deleteCron(CronChange(cron: job)))
         } else {
             try end(job, .cancelled, fixture)
         }
-        for deletion in deletions { #expect(try fixture.apply(deletion).outcome == .done(.changed), "\(deletion)") }
+        for deletion in deletions { try expectEqual(fixture.apply(deletion).outcome, .done(.changed), "\(deletion)") }
         #expect(try kept().isEmpty)
     }
 
     private func fire(_ key: ObjectKey, _ minute: Int64, isLate: Bool = false, _ fixture: F) throws -> JobRow? {
         let at = Timestamp(milliseconds: minute * 60_000)
         let fire = FireCron(cron: key, due: at, at: at, next: at + 60_000, isLate: isLate)
-        #expect(try fixture.apply(.fireCron(fire)).outcome == .done(.changed))
-        #expect(try fixture.apply(.fireCron(fire)).outcome == .done(.unchanged), "whoever leads, once a time")
+        try expectEqual(fixture.apply(.fireCron(fire)).outcome, .done(.changed))
+        try expectEqual(fixture.apply(.fireCron(fire)).outcome, .done(.unchanged), "whoever leads, once a time")
         return try fixture.state.read { try $0.jobs(name: key.name, limit: 1) }.first
     }
 
@@ -263,20 +268,24 @@ import Testing
         let fixture = try fixture()
         let key = try put(overlap, fixture)
         let first = try #require(try fire(key, 1, fixture))
-        #expect(first.state == .queued && first.cron == "tick" && first.scheduledAt?.milliseconds == 60_000)
+        expectEqual(first.state, .queued)
+        expectEqual(first.cron, "tick")
+        expectEqual(first.scheduledAt?.milliseconds, 60_000)
         try fixture.apply(.startJob(JobChange(job: first.key)))
         let second = try #require(try fire(key, 2, fixture))
-        #expect(try job(first.key, fixture)?.state == (overlap == .replace ? .cancelled : .running))
+        try expectEqual(job(first.key, fixture)?.state, (overlap == .replace ? .cancelled : .running))
         switch overlap {
         case .skip:
-            #expect(second.state == .cancelled && second.reason?.message.contains("skipped") == true)
-            #expect(try fixture.state.read { try $0.cron(key) }?.lastJob == first.key.name, "its result counts")
+            expectEqual(second.state, .cancelled)
+            expectEqual(second.reason?.message.contains("skipped"), true)
+            try expectEqual(fixture.state.read { try $0.cron(key) }?.lastJob, first.key.name, "its result counts")
         case .replace: #expect(second.state == .queued && second.waitsFor == 0)
         case .wait:
-            #expect(second.state == .queued && second.waitsFor == 1)
-            #expect(try fire(key, 3, fixture)?.state == .cancelled, "one waits at most")
+            expectEqual(second.state, .queued)
+            expectEqual(second.waitsFor, 1)
+            try expectEqual(fire(key, 3, fixture)?.state, .cancelled, "one waits at most")
             try end(first.key, .failed, fixture)
-            #expect(try job(second.key, fixture)?.waitsFor == 0, "however the last one ended")
+            try expectEqual(job(second.key, fixture)?.waitsFor, 0, "however the last one ended")
         }
     }
 
@@ -292,32 +301,32 @@ import Testing
         try fixture.record("t1", TaskStatus(state: .running, ready: true, pid: 7))
         let second = try #require(try fire(key, 2, fixture))
         if overlap == .wait { try end(first.key, .cancelled, fixture) }
-        #expect(try job(first.key, fixture)?.state == .cancelled)
+        try expectEqual(job(first.key, fixture)?.state, .cancelled)
         func turns() throws -> [ObjectKey] { try fixture.state.read { try $0.nextJobs(limit: 10) } }
         #expect(try turns().isEmpty)
-        #expect(try fixture.state.read { try $0.endingRun(of: key) } == first.key.name)
+        try expectEqual(fixture.state.read { try $0.endingRun(of: key) }, first.key.name)
         try fixture.apply(.stopTasks(StopTasks(tasks: ["t1"], reason: Reason(.stopped, "the job was cancelled"))))
         try fixture.record("t1", TaskStatus(state: .stopping))
         #expect(try turns().isEmpty, "it has its time to stop")
         let down = SetLiveness(items: [.init(node: fixture.node, liveness: .down)])
         try fixture.apply(.setLiveness(down))
-        #expect(try turns() == [second.key], "nobody knows when that one is back")
+        try expectEqual(turns(), [second.key], "nobody knows when that one is back")
         try fixture.apply(.setLiveness(SetLiveness(items: [.init(node: fixture.node, liveness: .ready)])))
         try fixture.record("t1", TaskStatus(state: .stopped, exitCode: 143))
-        #expect(try turns() == [second.key])
-        #expect(try fixture.state.read { try $0.endingRun(of: key) } == nil)
+        try expectEqual(turns(), [second.key])
+        try expectEqual(fixture.state.read { try $0.endingRun(of: key) }, nil)
     }
 
     @Test func `a time that passed long ago is left out and told, and a paused schedule does nothing`() throws {
         let fixture = try fixture()
         let key = try put(.skip, fixture)
-        #expect(try fire(key, 1, isLate: true, fixture)?.state == .cancelled)
+        try expectEqual(fire(key, 1, isLate: true, fixture)?.state, .cancelled)
         try fixture.apply(.setCron(SetCron(cron: key, paused: true, nextAt: nil)))
         let at = Timestamp(milliseconds: 120_000)
         let late = FireCron(cron: key, due: at, at: at, next: nil, isLate: false)
-        #expect(try fixture.apply(.fireCron(late)).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(.fireCron(late)).outcome, .done(.unchanged))
         try fixture.apply(.deleteCron(CronChange(cron: key)))
-        #expect(try fixture.state.read { try $0.jobs(name: "tick") }.count == 1, "its jobs stay")
+        try expectEqual(fixture.state.read { try $0.jobs(name: "tick") }.count, 1, "its jobs stay")
     }
 
     // MARK: - What happened
@@ -338,18 +347,20 @@ import Testing
                 "\($0.actor ?? "-") \($0.what) \($0.kind) \($0.name)"
             }
         }
-        #expect(
-            try lines(TimelineFilter()) == [
+        try expectEqual(
+            lines(TimelineFilter()),
+            [
                 "- cancelled job \(key.name)", "ann put exec t1", "ann put volume data", "ann put app web",
                 "- released app web",
             ])
-        #expect(try lines(TimelineFilter(app: "web")) == ["ann put exec t1", "ann put app web", "- released app web"])
+        try expectEqual(
+            lines(TimelineFilter(app: "web")), ["ann put exec t1", "ann put app web", "- released app web"])
         // A session says which app it was in: nobody looks for the id of a task.
         let entered = Act(
             at: fixture.now, actor: "ann", what: "exec", kind: "task", namespace: "default", name: "web.1", app: "web")
         try fixture.apply(.recordActs(RecordActs(acts: [entered])))
         #expect(try lines(TimelineFilter(app: "web")).contains("ann exec task web.1"))
-        #expect(try lines(TimelineFilter(actsOnly: true, limit: 2)).count == 2)
+        try expectEqual(lines(TimelineFilter(actsOnly: true, limit: 2)).count, 2)
         #expect(try lines(TimelineFilter(until: Timestamp(milliseconds: 1))).isEmpty)
     }
 
@@ -362,24 +373,24 @@ import Testing
         let trigger = Change.putJob(PutJob(namespace: "default", name: "tick", spec: Self.spec(), cron: "tick"))
         func cron() throws -> CronRow? { try fixture.state.read { try $0.cron(key) } }
         let first = ObjectKey(name: "tick-\(try fixture.apply(trigger).version)")
-        #expect(try cron()?.lastJob == first.name)
-        #expect(try cron()?.lastAt == job(first, fixture)?.createdAt)
+        try expectEqual(cron()?.lastJob, first.name)
+        try expectEqual(cron()?.lastAt, job(first, fixture)?.createdAt)
         try fixture.apply(.startJob(JobChange(job: first)))
         guard overlap != .skip else {
-            #expect(try fixture.refusal(trigger)?.detail.contains(first.name) == true)
-            #expect(try cron()?.lastJob == first.name)
+            try expectEqual(fixture.refusal(trigger)?.detail.contains(first.name), true)
+            try expectEqual(cron()?.lastJob, first.name)
             return
         }
         let second = ObjectKey(name: "tick-\(try fixture.apply(trigger).version)")
-        #expect(try cron()?.lastJob == second.name)
-        #expect(try job(first, fixture)?.state == (overlap == .replace ? .cancelled : .running))
-        #expect(try job(second, fixture)?.waitsFor == (overlap == .wait ? 1 : 0))
+        try expectEqual(cron()?.lastJob, second.name)
+        try expectEqual(job(first, fixture)?.state, (overlap == .replace ? .cancelled : .running))
+        try expectEqual(job(second, fixture)?.waitsFor, (overlap == .wait ? 1 : 0))
         guard overlap == .wait else { return }
         let third = ObjectKey(name: "tick-\(try fixture.apply(trigger).version)")
         try end(second, .cancelled, fixture)
-        #expect(try job(third, fixture)?.waitsFor == 1, "the first one still runs")
+        try expectEqual(job(third, fixture)?.waitsFor, 1, "the first one still runs")
         try end(first, .failed, fixture)
-        #expect(try job(third, fixture)?.waitsFor == 0)
+        try expectEqual(job(third, fixture)?.waitsFor, 0)
     }
 
     @Test func `a name after which a job is to run stands for its newest job`() throws {
@@ -388,6 +399,7 @@ import Testing
         let newest = try run("mig", fixture)
         let next = try run("next", fixture, Self.spec(after: ["mig", newest.name]))
         let row = try #require(try job(next, fixture))
-        #expect(row.waitsFor == 1 && row.spec.after == [newest.name])
+        expectEqual(row.waitsFor, 1)
+        expectEqual(row.spec.after, [newest.name])
     }
 }

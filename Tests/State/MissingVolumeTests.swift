@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -40,23 +41,24 @@ import Testing
     func `only a volume whose data is missing is lost, and its task ends`(level: FeatureLevel) throws {
         let fixture = try fixture(at: level)
         try restore(fixture)
-        #expect(try start(fixture, with: ["posts"]) == ["data"])
+        try expectEqual(start(fixture, with: ["posts"]), ["data"])
         #expect(try start(fixture, with: ["posts"]).isEmpty, "a start after a crash repeats the check")
         let lost = try fixture.state.read { try $0.lostVolumes() }
-        #expect(lost.map(\.volume.key) == [data] && lost.map(\.nodeName) == ["node1"])
-        #expect(try fixture.tasks("shop").map(\.status.state) == [.failed])
-        #expect(try fixture.tasks("blog").map(\.goal) == [.run])
+        expectEqual(lost.map(\.volume.key), [data])
+        expectEqual(lost.map(\.nodeName), ["node1"])
+        try expectEqual(fixture.tasks("shop").map(\.status.state), [.failed])
+        try expectEqual(fixture.tasks("blog").map(\.goal), [.run])
     }
 
     @Test func `a restore of the volume gives it back to the node`() throws {
         let fixture = try fixture()
         try restore(fixture)
-        #expect(try start(fixture, with: []) == ["data", "posts"])
+        try expectEqual(start(fixture, with: []), ["data", "posts"])
         for step in [RestoreVolume.Step.begin, .commit] {
             let change = RestoreVolume(volume: data, node: fixture.node, step: step)
-            #expect(try fixture.refusal(.restoreVolume(change)) == nil)
+            try expectEqual(fixture.refusal(.restoreVolume(change)), nil)
         }
-        #expect(try fixture.state.read { try $0.volume(data)?.node } == fixture.node)
+        try expectEqual(fixture.state.read { try $0.volume(data)?.node }, fixture.node)
         #expect(try fixture.state.read { try $0.oldCopies() }.isEmpty)
     }
 
@@ -70,7 +72,7 @@ import Testing
 
     @Test func `a renamed volume is found under the name that its directory still has`() throws {
         let fixture = try fixture()
-        #expect(try fixture.refusal(.renameVolume(RenameVolume(volume: data, name: "orders"))) == nil)
+        try expectEqual(fixture.refusal(.renameVolume(RenameVolume(volume: data, name: "orders"))), nil)
         try restore(fixture)
         #expect(try start(fixture, with: ["data", "posts"]).isEmpty)
     }
@@ -86,6 +88,6 @@ import Testing
             .putVolumeBackup(PutVolumeBackup(volume: replica, rule: rule, zoneRule: "UTC0", nextAt: fixture.now)))
         try restore(fixture)
         #expect(try start(fixture, with: ["data", "posts"]).isEmpty)
-        #expect(try fixture.state.read { try $0.volumeBackups(of: replica) }.map(\.nextAt) == [nil])
+        try expectEqual(fixture.state.read { try $0.volumeBackups(of: replica) }.map(\.nextAt), [nil])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -13,23 +14,23 @@ import Testing
         let fixture = try StateFixture()
         #expect(try fixture.refusal(Self.put("db", "db", "web")) != nil, "the level has none")
         try fixture.rise()
-        #expect(try fixture.apply(Self.put("db", "db", "web")).outcome == .done(.created))
-        #expect(try fixture.apply(Self.put("db", "db", "web")).outcome == .done(.unchanged))
-        #expect(try fixture.refusal(Self.put("db", "db", "api"))?.code == .conflict)
+        try expectEqual(fixture.apply(Self.put("db", "db", "web")).outcome, .done(.created))
+        try expectEqual(fixture.apply(Self.put("db", "db", "web")).outcome, .done(.unchanged))
+        try expectEqual(fixture.refusal(Self.put("db", "db", "api"))?.code, .conflict)
         let key = ObjectKey(name: "db")
         try fixture.apply(.putApp(PutApp(spec: AppSpec(key: key, services: [ServiceSpec(name: "db", image: "db:1")]))))
         try fixture.apply(.deleteApp(AppChange(app: key)))
-        #expect(try fixture.state.read { try $0.networkPolicies() }.map(\.key) == [key])
+        try expectEqual(fixture.state.read { try $0.networkPolicies() }.map(\.key), [key])
         let change = Change.removeNetworkPolicy(NetworkPolicyChange(policy: key))
-        #expect(try fixture.apply(change).outcome == .done(.changed))
-        #expect(try fixture.refusal(change)?.code == .notFound)
+        try expectEqual(fixture.apply(change).outcome, .done(.changed))
+        try expectEqual(fixture.refusal(change)?.code, .notFound)
     }
 
     @Test func `addresses of containers are no range of clients`() throws {
         let fixture = try StateFixture()
         try fixture.rise()
-        #expect(try fixture.refusal(Self.put("a", "db", "10.210.3.7"))?.code == .invalidSpec)
-        #expect(try fixture.apply(Self.put("b", "db", "10.0.0.0/8")).outcome == .done(.created))
+        try expectEqual(fixture.refusal(Self.put("a", "db", "10.210.3.7"))?.code, .invalidSpec)
+        try expectEqual(fixture.apply(Self.put("b", "db", "10.0.0.0/8")).outcome, .done(.created))
     }
 
     @Test func `a namespace denies until it is told otherwise`() throws {
@@ -38,11 +39,11 @@ import Testing
         func set(_ denies: Bool) throws -> Applied.Outcome {
             try fixture.apply(.setNetworkDefault(SetNetworkDefault(namespace: "team", denies: denies))).outcome
         }
-        #expect(try set(false) == .done(.unchanged))
-        #expect(try set(true) == .done(.changed))
-        #expect(try set(true) == .done(.unchanged))
-        #expect(try fixture.state.read { try $0.closedNamespaces() } == ["team"])
-        #expect(try set(false) == .done(.changed))
+        try expectEqual(set(false), .done(.unchanged))
+        try expectEqual(set(true), .done(.changed))
+        try expectEqual(set(true), .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.closedNamespaces() }, ["team"])
+        try expectEqual(set(false), .done(.changed))
         #expect(try fixture.state.read { try $0.closedNamespaces() }.isEmpty)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -25,37 +26,38 @@ import Testing
         let fixture = try F()
         try fixture.rise()
         func others() throws -> [RemoteNode] { try fixture.state.read { try $0.remoteNodes(of: fixture.node) } }
-        #expect(try others() == [])
+        try expectEqual(others(), [])
         try fixture.apply([.putNode(Self.node("b", 1)), .putNode(Self.node("c", 2))])
-        #expect(try others().map(\.encrypted) == [nil, nil], "they have said nothing yet")
+        try expectEqual(others().map(\.encrypted), [nil, nil], "they have said nothing yet")
         let (b, c) = (try Self.end(1), try Self.end(2, port: 5_000))
-        #expect(try tell(fixture, "b", b) == .done(.changed))
-        #expect(try tell(fixture, "b", b) == .done(.unchanged))
-        #expect(try tell(fixture, "c", c) == .done(.changed))
-        #expect(try others().map(\.encrypted) == [b, c])
+        try expectEqual(tell(fixture, "b", b), .done(.changed))
+        try expectEqual(tell(fixture, "b", b), .done(.unchanged))
+        try expectEqual(tell(fixture, "c", c), .done(.changed))
+        try expectEqual(others().map(\.encrypted), [b, c])
         // At another address, with another key.
         var moved = Self.node("b", 1)
         moved.address = "192.0.2.99"
         try fixture.apply(.putNode(moved))
         let renewed = try Self.end(3)
-        #expect(try tell(fixture, "b", renewed) == .done(.changed))
+        try expectEqual(tell(fixture, "b", renewed), .done(.changed))
         let first = try #require(try others().first)
-        #expect(first.address.description == "192.0.2.99" && first.encrypted == renewed)
+        expectEqual(first.address.description, "192.0.2.99")
+        expectEqual(first.encrypted, renewed)
         try fixture.apply(.removeNode(NodeChange(node: "b")))
-        #expect(try others().map(\.name) == ["c"])
-        #expect(try fixture.state.read { try $0.nodeKeys() } == ["c": c])
+        try expectEqual(others().map(\.name), ["c"])
+        try expectEqual(fixture.state.read { try $0.nodeKeys() }, ["c": c])
     }
 
     @Test func `a key is of one node, and of one that is there`() throws {
         let fixture = try F()
         let key = try Self.end(1)
         let early = RecordNodeKey(node: fixture.node, end: key)
-        #expect(try fixture.refusal(.recordNodeKey(early))?.detail.contains("feature level 5") == true)
+        try expectEqual(fixture.refusal(.recordNodeKey(early))?.detail.contains("feature level 5"), true)
         try fixture.rise()
         try fixture.apply(.putNode(Self.node("b", 1)))
-        #expect(try tell(fixture, "b", key) == .done(.changed))
-        #expect(try fixture.refusal(.recordNodeKey(early))?.code == .conflict)
-        #expect(try fixture.refusal(.recordNodeKey(RecordNodeKey(node: "z", end: key)))?.code == .notFound)
+        try expectEqual(tell(fixture, "b", key), .done(.changed))
+        try expectEqual(fixture.refusal(.recordNodeKey(early))?.code, .conflict)
+        try expectEqual(fixture.refusal(.recordNodeKey(RecordNodeKey(node: "z", end: key)))?.code, .notFound)
     }
 
     @Test func `whether nodes encrypt is decided while there is one`() throws {
@@ -64,19 +66,19 @@ import Testing
         func settings() throws -> ClusterSettings { try fixture.state.read { try $0.settings() } }
         func encrypt(_ isEncrypted: Bool) -> Change { .setNetwork(SetNetwork(isEncrypted: isEncrypted)) }
         #expect(try settings().encryption == "none" && settings().nodePorts == [4_789])
-        #expect(try fixture.apply(encrypt(false)).outcome == .done(.unchanged))
-        #expect(try fixture.apply(encrypt(true)).outcome == .done(.changed))
+        try expectEqual(fixture.apply(encrypt(false)).outcome, .done(.unchanged))
+        try expectEqual(fixture.apply(encrypt(true)).outcome, .done(.changed))
         #expect(try settings().encryption == "wireguard" && settings().nodePorts == [4_789, 4_486])
-        #expect(try fixture.refusal(.setNetwork(SetNetwork(overlayPort: 4_486)))?.code == .portConflict)
-        #expect(try fixture.apply(encrypt(false)).outcome == .done(.changed))
+        try expectEqual(fixture.refusal(.setNetwork(SetNetwork(overlayPort: 4_486)))?.code, .portConflict)
+        try expectEqual(fixture.apply(encrypt(false)).outcome, .done(.changed))
         let port = PortSpec(hostPort: 4_486, containerPort: 53, protocol: .udp)
         try fixture.apply(F.put("dns", [F.service("a", ports: [port])]))
-        #expect(try fixture.refusal(encrypt(true))?.code == .portConflict)
+        try expectEqual(fixture.refusal(encrypt(true))?.code, .portConflict)
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "dns"))))
         try fixture.apply(.removeApp(AppChange(app: ObjectKey(name: "dns"))))
-        #expect(try fixture.apply(encrypt(true)).outcome == .done(.changed))
+        try expectEqual(fixture.apply(encrypt(true)).outcome, .done(.changed))
         try fixture.apply(.putNode(Self.node("b", 1)))
-        #expect(try fixture.refusal(encrypt(false))?.code == .conflict)
+        try expectEqual(fixture.refusal(encrypt(false))?.code, .conflict)
         #expect(try settings().isEncrypted)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -28,14 +29,14 @@ import Testing
     @Test func `a paused task is not ready, whatever its node said a moment before`() throws {
         let fixture = try fixture([F.service("web")])
         try fixture.assign("web", "web", id: "t1", offset: 2)
-        #expect(try pause(fixture, true) == .done(.unchanged), "it does not run yet")
+        try expectEqual(pause(fixture, true), .done(.unchanged), "it does not run yet")
         try fixture.record("t1", ready)
-        #expect(try pause(fixture, true) == .done(.changed))
-        #expect(try pause(fixture, true) == .done(.unchanged))
+        try expectEqual(pause(fixture, true), .done(.changed))
+        try expectEqual(pause(fixture, true), .done(.unchanged))
         try fixture.record("t1", ready)
         var task = try #require(try fixture.tasks("web").first)
         #expect(task.isPaused && !task.status.ready && task.status.state == .running)
-        #expect(try pause(fixture, false) == .done(.changed))
+        try expectEqual(pause(fixture, false), .done(.changed))
         try fixture.record("t1", ready)
         task = try #require(try fixture.tasks("web").first)
         #expect(!task.isPaused && task.status.ready)
@@ -47,7 +48,7 @@ import Testing
         try fixture.record("t1", ready)
         _ = try pause(fixture, true)
         try fixture.apply(.stopTasks(StopTasks(tasks: ["t1"], reason: Reason(.stopped, "enough"))))
-        #expect(try fixture.tasks("web").first?.isPaused == false)
+        try expectEqual(fixture.tasks("web").first?.isPaused, false)
         try fixture.record("t1", TaskStatus(state: .stopped))
         try fixture.apply(.removeTasks(RemoveTasks(tasks: ["t1"])))
         #expect(try await !fixture.dump().contains { $0.hasPrefix("paused_tasks") })
@@ -59,8 +60,8 @@ import Testing
         let fixture = try fixture([F.service("db"), F.service("web")])
         func stopped() throws -> Set<String> { try fixture.state.read { try $0.stoppedServices(of: key) } }
         func isStopped() throws -> Bool { try fixture.state.read { try $0.stopTime(of: key) } != nil }
-        #expect(try change(fixture, "db", .stop) == .done(.changed))
-        #expect(try change(fixture, "db", .stop) == .done(.unchanged))
+        try expectEqual(change(fixture, "db", .stop), .done(.changed))
+        try expectEqual(change(fixture, "db", .stop), .done(.unchanged))
         #expect(try stopped() == ["db"] && !isStopped())
         _ = try change(fixture, "web", .stop)
         #expect(try stopped().isEmpty && isStopped())
@@ -70,7 +71,8 @@ import Testing
         #expect(try stopped().isEmpty)
         let refusal = try fixture.refusal(
             .changeService(ChangeService(app: key, service: "cache", action: .stop)))
-        #expect(refusal?.code == .notFound && refusal?.hint == "use one of its services: db, web")
+        expectEqual(refusal?.code, .notFound)
+        expectEqual(refusal?.hint, "use one of its services: db, web")
     }
 
     @Test func `a restart of one service gives new tasks to that one alone`() throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -14,30 +15,30 @@ import Testing
     @Test func `a registry has one login, with the index of its last change`() throws {
         let fixture = try F()
         try fixture.rise()
-        #expect(try fixture.apply(Self.put("reg.example")).outcome == .done(.created))
+        try expectEqual(fixture.apply(Self.put("reg.example")).outcome, .done(.created))
         try fixture.apply(Self.put("docker.io"))
         let changed = try fixture.apply(Self.put("reg.example", "bob"))
-        #expect(changed.outcome == .done(.changed))
+        expectEqual(changed.outcome, .done(.changed))
         let logins = try fixture.state.read { try $0.registryLogins() }
-        #expect(logins.map(\.registry) == ["docker.io", "reg.example"])
-        #expect(
-            try fixture.state.read { try $0.registryLogin("reg.example") }
-                == RegistryLoginRow(
-                    registry: "reg.example", username: "bob", sealedSecret: "sealed bob", version: changed.index))
+        expectEqual(logins.map(\.registry), ["docker.io", "reg.example"])
+        try expectEqual(
+            fixture.state.read { try $0.registryLogin("reg.example") },
+            RegistryLoginRow(
+                registry: "reg.example", username: "bob", sealedSecret: "sealed bob", version: changed.index))
         let remove = Change.removeRegistryLogin(RegistryLoginChange(registry: "reg.example"))
-        #expect(try fixture.apply(remove).outcome == .done(.changed))
-        #expect(try fixture.apply(remove).outcome == .done(.unchanged))
-        #expect(try fixture.state.read { try $0.registryLogin("reg.example") } == nil)
+        try expectEqual(fixture.apply(remove).outcome, .done(.changed))
+        try expectEqual(fixture.apply(remove).outcome, .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.registryLogin("reg.example") }, nil)
     }
 
     @Test func `below feature level 5 there are none, and none is taken`() throws {
         let fixture = try F()
         for change in [Self.put("a"), .removeRegistryLogin(RegistryLoginChange(registry: "a"))] {
-            #expect(change.level == .level5)
-            #expect(try fixture.refusal(change)?.detail.contains("feature level 5") == true)
+            expectEqual(change.level, .level5)
+            try expectEqual(fixture.refusal(change)?.detail.contains("feature level 5"), true)
         }
         #expect(try fixture.state.read { try $0.registryLogins() }.isEmpty)
-        #expect(try fixture.state.read { try $0.registryLogin("a") } == nil)
+        try expectEqual(fixture.state.read { try $0.registryLogin("a") }, nil)
     }
 
     @Test func `there are only so many, and one that is there can still be changed`() throws {
@@ -45,8 +46,9 @@ import Testing
         try fixture.rise()
         for number in 0..<1_000 { try fixture.apply(Self.put("r\(number)")) }
         let refusal = try fixture.refusal(Self.put("more"))
-        #expect(refusal?.code == .conflict && refusal?.hint?.contains("registry logout") == true)
-        #expect(try fixture.apply(Self.put("r7", "bob")).outcome == .done(.changed))
+        expectEqual(refusal?.code, .conflict)
+        expectEqual(refusal?.hint?.contains("registry logout"), true)
+        try expectEqual(fixture.apply(Self.put("r7", "bob")).outcome, .done(.changed))
     }
 
     @Test(arguments: [
@@ -59,7 +61,7 @@ import Testing
         try fixture.rise()
         _ = try await fixture.state.query(sql)
         let problem = await #expect(throws: Problem.self) { try await fixture.state.query(sql, withSecrets: false) }
-        #expect(problem?.code == .forbidden)
+        expectEqual(problem?.code, .forbidden)
     }
 
     @Test func `they stay when a state begins another cluster, unless that has another key`() throws {
@@ -70,7 +72,7 @@ import Testing
             try fixture.state.restore(
                 clusterID: "new", membership: Membership(voters: [7]), at: LogPosition(index: 1_000, term: 9),
                 authority: hasNewAuthority ? CertificateTests.authority("b") : nil)
-            #expect(try fixture.state.read { try $0.registryLogins() }.isEmpty == hasNewAuthority)
+            try expectEqual(fixture.state.read { try $0.registryLogins() }.isEmpty, hasNewAuthority)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -41,32 +42,32 @@ import Testing
         let fixture = try fixture()
         for id in ["a", "b", "c"] as [TaskID] { try assign(fixture, id) }
         try assign(fixture, "d", generation: 2)
-        #expect(try fixture.tasks("web").map(\.id) == ["a"])
+        try expectEqual(fixture.tasks("web").map(\.id), ["a"])
         try fixture.record("a", TaskStatus(state: .failed, exitCode: 1))
         try assign(fixture, "e")
-        #expect(try fixture.tasks("web").map(\.id) == ["a"], "it has run")
+        try expectEqual(fixture.tasks("web").map(\.id), ["a"], "it has run")
     }
 
     @Test func `only a command that ended well lets the release go on`() throws {
         let fixture = try fixture()
         let pass = Change.passReleaseCommand(PassReleaseCommand(app: key, service: "web", task: "a"))
-        #expect(try fixture.apply(pass).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(pass).outcome, .done(.unchanged))
         try assign(fixture, "a")
-        #expect(try fixture.apply(pass).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(pass).outcome, .done(.unchanged))
         try fixture.record("a", TaskStatus(state: .stopped, exitCode: 0))
-        #expect(try fixture.apply(pass).outcome == .done(.changed))
+        try expectEqual(fixture.apply(pass).outcome, .done(.changed))
         #expect(try open(fixture).isEmpty)
-        #expect(try fixture.apply(pass).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(pass).outcome, .done(.unchanged))
         try assign(fixture, "b")
-        #expect(try fixture.tasks("web").count == 1)
+        try expectEqual(fixture.tasks("web").count, 1)
     }
 
     @Test func `what gives no new tasks runs no command, and going back runs none`() throws {
         let fixture = try fixture()
-        #expect(try open(fixture) == ["web"])
+        try expectEqual(open(fixture), ["web"])
         try fixture.apply(put("web:2"))
-        #expect(try open(fixture) == ["web"])
-        #expect(try fixture.refusal(.restartApp(AppChange(app: key)))?.code == .conflict)
+        try expectEqual(open(fixture), ["web"])
+        try expectEqual(fixture.refusal(.restartApp(AppChange(app: key)))?.code, .conflict)
         try assign(fixture, "a", generation: 2)
         try fixture.record("a", TaskStatus(state: .stopped, exitCode: 0))
         try fixture.apply(.passReleaseCommand(PassReleaseCommand(app: key, service: "web", task: "a")))
@@ -75,7 +76,7 @@ import Testing
         #expect(try open(fixture).isEmpty)
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(put("web:3"))
-        #expect(try open(fixture) == ["web"])
+        try expectEqual(open(fixture), ["web"])
         try fixture.fail("web")
         #expect(try open(fixture).isEmpty)
         try fixture.endRollout("web", .rolledBack)
@@ -102,8 +103,8 @@ import Testing
         try fixture.record("a", TaskStatus(state: .failed, exitCode: 1))
         try fixture.fail("web")
         try fixture.apply(.renameApp(RenameApp(app: key, name: "shop")))
-        #expect(try fixture.state.read { try $0.openCommands(of: ObjectKey(name: "shop")) } == ["shop"])
-        #expect(try fixture.tasks("shop").map(\.service) == [ReleaseCommand.taskName(of: "shop")])
+        try expectEqual(fixture.state.read { try $0.openCommands(of: ObjectKey(name: "shop")) }, ["shop"])
+        try expectEqual(fixture.tasks("shop").map(\.service), [ReleaseCommand.taskName(of: "shop")])
     }
 
     @Test func `a service that left with a switch and comes again gets its traffic`() throws {
@@ -123,7 +124,7 @@ import Testing
         try fixture.apply(F.put("web", [web("web:2")]))
         let rollout = try #require(try fixture.rollout("web")?.id)
         try fixture.apply(.switchTraffic(SwitchTraffic(app: key, rollout: rollout)))
-        #expect(try fixture.tasks("web").map(\.isQuiet) == [true, true])
+        try expectEqual(fixture.tasks("web").map(\.isQuiet), [true, true])
         try fixture.endRollout("web", .succeeded)
 
         // It goes for good while another release comes in.
@@ -134,14 +135,14 @@ import Testing
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(F.put("web", [web("web:3"), F.service("log")]))
         try fixture.assign("web", "log", id: "again", offset: 9)
-        #expect(try fixture.tasks("web").last?.isQuiet == false)
+        try expectEqual(fixture.tasks("web").last?.isQuiet, false)
     }
 
     @Test func `both need the newest feature level`() {
         let command = ServiceSpec(name: "a", image: "a", beforeRelease: ReleaseCommand(command: ["b"]))
-        #expect(command.level == .level5)
-        #expect(Change.switchTraffic(SwitchTraffic(app: key, rollout: "a")).level == .level5)
-        #expect(Change.passReleaseCommand(PassReleaseCommand(app: key, service: "a", task: "a")).level == .level5)
+        expectEqual(command.level, .level5)
+        expectEqual(Change.switchTraffic(SwitchTraffic(app: key, rollout: "a")).level, .level5)
+        expectEqual(Change.passReleaseCommand(PassReleaseCommand(app: key, service: "a", task: "a")).level, .level5)
     }
 
     @Test(arguments: [
@@ -150,6 +151,6 @@ import Testing
     func `a command that cannot be is refused with the reason`(command: ReleaseCommand, words: String) {
         let spec = ServiceSpec(name: "a", image: "a", beforeRelease: command)
         let problem = #expect(throws: Problem.self) { try Validation.service(spec) }
-        #expect(problem?.detail.contains(words) == true)
+        expectEqual(problem?.detail.contains(words), true)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import GRDB
 import Model
 import Store
@@ -83,8 +84,10 @@ import Testing
         let index = UInt64(log.count) + 1
         let command = Command(at: Timestamp(milliseconds: 1_800_000_000_000), change: rename(web, "shop"))
         let applied = try state.apply([.init(index: index, term: 1, command: command)])
-        #expect(applied.results.first?.outcome == .done(.changed))
-        #expect(applied.touched.apps == [web, shop] && applied.touched.tasks == ["t1"] && applied.touched.policies)
+        expectEqual(applied.results.first?.outcome, .done(.changed))
+        expectEqual(applied.touched.apps, [web, shop])
+        expectEqual(applied.touched.tasks, ["t1"])
+        #expect(applied.touched.policies)
 
         // What happened keeps the name it had then; requests and events are over.
         let past: Set<String> = ["events", "requests"]
@@ -110,47 +113,49 @@ import Testing
         let ports = try fixture.ports()
         try fixture.apply(rename(web, "shop"))
         let service = try #require(try fixture.services("shop").first)
-        #expect(service.name == "shop" && service.spec.name == "shop")
-        #expect(service.vip == before.vip && service.generation == before.generation)
+        expectEqual(service.name, "shop")
+        expectEqual(service.spec.name, "shop")
+        expectEqual(service.vip, before.vip)
+        expectEqual(service.generation, before.generation)
         #expect(try fixture.tasks("shop").map(\.id) == ["t1"] && fixture.tasks("web").isEmpty)
-        #expect(try fixture.ports() == ports.map { $0.replacing("web/web", with: "shop/shop") })
-        #expect(try fixture.state.read { try $0.releases(of: shop) }.map(\.number) == [2, 1])
-        #expect(try fixture.state.read { try $0.volume(ObjectKey(name: "data")) }?.users == ["shop"])
+        try expectEqual(fixture.ports(), ports.map { $0.replacing("web/web", with: "shop/shop") })
+        try expectEqual(fixture.state.read { try $0.releases(of: shop) }.map(\.number), [2, 1])
+        try expectEqual(fixture.state.read { try $0.volume(ObjectKey(name: "data")) }?.users, ["shop"])
         let same = F.put("shop", [F.service("shop", image: "nginx:2", ports: [F.port(8080)], volumes: ["data"])])
-        #expect(try fixture.apply(same).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(same).outcome, .done(.unchanged))
         #expect(try fixture.apply(.rollBackApp(RollBackApp(app: shop, release: 1))).outcome != .done(.unchanged))
-        #expect(try fixture.services("shop").first?.vip == before.vip)
+        try expectEqual(fixture.services("shop").first?.vip, before.vip)
     }
 
     @Test func `the old name leads to it until its next release is in, or another app has it`() throws {
         let fixture = try fixture()
         func aliases() throws -> [String]? { try fixture.state.read { try $0.aliases(of: shop) }[shop] }
         try fixture.apply(rename(web, "shop"))
-        #expect(try aliases() == ["web"])
+        try expectEqual(aliases(), ["web"])
         try fixture.apply(F.put("shop", [F.service("shop", image: "nginx:3")]))
-        #expect(try aliases() == ["web"], "it may go back")
+        try expectEqual(aliases(), ["web"], "it may go back")
         try fixture.endRollout("shop", .succeeded)
-        #expect(try aliases() == nil)
-        #expect(try fixture.state.read { try $0.formerNames(of: shop) } == ["web"])
+        try expectEqual(aliases(), nil)
+        try expectEqual(fixture.state.read { try $0.formerNames(of: shop) }, ["web"])
 
         try fixture.apply(rename(shop, "web"))
-        #expect(try fixture.state.read { try $0.formerNames(of: web) } == ["shop"])
+        try expectEqual(fixture.state.read { try $0.formerNames(of: web) }, ["shop"])
         try fixture.apply(rename(web, "shop"))
-        #expect(try aliases() == ["web"])
+        try expectEqual(aliases(), ["web"])
         try fixture.apply(F.put("web", [F.service("web")]))
-        #expect(try aliases() == nil)
+        try expectEqual(aliases(), nil)
     }
 
     @Test func `a name that is taken, a release that comes in and an app that goes are refused`() throws {
         let fixture = try fixture()
         try fixture.apply(F.put("db", [F.service("db")]))
-        #expect(try fixture.refusal(rename(web, "db"))?.detail.contains("already") == true)
-        #expect(
-            try fixture.refusal(rename(ObjectKey(name: "db"), "store"))?.detail.contains("during the rollout") == true)
-        #expect(try fixture.refusal(rename(shop, "x"))?.code == .notFound)
-        #expect(try fixture.apply(rename(web, "web")).outcome == .done(.unchanged))
+        try expectEqual(fixture.refusal(rename(web, "db"))?.detail.contains("already"), true)
+        try expectEqual(
+            fixture.refusal(rename(ObjectKey(name: "db"), "store"))?.detail.contains("during the rollout"), true)
+        try expectEqual(fixture.refusal(rename(shop, "x"))?.code, .notFound)
+        try expectEqual(fixture.apply(rename(web, "web")).outcome, .done(.unchanged))
         try fixture.apply(.deleteApp(AppChange(app: web)))
-        #expect(try fixture.refusal(rename(web, "x"))?.code == .notFound)
+        try expectEqual(fixture.refusal(rename(web, "x"))?.code, .notFound)
     }
 
     @Test func `its lines go on to where they were sent`() throws {
@@ -169,12 +174,12 @@ import Testing
         try put("c", ["web"], ["default"])
         try put("d", ["web"], ["team"])
         try fixture.apply(rename(web, "shop"))
-        #expect(try apps() == [[], ["db", "shop"], ["shop"], ["web"]])
+        try expectEqual(apps(), [[], ["db", "shop"], ["shop"], ["web"]])
         // Another app has that name elsewhere.
         let spec = AppSpec(key: ObjectKey(namespace: "team", name: "shop"), services: [F.service("shop")])
         try fixture.apply(.putApp(PutApp(spec: spec)))
         try fixture.apply(rename(shop, "web"))
-        #expect(try apps() == [[], ["db", "shop", "web"], ["web"], ["web"]])
+        try expectEqual(apps(), [[], ["db", "shop", "web"], ["web"], ["web"]])
     }
 
     @Test func `services of an app that has several keep their names`() throws {
@@ -183,7 +188,7 @@ import Testing
         try fixture.apply(F.put("web", [F.service("web"), F.service("db")]))
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(rename(web, "shop"))
-        #expect(try fixture.services("shop").map(\.name) == ["db", "web"])
+        try expectEqual(fixture.services("shop").map(\.name), ["db", "web"])
     }
 
     @Test func `an app that gets the old name does not get the data of the one that had it`() throws {
@@ -195,13 +200,13 @@ import Testing
         try fixture.endRollout("db", .succeeded)
         try fixture.apply(rename(ObjectKey(name: "db"), "store"))
         let problem = try fixture.refusal(F.put("db", [service]))
-        #expect(problem?.detail.contains("holds the data of app `store`") == true)
+        expectEqual(problem?.detail.contains("holds the data of app `store`"), true)
         service.mounts = []
-        #expect(try fixture.refusal(F.put("db", [service])) == nil)
+        try expectEqual(fixture.refusal(F.put("db", [service])), nil)
         // The one that has it keeps it.
         let mount = try #require(try fixture.services("store").first?.spec.mounts.first)
         #expect(ImageVolumes.made(mount, service: "store", app: "store", formerly: ["db"]))
         let kept = ImageVolumes.mounts(["/var/lib/db"], for: F.service("store"), of: "store", kept: [mount])
-        #expect(kept == [mount])
+        expectEqual(kept, [mount])
     }
 }

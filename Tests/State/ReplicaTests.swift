@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -44,23 +45,23 @@ import Testing
     @Test func `a new task gets the smallest number that is free, else that of one it replaces`() throws {
         let fixture = try fixture(F.service("x", replicas: 3))
         for id in ["a", "b", "c"] { #expect(try assign(fixture, id)) }
-        #expect(try numbers(fixture) == ["a": 1, "b": 2, "c": 3])
+        try expectEqual(numbers(fixture), ["a": 1, "b": 2, "c": 3])
         try stop(fixture, "b")
         #expect(try assign(fixture, "d"))
-        #expect(try numbers(fixture) == ["a": 1, "c": 3, "d": 2])
+        try expectEqual(numbers(fixture), ["a": 1, "c": 3, "d": 2])
         // A release runs beside the one before.
         try fixture.apply(F.put("x", [F.service("x", image: "web:2", replicas: 3)]))
         for id in ["e", "f", "g"] { #expect(try assign(fixture, id)) }
-        #expect(try numbers(fixture) == ["a": 1, "c": 3, "d": 2, "e": 1, "f": 3, "g": 2])
+        try expectEqual(numbers(fixture), ["a": 1, "c": 3, "d": 2, "e": 1, "f": 3, "g": 2])
         for id in ["a", "c", "d"] { try stop(fixture, id) }
         // So does what moves, and what leaves a node that is to be empty.
         try fixture.apply(.moveTasks(MoveTasks(tasks: ["f"], moving: true)))
         #expect(try assign(fixture, "h", on: "node2"))
-        #expect(try numbers(fixture)["h"] == 3)
+        try expectEqual(numbers(fixture)["h"], 3)
         try stop(fixture, "f")
         try fixture.apply(.setNode(SetNode(node: "node2", availability: .drained)))
         #expect(try assign(fixture, "i", on: "node3"))
-        #expect(try numbers(fixture) == ["e": 1, "g": 2, "h": 3, "i": 3])
+        try expectEqual(numbers(fixture), ["e": 1, "g": 2, "h": 3, "i": 3])
     }
 
     @Test func `tasks of before the level get their numbers with it, and lose them with their rows`() async throws {
@@ -69,14 +70,14 @@ import Testing
         for (offset, id) in ["a", "b"].enumerated() { try fixture.assign("x", "x", id: id, offset: offset + 2) }
         try fixture.apply(F.put("x", [F.service("x", image: "web:2", replicas: 2)]))
         try fixture.assign("x", "x", id: "c", offset: 4)
-        #expect(try numbers(fixture) == [:])
+        try expectEqual(numbers(fixture), [:])
         try fixture.rise()
-        #expect(try numbers(fixture) == ["a": 1, "b": 2, "c": 1])
-        #expect(try await fixture.state.read { try $0.task("b") }?.replica == 2)
+        try expectEqual(numbers(fixture), ["a": 1, "b": 2, "c": 1])
+        try await expectEqual(fixture.state.read { try $0.task("b") }?.replica, 2)
         try fixture.record("a", TaskStatus(state: .stopped))
         try fixture.apply(.removeTasks(RemoveTasks(tasks: ["a"])))
         let rows = try await fixture.dump().filter { $0.hasPrefix("task_replicas ") }
-        #expect(rows.count == 2, "\(rows)")
+        expectEqual(rows.count, 2, "\(rows)")
     }
 
     @Test func `a global service numbers its nodes`() throws {
@@ -87,7 +88,7 @@ import Testing
         service.image = "web:2"
         try fixture.apply(F.put("x", [service]))
         for number in [3, 1] { #expect(try assign(fixture, "b\(number)", on: "node\(number)")) }
-        #expect(try numbers(fixture) == ["a1": 1, "a2": 2, "a3": 3, "b1": 1, "b3": 3])
+        try expectEqual(numbers(fixture), ["a1": 1, "a2": 2, "a3": 3, "b1": 1, "b3": 3])
         try stop(fixture, "a2")
         try fixture.apply(.putNode(F.node("node4", subnet: "10.210.4.0/24")))
         #expect(try assign(fixture, "b4", on: "node4"))
@@ -109,15 +110,15 @@ import Testing
         #expect(try !assign(fixture, "t", replica: 1), "it is there")
         #expect(try assign(fixture, "b", replica: 2, on: "node2"))
         let volumes = try fixture.state.read { try $0.volumes() }
-        #expect(volumes.map(\.key.name) == ["data-1", "data-2"])
-        #expect(volumes.map { $0.node?.raw ?? "" } == ["node1", "node2"])
-        #expect(volumes.map(\.users) == [["x"], ["x"]])
+        expectEqual(volumes.map(\.key.name), ["data-1", "data-2"])
+        expectEqual(volumes.map { $0.node?.raw ?? "" }, ["node1", "node2"])
+        expectEqual(volumes.map(\.users), [["x"], ["x"]])
         try stop(fixture, "b")
         #expect(try !assign(fixture, "c", replica: 2, on: "node2"), "the one before still runs")
         try fixture.record("b", TaskStatus(state: .stopped))
         #expect(try !assign(fixture, "c", replica: 2), "its volume is on node2")
         #expect(try assign(fixture, "c", replica: 2, on: "node2"))
-        #expect(try numbers(fixture) == ["a": 1, "c": 2])
+        try expectEqual(numbers(fixture), ["a": 1, "c": 2])
     }
 
     @Test func `a volume stays when its replica goes, and may be deleted then`() throws {
@@ -128,17 +129,17 @@ import Testing
         func scale(_ replicas: Int) -> Change {
             .scaleService(ScaleService(app: key, service: "x", replicas: replicas))
         }
-        #expect(try fixture.apply(scale(1)).outcome == .done(.changed))
-        #expect(try fixture.refusal(delete("data-2"))?.code == .volumeInUse, "its task runs")
+        try expectEqual(fixture.apply(scale(1)).outcome, .done(.changed))
+        try expectEqual(fixture.refusal(delete("data-2"))?.code, .volumeInUse, "its task runs")
         try stop(fixture, "b")
         try fixture.record("b", TaskStatus(state: .stopped))
-        #expect(try fixture.state.read { try $0.volumes() }.map(\.key.name) == ["data-1", "data-2"])
-        #expect(try fixture.refusal(delete("data-1"))?.code == .volumeInUse)
-        #expect(try fixture.refusal(delete("data-2")) == nil)
-        #expect(try fixture.refusal(scale(2))?.code == .conflict, "its data is on the way out")
-        #expect(try fixture.refusal(F.put("x", [Self.database]))?.code == .conflict)
+        try expectEqual(fixture.state.read { try $0.volumes() }.map(\.key.name), ["data-1", "data-2"])
+        try expectEqual(fixture.refusal(delete("data-1"))?.code, .volumeInUse)
+        try expectEqual(fixture.refusal(delete("data-2")), nil)
+        try expectEqual(fixture.refusal(scale(2))?.code, .conflict, "its data is on the way out")
+        try expectEqual(fixture.refusal(F.put("x", [Self.database]))?.code, .conflict)
         try fixture.apply(.removeVolume(VolumeChange(volume: ObjectKey(name: "data-2"))))
-        #expect(try fixture.apply(scale(2)).outcome == .done(.changed))
+        try expectEqual(fixture.apply(scale(2)).outcome, .done(.changed))
         #expect(try assign(fixture, "c", replica: 2, on: "node3"))
     }
 
@@ -149,11 +150,12 @@ import Testing
                 replica: replica)
             return .assignTasks(AssignTasks(tasks: [task]))
         }
-        #expect(change(nil).level == .first && change(2).level == .level5)
+        expectEqual(change(nil).level, .first)
+        expectEqual(change(2).level, .level5)
         let command = Command(at: Timestamp(milliseconds: 1), change: change(2))
-        #expect(try Command(decoding: command.encoded()) == command)
+        try expectEqual(Command(decoding: command.encoded()), command)
         let plain = try Command(at: Timestamp(milliseconds: 1), change: change(nil)).encoded()
         #expect(!String(decoding: plain, as: UTF8.self).contains("replica"))
-        #expect(F.put("x", [Self.database]).level == .level5)
+        expectEqual(F.put("x", [Self.database]).level, .level5)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -29,14 +30,14 @@ import Testing
 
     @Test func `a canary needs a release that works and replicas beside it`() throws {
         let fixture = try fixture()
-        #expect(try fixture.refusal(try put("web:2", canary: "10%"))?.code == .conflict, "none has worked yet")
+        try expectEqual(fixture.refusal(try put("web:2", canary: "10%"))?.code, .conflict, "none has worked yet")
         try fixture.endRollout("web", .succeeded)
-        #expect(try fixture.refusal(try put("web:2", canary: "4"))?.detail.contains("all 4 replicas") == true)
-        #expect(
-            try fixture.refusal(try put("web:2", replicas: 1, canary: "10%"))?.detail.contains("needs at least two")
-                == true)
-        #expect(try fixture.refusal(try put("web:2", canary: "3")) == nil)
-        #expect(try guide(fixture)?.canary == .replicas(3))
+        try expectEqual(fixture.refusal(try put("web:2", canary: "4"))?.detail.contains("all 4 replicas"), true)
+        try expectEqual(
+            fixture.refusal(try put("web:2", replicas: 1, canary: "10%"))?.detail.contains("needs at least two"),
+            true)
+        try expectEqual(fixture.refusal(try put("web:2", canary: "3")), nil)
+        try expectEqual(guide(fixture)?.canary, .replicas(3))
     }
 
     @Test func `a canary listens where the others do`() throws {
@@ -55,38 +56,38 @@ import Testing
         try fixture.apply(try put(try model(port: 8000)))
         try fixture.endRollout("web", .succeeded)
         let refusal = try fixture.refusal(try put(try model(port: 9000), canary: "1"))
-        #expect(refusal?.detail.contains("port from 8000 to 9000") == true, "\(String(describing: refusal))")
+        expectEqual(refusal?.detail.contains("port from 8000 to 9000"), true, "\(String(describing: refusal))")
         try fixture.apply(try put(F.service("web", replicas: 2, ports: [F.port(8080, 80)])))
         try fixture.endRollout("web", .succeeded)
         let moved = F.service("web", image: "web:2", replicas: 2, ports: [F.port(8080, 81)])
-        #expect(try fixture.refusal(try put(moved, canary: "1"))?.detail.contains("port from 80 to 81") == true)
+        try expectEqual(fixture.refusal(try put(moved, canary: "1"))?.detail.contains("port from 80 to 81"), true)
         let more = F.service("web", image: "web:2", replicas: 2, ports: [F.port(8080, 80), F.port(8081, 81)])
-        #expect(try fixture.refusal(try put(more, canary: "1")) == nil)
+        try expectEqual(fixture.refusal(try put(more, canary: "1")), nil)
         // What mends a canary is one, too.
-        #expect(try fixture.refusal(try put(moved))?.hint?.contains("rollout promote web") == true)
+        try expectEqual(fixture.refusal(try put(moved))?.hint?.contains("rollout promote web"), true)
         try fixture.apply(take(.promote))
         try fixture.endRollout("web", .succeeded)
-        #expect(try fixture.refusal(try put(moved)) == nil)
+        try expectEqual(fixture.refusal(try put(moved)), nil)
     }
 
     @Test func `only what is coming in can rest, go on or go back`() throws {
         let fixture = try fixture()
-        #expect(try fixture.refusal(take(.pause))?.code == .conflict, "there is no release before it")
-        #expect(try fixture.refusal(take(.abort))?.code == .conflict)
+        try expectEqual(fixture.refusal(take(.pause))?.code, .conflict, "there is no release before it")
+        try expectEqual(fixture.refusal(take(.abort))?.code, .conflict)
         try fixture.endRollout("web", .succeeded)
         for step in RolloutRequest.Step.allCases {
-            #expect(try fixture.refusal(take(step))?.code == .conflict, "\(step)")
+            try expectEqual(fixture.refusal(take(step))?.code, .conflict, "\(step)")
         }
         try fixture.apply(try put("web:2"))
-        #expect(try fixture.apply(take(.pause)).outcome == .done(.changed))
-        #expect(try fixture.apply(take(.pause)).outcome == .done(.unchanged))
-        #expect(try guide(fixture)?.rest == .paused)
-        #expect(try fixture.refusal(.restartApp(AppChange(app: key)))?.code == .conflict)
+        try expectEqual(fixture.apply(take(.pause)).outcome, .done(.changed))
+        try expectEqual(fixture.apply(take(.pause)).outcome, .done(.unchanged))
+        try expectEqual(guide(fixture)?.rest, .paused)
+        try expectEqual(fixture.refusal(.restartApp(AppChange(app: key)))?.code, .conflict)
         try fixture.apply(take(.abort))
-        #expect(try fixture.rollout("web")?.rollingBack == true)
-        #expect(try guide(fixture) == nil)
-        #expect(try fixture.refusal(take(.promote))?.code == .conflict, "it is going back")
-        #expect(try fixture.services("web").first?.spec.image == "web:1")
+        try expectEqual(fixture.rollout("web")?.rollingBack, true)
+        try expectEqual(guide(fixture), nil)
+        try expectEqual(fixture.refusal(take(.promote))?.code, .conflict, "it is going back")
+        try expectEqual(fixture.services("web").first?.spec.image, "web:1")
     }
 
     @Test func `a release that mends a canary is one, and so is one that was stopped`() throws {
@@ -94,18 +95,18 @@ import Testing
         try fixture.endRollout("web", .succeeded)
         try fixture.apply(try put("web:2", canary: "1"))
         try fixture.apply(try put("web:3"))
-        #expect(try guide(fixture)?.canary == .replicas(1))
+        try expectEqual(guide(fixture)?.canary, .replicas(1))
         try fixture.apply(.stopApp(AppChange(app: key)))
         try fixture.apply(.startApp(AppChange(app: key)))
         let rollout = try #require(try fixture.rollout("web"))
         #expect(try guide(fixture)?.canary == .replicas(1) && guide(fixture)?.rollout == rollout.id)
         // The same again with another share goes on with the same tasks.
         try fixture.apply(try put("web:3", canary: "50%"))
-        #expect(try guide(fixture)?.canary == .percent(50))
-        #expect(try fixture.rollout("web")?.id == rollout.id)
+        try expectEqual(guide(fixture)?.canary, .percent(50))
+        try expectEqual(fixture.rollout("web")?.id, rollout.id)
         // Going back on purpose is for all.
         try fixture.apply(.rollBackApp(RollBackApp(app: key, release: 1)))
-        #expect(try guide(fixture) == nil)
+        try expectEqual(guide(fixture), nil)
     }
 
     @Test func `stopping an app does not let its canary to all replicas`() throws {
@@ -116,7 +117,7 @@ import Testing
             try fixture.apply(.stopApp(AppChange(app: key)))
             try fixture.apply(next)
             let rollout = try #require(try fixture.rollout("web"))
-            #expect(rollout.state == .running)
+            expectEqual(rollout.state, .running)
             #expect(try guide(fixture)?.canary == .replicas(1) && guide(fixture)?.rollout == rollout.id)
         }
     }
@@ -143,24 +144,24 @@ import Testing
         let fixture = try F()
         try fixture.apply(F.put("web", [F.service("web")]))
         #expect(try fixture.refusal(take(.pause)) != nil)
-        #expect(take(.pause).level == .level5)
-        #expect(try put("web:2", canary: "1").level == .level5)
-        #expect(ServiceSpec(name: "a", image: "a", update: UpdateRules(parallelism: 2)).level == .level5)
+        expectEqual(take(.pause).level, .level5)
+        try expectEqual(put("web:2", canary: "1").level, .level5)
+        expectEqual(ServiceSpec(name: "a", image: "a", update: UpdateRules(parallelism: 2)).level, .level5)
     }
 
     @Test func `a canary also needs the feature level of its services`() throws {
         var service = F.service("web")
         service.imageOwner = "team"
         let deploy = PutApp(spec: AppSpec(key: key, services: [service]), canary: try CanaryShare("1"))
-        #expect(Change.putApp(deploy).level == .level6)
+        expectEqual(Change.putApp(deploy).level, .level6)
     }
 
     @Test(arguments: [
         ("10%", 10, 1), ("10%", 11, 2), ("99%", 3, 2), ("1%", 1, 0), ("5", 3, 2), ("2", 10, 2), ("1", 0, 0),
     ])
     func `a share is rounded up and leaves one replica out`(text: String, replicas: Int, expected: Int) throws {
-        #expect(try CanaryShare(text).count(of: replicas) == expected)
-        #expect(try CanaryShare(text).description == text)
+        try expectEqual(CanaryShare(text).count(of: replicas), expected)
+        try expectEqual(CanaryShare(text).description, text)
     }
 
     @Test(arguments: ["0", "0%", "100%", "-1", "x", "", "%", "1.5%", "99999999999999999999"])

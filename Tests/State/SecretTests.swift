@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -31,31 +32,32 @@ import Testing
         let fixture = try F()
         try fixture.rise()
         let first = try fixture.apply(Self.put("sealed 1"))
-        #expect(first.outcome == .done(.created))
+        expectEqual(first.outcome, .done(.created))
         let second = try fixture.apply(Self.put("sealed 2"))
-        #expect(second.outcome == .done(.changed))
+        expectEqual(second.outcome, .done(.changed))
         let view = try #require(try secret(fixture))
-        #expect(view.version == second.index && view.versions.map(\.version) == [second.index, first.index])
-        #expect(try fixture.state.read { try $0.secret(Self.key, version: first.index) }?.sealedData == "sealed 1")
+        expectEqual(view.version, second.index)
+        expectEqual(view.versions.map(\.version), [second.index, first.index])
+        try expectEqual(fixture.state.read { try $0.secret(Self.key, version: first.index) }?.sealedData, "sealed 1")
         guard case .events(let events, _) = try fixture.state.events(after: first.index - 1, limit: 100) else {
             Issue.record("the events were compacted")
             return
         }
         #expect(events.isEmpty)
         for _ in 0..<20 { try fixture.apply(Self.put("more")) }
-        #expect(try secret(fixture)?.versions.count == 10, "old ones go")
-        #expect(try fixture.apply(Self.delete).outcome == .done(.changed))
-        #expect(try secret(fixture) == nil)
-        #expect(try fixture.refusal(Self.delete)?.code == .notFound)
+        try expectEqual(secret(fixture)?.versions.count, 10, "old ones go")
+        try expectEqual(fixture.apply(Self.delete).outcome, .done(.changed))
+        try expectEqual(secret(fixture), nil)
+        try expectEqual(fixture.refusal(Self.delete)?.code, .notFound)
     }
 
     @Test func `below feature level 5 there are none, and none is taken`() throws {
         let fixture = try F()
         for change in [Self.put("a"), Self.delete, F.put("web", [Self.service([Self.file])])] {
-            #expect(change.level == .level5)
-            #expect(try fixture.refusal(change)?.detail.contains("feature level 5") == true)
+            expectEqual(change.level, .level5)
+            try expectEqual(fixture.refusal(change)?.detail.contains("feature level 5"), true)
         }
-        #expect(try secret(fixture) == nil)
+        try expectEqual(secret(fixture), nil)
         try fixture.apply(.putConfig(PutConfig(config: Self.key, data: "a", condition: .none)))
         try fixture.apply(.deleteConfig(DeleteConfig(config: Self.key, condition: .none)))
     }
@@ -64,11 +66,12 @@ import Testing
         let fixture = try F()
         try fixture.rise()
         let problem = try fixture.refusal(F.put("web", [Self.service([Self.file])]))
-        #expect(problem?.code == .notFound && problem?.detail == "no secret `db`")
-        #expect(problem?.hint?.contains("hivemind secret set db") == true)
+        expectEqual(problem?.code, .notFound)
+        expectEqual(problem?.detail, "no secret `db`")
+        expectEqual(problem?.hint?.contains("hivemind secret set db"), true)
         #expect(try fixture.services("web").isEmpty)
         let config = try fixture.refusal(F.put("web", [Self.service([], [FileSpec(name: "c", target: "/c")])]))
-        #expect(config?.detail == "no config `c`")
+        expectEqual(config?.detail, "no config `c`")
     }
 
     @Test func `an app keeps its version until there is a newer one, which is a release of its own`() throws {
@@ -78,28 +81,30 @@ import Testing
         let deploy = F.put("web", [Self.service([Self.file])])
         try fixture.apply(deploy)
         try fixture.endRollout("web", .succeeded)
-        #expect(try given(fixture) == [first])
-        #expect(try fixture.apply(deploy).outcome == .done(.unchanged))
+        try expectEqual(given(fixture), [first])
+        try expectEqual(fixture.apply(deploy).outcome, .done(.unchanged))
 
         let second = try fixture.apply(Self.put("2")).index
-        #expect(try given(fixture) == [second])
-        #expect(try fixture.services("web").map(\.generation) == [2])
+        try expectEqual(given(fixture), [second])
+        try expectEqual(fixture.services("web").map(\.generation), [2])
         let rollout = try #require(try fixture.rollout("web"))
-        #expect(rollout.state == .running && rollout.id == "deploy-\(second)-web" && rollout.release == 2)
-        #expect(try secret(fixture)?.versions.map(\.usedBy) == [["web"], ["web"]], "the old one may be needed again")
+        expectEqual(rollout.state, .running)
+        expectEqual(rollout.id, "deploy-\(second)-web")
+        expectEqual(rollout.release, 2)
+        try expectEqual(secret(fixture)?.versions.map(\.usedBy), [["web"], ["web"]], "the old one may be needed again")
 
         // They do not get well with it.
         try fixture.fail("web")
         try fixture.endRollout("web", .rolledBack)
-        #expect(try given(fixture) == [first])
-        #expect(try secret(fixture)?.versions.map(\.usedBy) == [[], ["web"]])
+        try expectEqual(given(fixture), [first])
+        try expectEqual(secret(fixture)?.versions.map(\.usedBy), [[], ["web"]])
         // An update sends back what is there; a deploy takes the newest.
         var kept = Self.file
         kept.version = first
-        #expect(try fixture.refusal(F.put("web", [Self.service([kept])])) == nil)
-        #expect(try given(fixture) == [first])
+        try expectEqual(fixture.refusal(F.put("web", [Self.service([kept])])), nil)
+        try expectEqual(given(fixture), [first])
         try fixture.apply(deploy)
-        #expect(try given(fixture) == [second])
+        try expectEqual(given(fixture), [second])
     }
 
     @Test func `going back keeps secrets as they are now, unless nothing else differs`() throws {
@@ -117,8 +122,8 @@ import Testing
         for version in [second, first] {
             try fixture.apply(.rollBackApp(RollBackApp(app: ObjectKey(name: "web"), release: 1)))
             try fixture.endRollout("web", .succeeded)
-            #expect(try given(fixture) == [version])
-            #expect(try fixture.services("web").map(\.spec.environment) == [[:]])
+            try expectEqual(given(fixture), [version])
+            try expectEqual(fixture.services("web").map(\.spec.environment), [[:]])
         }
     }
 
@@ -132,7 +137,8 @@ import Testing
             try fixture.endRollout(app, .succeeded)
         }
         let problem = try fixture.refusal(Self.delete)
-        #expect(problem?.code == .conflict && problem?.detail == "secret `db` is used by app `api`, `web`")
+        expectEqual(problem?.code, .conflict)
+        expectEqual(problem?.detail, "secret `db` is used by app `api`, `web`")
         // Both at once, by one command.
         for _ in 0..<20 { try fixture.apply(Self.put("more")) }
         #expect(try fixture.rollout("web")?.state == .running && fixture.rollout("api")?.state == .running)
@@ -143,7 +149,7 @@ import Testing
             #expect(try fixture.refusal(Self.delete) != nil, "it may go back to it")
             try fixture.endRollout(app, .succeeded)
         }
-        #expect(try fixture.refusal(Self.delete) == nil)
+        try expectEqual(fixture.refusal(Self.delete), nil)
     }
 
     @Test func `a config that is a file is kept as it was deployed, and a new one is given to its apps`() throws {
@@ -163,12 +169,12 @@ import Testing
         let second = try put("2")
         #expect(try given(fixture, "web", .config) == [second] && text(first) == "1" && text(second) == "2")
         let delete = Change.deleteConfig(DeleteConfig(config: Self.key, condition: .none))
-        #expect(try fixture.refusal(delete)?.detail == "config `db` is used by app `web`")
+        try expectEqual(fixture.refusal(delete)?.detail, "config `db` is used by app `web`")
         try fixture.apply(F.put("web", [Self.service([])]))
         try fixture.endRollout("web", .succeeded)
         _ = try put("3")
-        #expect(try text(second) == nil, "nobody has it as a file")
-        #expect(try fixture.refusal(delete) == nil)
+        try expectEqual(text(second), nil, "nobody has it as a file")
+        try expectEqual(fixture.refusal(delete), nil)
     }
 
     @Test func `what is sealed is for admins, and goes with the key`() async throws {
@@ -181,6 +187,6 @@ import Testing
         try fixture.state.restore(
             clusterID: "new", membership: Membership(voters: [7]), at: LogPosition(index: 1_000, term: 9),
             authority: CertificateTests.authority("b"))
-        #expect(try secret(fixture) == nil)
+        try expectEqual(secret(fixture), nil)
     }
 }

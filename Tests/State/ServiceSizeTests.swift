@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -13,13 +14,13 @@ struct ServiceSizeTests {
         #expect(try set.level == .level6 && fixture.refusal(set) != nil)
         try fixture.rise()
         try fixture.apply(set)
-        #expect(try fixture.state.read { try $0.serviceSizes() }.map(\.rule) == ["{}"])
+        try expectEqual(fixture.state.read { try $0.serviceSizes() }.map(\.rule), ["{}"])
         // The first rollout has not ended.
         let resize: ChangeServiceSize.Resize = .init(
             rule: "{}", from: Resources(), to: Resources(cpuMillis: 50), replacesTasks: false, reason: "")
         let change: Change = .changeServiceSize(
             ChangeServiceSize(app: web, service: "web", step: .resize(resize: resize)))
-        #expect(try fixture.refusal(change)?.code == .conflict)
+        try expectEqual(fixture.refusal(change)?.code, .conflict)
         try fixture.apply(.deleteApp(AppChange(app: web)))
         #expect(try fixture.state.read { try $0.serviceSizes() }.isEmpty)
     }

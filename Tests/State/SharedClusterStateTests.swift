@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -14,7 +15,9 @@ import Testing
         node.version = BuildInfo.version
         try fixture.apply(.putNode(node))
         try fixture.apply(.raiseLevel(RaiseLevel(level: level)))
-        if let limits { #expect(try fixture.refusal(.putQuota(PutQuota(namespace: "default", limits: limits))) == nil) }
+        if let limits {
+            try expectEqual(fixture.refusal(.putQuota(PutQuota(namespace: "default", limits: limits))), nil)
+        }
         return fixture
     }
 
@@ -57,8 +60,8 @@ import Testing
             .putSecret(PutSecret(secret: ObjectKey(namespace: namespace, name: "s\(number)"), sealedData: "AA=="))
         }
         try fixture.apply((0..<1_000).map { secret($0, in: "team\($0 % 5)") })
-        #expect((try fixture.refusal(secret(0, in: "sixth")) == nil) == (level == .level7))
-        #expect(try fixture.refusal(secret(0, in: "team0")) == nil, "an update adds no secret")
+        expectEqual((try fixture.refusal(secret(0, in: "sixth")) == nil), (level == .level7))
+        try expectEqual(fixture.refusal(secret(0, in: "team0")), nil, "an update adds no secret")
     }
 
     @Test func `a namespace that fills the ended alerts leaves those of another`() throws {
@@ -73,7 +76,8 @@ import Testing
         try end(["web"], in: "quiet")
         try end((0..<250).map { "app\($0)" }, in: "busy")
         let kept: [String] = try fixture.state.read { try $0.alerts() }.map(\.alert.namespace)
-        #expect(kept.count == 201 && kept.contains("quiet"))
+        expectEqual(kept.count, 201)
+        #expect(kept.contains("quiet"))
     }
 
     // MARK: Tasks
@@ -83,11 +87,11 @@ import Testing
         let fixture = try fixture(NamespaceQuota(memoryBytes: 256 << 20), level: level)
         try fixture.apply(try put("a", replicas: 3, mebibytes: 80))
         try fixture.endRollout("a", .succeeded)
-        #expect(try fixture.refusal(try put("a", replicas: 3, mebibytes: 1, canary: "1")) == nil)
+        try expectEqual(fixture.refusal(try put("a", replicas: 3, mebibytes: 1, canary: "1")), nil)
         let refusal = try fixture.refusal(try put("b", replicas: 3, mebibytes: 80))
-        #expect((refusal?.detail.contains("previous release of app `a`") == true) == (level == .level6))
+        expectEqual((refusal?.detail.contains("previous release of app `a`") == true), (level == .level6))
         try fixture.apply(step("a", .abort))
-        #expect(try use(fixture).memoryBytes == (level == .level6 ? 240 : 480) << 20)
+        try expectEqual(use(fixture).memoryBytes, (level == .level6 ? 240 : 480) << 20)
     }
 
     @Test func `a smaller release frees quota when it has succeeded, not when it is paused or stopped`() throws {
@@ -97,20 +101,20 @@ import Testing
         try fixture.endRollout("a", .succeeded)
         try fixture.apply(try put("a", replicas: 3, mebibytes: 1))
         for change in [step("a", .pause), step("a", .resume), .stopApp(app), .startApp(app)] {
-            #expect(try fixture.refusal(change) == nil)
-            #expect(try use(fixture).memoryBytes == 240 << 20, "\(change)")
+            try expectEqual(fixture.refusal(change), nil)
+            try expectEqual(use(fixture).memoryBytes, 240 << 20, "\(change)")
         }
         try fixture.endRollout("a", .succeeded)
-        #expect(try use(fixture).memoryBytes == 3 << 20)
+        try expectEqual(use(fixture).memoryBytes, 3 << 20)
     }
 
     @Test func `the previous release cannot grow to the replicas of a canary or a paused rollout`() throws {
         let fixture = try fixture(NamespaceQuota(memoryBytes: 256 << 20))
         try fixture.apply(try put("a", replicas: 2, mebibytes: 100))
         try fixture.endRollout("a", .succeeded)
-        #expect(try fixture.refusal(try put("a", replicas: 20, mebibytes: 1, canary: "1"))?.code == .conflict)
-        #expect(try fixture.refusal(try put("a", replicas: 20, mebibytes: 1)) == nil)
-        #expect(try fixture.refusal(step("a", .pause))?.detail.contains("quota") == true)
+        try expectEqual(fixture.refusal(try put("a", replicas: 20, mebibytes: 1, canary: "1"))?.code, .conflict)
+        try expectEqual(fixture.refusal(try put("a", replicas: 20, mebibytes: 1)), nil)
+        try expectEqual(fixture.refusal(step("a", .pause))?.detail.contains("quota"), true)
     }
 
     @Test func `a blue-green release needs quota for both sets of tasks`() throws {
@@ -121,8 +125,8 @@ import Testing
             try fixture.record("t\(number)", TaskStatus(state: .running, ready: true))
         }
         try fixture.endRollout("a", .succeeded)
-        #expect(try fixture.refusal(try put("a", replicas: 2, mebibytes: 2, mode: .blueGreen))?.code == .conflict)
-        #expect(try fixture.refusal(try put("a", replicas: 2, mebibytes: 2)) == nil)
+        try expectEqual(fixture.refusal(try put("a", replicas: 2, mebibytes: 2, mode: .blueGreen))?.code, .conflict)
+        try expectEqual(fixture.refusal(try put("a", replicas: 2, mebibytes: 2)), nil)
     }
 
     @Test(arguments: [NamespaceQuota(apps: 1), NamespaceQuota(tasks: 1), NamespaceQuota(memoryBytes: 1 << 20)])
@@ -134,9 +138,9 @@ import Testing
         try fixture.apply(.stopTasks(StopTasks(tasks: ["t"], reason: Reason(.stopped, "deleted"))))
         #expect(try use(fixture).tasks == 1 && use(fixture).apps == 1)
         let refusal = try fixture.refusal(try put("b", replicas: 1, mebibytes: 1))
-        #expect(refusal?.detail.contains("tasks of app `a` count until they have stopped") == true)
+        expectEqual(refusal?.detail.contains("tasks of app `a` count until they have stopped"), true)
         try fixture.record("t", TaskStatus(state: .stopped, ready: false))
-        #expect(try fixture.refusal(try put("b", replicas: 1, mebibytes: 1)) == nil)
+        try expectEqual(fixture.refusal(try put("b", replicas: 1, mebibytes: 1)), nil)
     }
 
     // MARK: Stored objects
@@ -145,16 +149,16 @@ import Testing
         var limits = NamespaceQuota()
         (limits.configs, limits.configBytes) = (2, 10)
         let fixture = try fixture(limits)
-        #expect(try fixture.state.read { try $0.quota(of: "default") }?.limits == limits)
-        #expect(try fixture.refusal(config("a", "ééé")) == nil)
-        #expect(try fixture.refusal(config("b", "12345"))?.hint?.contains("--config-size") == true)
-        #expect(try fixture.refusal(config("b", "1234")) == nil)
+        try expectEqual(fixture.state.read { try $0.quota(of: "default") }?.limits, limits)
+        try expectEqual(fixture.refusal(config("a", "ééé")), nil)
+        try expectEqual(fixture.refusal(config("b", "12345"))?.hint?.contains("--config-size"), true)
+        try expectEqual(fixture.refusal(config("b", "1234")), nil)
         #expect(try fixture.refusal(config("b", "12345")) != nil)
-        #expect(try fixture.refusal(config("c", ""))?.hint?.contains("--configs 3") == true)
-        #expect(try fixture.state.read { try $0.configs() }.map(\.data) == ["ééé", "1234"])
+        try expectEqual(fixture.refusal(config("c", ""))?.hint?.contains("--configs 3"), true)
+        try expectEqual(fixture.state.read { try $0.configs() }.map(\.data), ["ééé", "1234"])
         limits.configBytes = 1
         try fixture.apply(.putQuota(PutQuota(namespace: "default", limits: limits)))
-        #expect(try fixture.refusal(config("b", "12")) == nil, "it may shrink above the limit")
+        try expectEqual(fixture.refusal(config("b", "12")), nil, "it may shrink above the limit")
     }
 
     @Test func `secrets, schedules, routes, policies and queued jobs count`() throws {
@@ -185,9 +189,9 @@ import Testing
             let fixture = try fixture()
             try fixture.apply(F.put("web", [F.service("web")]))
             try fixture.apply(.putQuota(PutQuota(namespace: "default", limits: limits)))
-            #expect(try fixture.refusal(change)?.hint?.contains(kind.flag + " ") == true, "\(kind)")
+            try expectEqual(fixture.refusal(change)?.hint?.contains(kind.flag + " "), true, "\(kind)")
             try fixture.apply(.removeQuota(QuotaChange(namespace: "default")))
-            #expect(try fixture.refusal(change) == nil, "\(kind)")
+            try expectEqual(fixture.refusal(change), nil, "\(kind)")
         }
     }
 
@@ -202,7 +206,7 @@ import Testing
             }
             try fixture.apply(Array(secrets.dropLast()))
             let refusal = try fixture.refusal(try #require(secrets.last))
-            #expect((refusal?.detail.contains("default quota") == true) == isLimited, "\(namespace)")
+            expectEqual((refusal?.detail.contains("default quota") == true), isLimited, "\(namespace)")
         }
     }
 
@@ -212,17 +216,17 @@ import Testing
         limits.configs = 1
         let change = Change.putQuota(PutQuota(namespace: "default", limits: limits))
         #expect(try change.level == .level6 && fixture.refusal(change) != nil)
-        #expect(try fixture.state.read { try $0.storageLimits(of: "default") } == nil)
+        try expectEqual(fixture.state.read { try $0.storageLimits(of: "default") }, nil)
     }
 
     @Test func `a namespace keeps its tenant while the tenant's apps are there`() throws {
         let fixture = try fixture(level: .level5)
         for namespace in ["default", "empty"] { try fixture.apply(token(namespace, .operator, namespace, fixture)) }
         try fixture.apply(F.put("web", [F.service("web")]))
-        #expect(try fixture.state.read { try $0.tenantNamespaces() } == ["default", "empty"])
+        try expectEqual(fixture.state.read { try $0.tenantNamespaces() }, ["default", "empty"])
         try fixture.rise()
         for id in ["default", "empty"] { try fixture.apply(.removeAPIToken(APITokenChange(id: id))) }
-        #expect(try fixture.state.read { try $0.tenantNamespaces() } == ["default"])
+        try expectEqual(fixture.state.read { try $0.tenantNamespaces() }, ["default"])
     }
 
     @Test func `configs are listed page by page`() throws {
@@ -241,7 +245,7 @@ import Testing
                 isLast = page.isLast
             }
             let all = try fixture.state.read { try $0.configs(namespace: namespace, prefix: prefix) }
-            #expect(names == all.map { ObjectKey(namespace: $0.namespace, name: $0.name) })
+            expectEqual(names, all.map { ObjectKey(namespace: $0.namespace, name: $0.name) })
         }
     }
 
@@ -256,21 +260,21 @@ import Testing
             try tenants(.putIngress(policy: ObjectKey(name: name), spec: try NetworkPolicySpec(to: to, from: [from])))
         }
         for denies in [true, false, true] {
-            #expect(try tenants(.setIngressDefault(namespace: "default", denies: denies)) == nil)
+            try expectEqual(tenants(.setIngressDefault(namespace: "default", denies: denies)), nil)
         }
         try fixture.apply(.setNetworkDefault(SetNetworkDefault(namespace: "default", denies: true)))
         try fixture.apply(
             .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: try .init(to: "db:5432", from: ["api"]))))
-        #expect(try tenants(.setIngressDefault(namespace: "default", denies: false)) == .forbidden)
-        #expect(try tenants(.remove(policy: key)) == .forbidden)
-        #expect(try put("db", to: "db", from: "api") == .forbidden)
-        #expect(try put("more", to: "db", from: "api") == .forbidden)
-        #expect(try put("more", to: "db:5432", from: "web") == .forbidden)
+        try expectEqual(tenants(.setIngressDefault(namespace: "default", denies: false)), .forbidden)
+        try expectEqual(tenants(.remove(policy: key)), .forbidden)
+        try expectEqual(put("db", to: "db", from: "api"), .forbidden)
+        try expectEqual(put("more", to: "db", from: "api"), .forbidden)
+        try expectEqual(put("more", to: "db:5432", from: "web"), .forbidden)
         for caller in ["0.0.0.0/0", "namespace:ops", "namespace:*"] {
-            #expect(try put("in", to: "api", from: caller) == .forbidden)
+            try expectEqual(put("in", to: "api", from: caller), .forbidden)
         }
-        #expect(try put("in", to: "api", from: "web") == nil)
-        #expect(try tenants(.remove(policy: ObjectKey(name: "in"))) == nil)
+        try expectEqual(put("in", to: "api", from: "web"), nil)
+        try expectEqual(tenants(.remove(policy: ObjectKey(name: "in"))), nil)
     }
 
     @Test func `a tenant cannot delete, replace or widen an administrator's egress policy`() throws {
@@ -281,17 +285,17 @@ import Testing
         }
         try fixture.apply(
             .changeEgress(.put(policy: key, spec: try .init(from: "web", to: ["192.0.2.0/24:443", "pay"]))))
-        #expect(try fixture.refusal(.changeTenantPolicy(.remove(policy: key)))?.code == .forbidden)
-        #expect(try tenants("out", from: "web", to: "0.0.0.0/0") == .forbidden)
+        try expectEqual(fixture.refusal(.changeTenantPolicy(.remove(policy: key)))?.code, .forbidden)
+        try expectEqual(tenants("out", from: "web", to: "0.0.0.0/0"), .forbidden)
         for goal in ["0.0.0.0/0", "192.0.2.0/24", "192.0.0.0/16:443", "::/0", "namespace:ops", "db"] {
-            #expect(try tenants("wide", from: "web", to: goal) == .forbidden, "\(goal)")
-            #expect(try tenants("wide", from: "web/api", to: goal) == .forbidden, "\(goal)")
+            try expectEqual(tenants("wide", from: "web", to: goal), .forbidden, "\(goal)")
+            try expectEqual(tenants("wide", from: "web/api", to: goal), .forbidden, "\(goal)")
         }
-        #expect(try tenants("narrow", from: "web", to: "192.0.2.7:443") == nil)
-        #expect(try tenants("own", from: "other", to: "0.0.0.0/0") == nil)
-        #expect(try fixture.refusal(.changeTenantPolicy(.remove(policy: ObjectKey(name: "own")))) == nil)
+        try expectEqual(tenants("narrow", from: "web", to: "192.0.2.7:443"), nil)
+        try expectEqual(tenants("own", from: "other", to: "0.0.0.0/0"), nil)
+        try expectEqual(fixture.refusal(.changeTenantPolicy(.remove(policy: ObjectKey(name: "own")))), nil)
         #expect(try fixture.state.read { try $0.refusal(ofTenantRedirecting: ObjectKey(name: "pay")) } != nil)
-        #expect(try fixture.state.read { try $0.refusal(ofTenantRedirecting: ObjectKey(name: "mail")) } == nil)
+        try expectEqual(fixture.state.read { try $0.refusal(ofTenantRedirecting: ObjectKey(name: "mail")) }, nil)
     }
 
     @Test func `a tenant lifts its own egress default, but not one that an administrator has set or repeated`() throws {
@@ -299,9 +303,9 @@ import Testing
         func tenants(denies: Bool) throws -> Problem.Code? {
             try fixture.refusal(.changeTenantPolicy(.setEgressDefault(namespace: "team", denies: denies)))?.code
         }
-        #expect(try [tenants(denies: true), tenants(denies: false), tenants(denies: true)] == [nil, nil, nil])
+        try expectEqual([tenants(denies: true), tenants(denies: false), tenants(denies: true)], [nil, nil, nil])
         try fixture.apply(.changeEgress(.setDefault(namespace: "team", denies: true)))
-        #expect(try [tenants(denies: true), tenants(denies: false)] == [nil, .forbidden])
-        #expect(try fixture.state.read { try $0.egressClosedNamespaces() } == ["team"])
+        try expectEqual([tenants(denies: true), tenants(denies: false)], [nil, .forbidden])
+        try expectEqual(fixture.state.read { try $0.egressClosedNamespaces() }, ["team"])
     }
 }

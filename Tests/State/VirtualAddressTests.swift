@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -17,7 +18,7 @@ import Testing
         }
         let accepted: Int = try (0..<256).count { try deploy("a\($0)", in: "team") == nil }
         #expect((180...192).contains(accepted))
-        #expect(try deploy("web", in: "shop") == nil)
+        try expectEqual(deploy("web", in: "shop"), nil)
     }
 
     /// Released versions give `AddressPool.next` all rows. Members of a mixed cluster must choose the same addresses.
@@ -46,7 +47,7 @@ import Testing
                 if let next { expected.append(next) }
             }
             if expected.count < names.count { (expected, refused) = ([], refused + 1) }
-            #expect(try fixture.services("a\(number)").map(\.vip) == expected, "seed \(seed), app \(number)")
+            try expectEqual(fixture.services("a\(number)").map(\.vip), expected, "seed \(seed), app \(number)")
             if !expected.isEmpty { apps["a\(number)"] = expected }
             for address in expected where released.removeValue(forKey: address) != nil { reused += 1 }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -31,48 +32,52 @@ import Testing
         let fixture = try fixture()
         let node = try fixture.state.read { try $0.volume(data) }?.node
         let applied = try fixture.apply(rename(data, "notes"))
-        #expect(applied.outcome == .done(.changed))
+        expectEqual(applied.outcome, .done(.changed))
         let (old, new, task, places) = try fixture.state.read { view in
             (
                 try view.volume(data), try view.volume(notes), try view.task("t1"),
                 try view.backupPlaces(namespace: "default", volume: "notes").map(\.place)
             )
         }
-        #expect(old == nil && new?.users == ["web"] && new?.node == node && places == ["/mnt/backup"])
-        #expect(task?.ownSpec.volumes(of: [Int]()) == ["notes"])
+        expectEqual(old, nil)
+        expectEqual(new?.users, ["web"])
+        expectEqual(new?.node, node)
+        expectEqual(places, ["/mnt/backup"])
+        expectEqual(task?.ownSpec.volumes(of: [Int]()), ["notes"])
         // The same deploy under the new name changes nothing, and going back finds the data.
         var service = F.service("web", image: "nginx:2")
         service.mounts = [MountSpec(source: .volume("notes"), target: "/data")]
-        #expect(try fixture.apply(F.put("web", [service])).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(F.put("web", [service])).outcome, .done(.unchanged))
         try fixture.apply(.rollBackApp(RollBackApp(app: ObjectKey(name: "web"), release: 1)))
-        #expect(try fixture.services("web").first?.spec.volumes(of: [Int]()) == ["notes"])
-        #expect(try fixture.state.read { try $0.volume(data) } == nil)
+        try expectEqual(fixture.services("web").first?.spec.volumes(of: [Int]()), ["notes"])
+        try expectEqual(fixture.state.read { try $0.volume(data) }, nil)
     }
 
     @Test func `a deploy that says the old name gets no empty volume, but may ask for one`() throws {
         let fixture = try fixture()
         try fixture.apply(rename(data, "notes"))
         let old = F.put("web", [F.service("web", image: "nginx:3", volumes: ["data"])])
-        #expect(try fixture.refusal(old)?.detail.contains("was renamed to `notes`") == true)
+        try expectEqual(fixture.refusal(old)?.detail.contains("was renamed to `notes`"), true)
         let make = Change.putVolume(PutVolume(volume: data, node: nil))
         // Its directory may still be called so.
-        #expect(try fixture.refusal(make)?.hint?.contains("hivemind volume rename data notes") == true)
+        try expectEqual(fixture.refusal(make)?.hint?.contains("hivemind volume rename data notes"), true)
         #expect(try fixture.refusal(.deleteVolume(VolumeChange(volume: notes))) != nil)
-        #expect(try fixture.refusal(rename(notes, "other"))?.code == .conflict)
-        #expect(try fixture.apply(rename(data, "notes")).outcome == .done(.unchanged))
-        #expect(try fixture.apply(rename(data, "notes", isDone: true)).outcome == .done(.changed))
-        #expect(try fixture.apply(make).outcome == .done(.created))
-        #expect(try fixture.refusal(old) == nil)
+        try expectEqual(fixture.refusal(rename(notes, "other"))?.code, .conflict)
+        try expectEqual(fixture.apply(rename(data, "notes")).outcome, .done(.unchanged))
+        try expectEqual(fixture.apply(rename(data, "notes", isDone: true)).outcome, .done(.changed))
+        try expectEqual(fixture.apply(make).outcome, .done(.created))
+        try expectEqual(fixture.refusal(old), nil)
     }
 
     @Test func `what cannot be renamed is refused, with the reason`() throws {
         let fixture = try fixture()
         try fixture.apply(.putVolume(PutVolume(volume: notes, node: nil)))
-        #expect(try fixture.refusal(rename(data, "notes"))?.detail.contains("already") == true)
-        #expect(try fixture.refusal(rename(ObjectKey(name: "none"), "x"))?.code == .notFound)
-        #expect(try fixture.apply(rename(data, "data")).outcome == .done(.unchanged))
+        try expectEqual(fixture.refusal(rename(data, "notes"))?.detail.contains("already"), true)
+        try expectEqual(fixture.refusal(rename(ObjectKey(name: "none"), "x"))?.code, .notFound)
+        try expectEqual(fixture.apply(rename(data, "data")).outcome, .done(.unchanged))
         try fixture.apply(F.put("db", [F.service("db", volumes: ["pg-{replica}"])]))
-        #expect(try fixture.refusal(rename(data, "pg-2"))?.detail.contains("per-replica volume: service `db`") == true)
+        try expectEqual(
+            fixture.refusal(rename(data, "pg-2"))?.detail.contains("per-replica volume: service `db`"), true)
     }
 
     @Test func `nothing keeps the old name, also while a release comes in`() async throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -35,28 +36,28 @@ import Testing
         }
         let lines = try fixture.state.read { try $0.timeline(TimelineFilter(namespace: "default", app: "web")) }
         let told: [String] = lines.filter { $0.kind == "certificate" }.sorted { $0.index < $1.index }.map(\.what)
-        #expect(told == ["issued", "refused", "issued", "renewed"])
+        expectEqual(told, ["issued", "refused", "issued", "renewed"])
     }
 
     @Test func `a domain leads to an app that is there, stays with its namespace, and goes with the app`() throws {
         let fixture = try Self.fixture()
-        #expect(try fixture.apply(Self.route("a.example", "web")).outcome == .done(.created))
-        #expect(try fixture.apply(Self.route("a.example", "web")).outcome == .done(.unchanged))
-        #expect(try fixture.refusal(Self.route("b.example", "none"))?.code == .notFound)
-        #expect(try fixture.refusal(Self.route("a.example/team", "web", in: "team"))?.code == .conflict)
-        #expect(try fixture.apply(Self.route("a.example/api", "web")).outcome == .done(.created))
+        try expectEqual(fixture.apply(Self.route("a.example", "web")).outcome, .done(.created))
+        try expectEqual(fixture.apply(Self.route("a.example", "web")).outcome, .done(.unchanged))
+        try expectEqual(fixture.refusal(Self.route("b.example", "none"))?.code, .notFound)
+        try expectEqual(fixture.refusal(Self.route("a.example/team", "web", in: "team"))?.code, .conflict)
+        try expectEqual(fixture.apply(Self.route("a.example/api", "web")).outcome, .done(.created))
         let made = WebCertificateRow(name: "a.example", source: .local, sealed: "AA==", triedAt: fixture.now)
         try fixture.apply(.putWebCertificate(made))
         func certificates() throws -> [String] { try fixture.state.read { try $0.webCertificates() }.map(\.name) }
         let api = WebRouteChange(address: try WebAddress("a.example/api"), namespace: "default")
         try fixture.apply(.removeWebRoute(api))
-        #expect(try fixture.refusal(.removeWebRoute(api))?.code == .notFound)
-        #expect(try certificates() == ["a.example"])
+        try expectEqual(fixture.refusal(.removeWebRoute(api))?.code, .notFound)
+        try expectEqual(certificates(), ["a.example"])
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "web"))))
         #expect(try fixture.state.read { try $0.webRoutes() }.isEmpty)
         #expect(try certificates().isEmpty)
         // One that was made meanwhile is for nobody.
-        #expect(try fixture.apply(.putWebCertificate(made)).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(.putWebCertificate(made)).outcome, .done(.unchanged))
         #expect(try certificates().isEmpty)
     }
 
@@ -64,14 +65,14 @@ import Testing
         let fixture = try Self.fixture()
         let addresses = ["a.example", "a.example#x-canary=always", "a.example/api"]
         for address in addresses.reversed() {
-            #expect(try fixture.apply(Self.route(address, "web")).outcome == .done(.created))
+            try expectEqual(fixture.apply(Self.route(address, "web")).outcome, .done(.created))
         }
-        #expect(try fixture.state.read { try $0.webRoutes() }.map(\.address.description) == addresses)
+        try expectEqual(fixture.state.read { try $0.webRoutes() }.map(\.address.description), addresses)
         let canary = try WebAddress(addresses[1])
-        #expect(try fixture.state.read { try $0.webRoute(canary) }?.address == canary)
-        #expect(try fixture.refusal(Self.route("a.example#x", "web", in: "team"))?.code == .conflict)
+        try expectEqual(fixture.state.read { try $0.webRoute(canary) }?.address, canary)
+        try expectEqual(fixture.refusal(Self.route("a.example#x", "web", in: "team"))?.code, .conflict)
         try fixture.apply(.removeWebRoute(WebRouteChange(address: canary, namespace: "default")))
-        #expect(try fixture.state.read { try $0.webRoutes() }.map(\.address.path) == ["/", "/api"])
+        try expectEqual(fixture.state.read { try $0.webRoutes() }.map(\.address.path), ["/", "/api"])
     }
 
     @Test func `a route that apps share outlives each of them, and follows their names`() throws {
@@ -87,7 +88,7 @@ import Testing
         (spec.weight, spec.shares) = (80, [WebShare(app: "next", weight: 15), WebShare(app: "none", weight: 5)])
         let address = try WebAddress("a.example")
         func put() -> Change { .putWebRoute(PutWebRoute(address: address, namespace: "default", spec: spec)) }
-        #expect(try fixture.refusal(put())?.code == .notFound, "all of them must be there")
+        try expectEqual(fixture.refusal(put())?.code, .notFound, "all of them must be there")
         spec.shares?[1].app = "other"
         try fixture.apply(put())
         func goals() throws -> [String: Int] {
@@ -96,12 +97,12 @@ import Testing
         }
         try fixture.endRollout("next", .succeeded)
         try fixture.apply(.renameApp(RenameApp(app: ObjectKey(name: "next"), name: "later")))
-        #expect(try goals() == ["web": 80, "later": 15, "other": 5])
+        try expectEqual(goals(), ["web": 80, "later": 15, "other": 5])
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "web"))))
-        #expect(try goals() == ["later": 15, "other": 5])
-        #expect(try fixture.state.read { try $0.webRoutes() }.map(\.app.name) == ["later"])
+        try expectEqual(goals(), ["later": 15, "other": 5])
+        try expectEqual(fixture.state.read { try $0.webRoutes() }.map(\.app.name), ["later"])
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "other"))))
-        #expect(try goals() == ["later": 1], "who is left has it all")
+        try expectEqual(goals(), ["later": 1], "who is left has it all")
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "later"))))
         #expect(try goals().isEmpty)
     }
@@ -114,8 +115,8 @@ import Testing
         for (wanted, outcome) in [
             (fronts, .changed), (fronts, .unchanged), (nil, .changed), (WebFronts(), .unchanged),
         ] as [(WebFronts?, Applied.Effect)] {
-            #expect(try fixture.apply(.setWebFronts(SetWebFronts(fronts: wanted))).outcome == .done(outcome))
-            #expect(try fixture.state.read { try $0.webFronts() } == wanted ?? WebFronts())
+            try expectEqual(fixture.apply(.setWebFronts(SetWebFronts(fronts: wanted))).outcome, .done(outcome))
+            try expectEqual(fixture.state.read { try $0.webFronts() }, wanted ?? WebFronts())
         }
     }
 
@@ -133,7 +134,7 @@ import Testing
             row.open = "proof"
             try fixture.apply(.putWebCertificate(row))
             try fixture.apply(removal)
-            #expect(try certificates() == ["a.example"])
+            try expectEqual(certificates(), ["a.example"])
             row.open = nil
             // Without a hook nobody could be told.
             try fixture.apply(isAnswered ? .putWebCertificate(row) : .setACME(SetACME(settings: nil)))
@@ -153,13 +154,13 @@ import Testing
             triedAt: fixture.now)
         try fixture.apply(.putWebCertificate(row))
         try fixture.apply(removal)
-        #expect(try certificates() == [row], "`up` after `down` asks for none")
+        try expectEqual(certificates(), [row], "`up` after `down` asks for none")
         try fixture.apply(Self.route("a.example", "web"))
-        #expect(try certificates() == [row])
+        try expectEqual(certificates(), [row])
         try fixture.apply(removal)
-        #expect(try fixture.apply(.putWebCertificate(row), after: hour).outcome == .done(.changed))
+        try expectEqual(fixture.apply(.putWebCertificate(row), after: hour).outcome, .done(.changed))
         #expect(try certificates().isEmpty)
-        #expect(try fixture.apply(.putWebCertificate(row)).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(.putWebCertificate(row)).outcome, .done(.unchanged))
 
         let end = fixture.now + 1000 * hour
         for number in 1...205 {
@@ -167,7 +168,8 @@ import Testing
             try fixture.apply(.putWebCertificate(row))
         }
         let left = try certificates()
-        #expect(left.count == 200 && !left.contains { ["a1.example", "a5.example"].contains($0.name) })
+        expectEqual(left.count, 200)
+        #expect(!left.contains { ["a1.example", "a5.example"].contains($0.name) })
     }
 
     @Test func `below a wildcard, and above its names, another namespace gets no domain`() throws {
@@ -179,7 +181,7 @@ import Testing
         #expect(try isRefused("login.a.example", in: "team"))
         #expect(try isRefused("login.a.example/api", in: "team"))
         let conflict = try fixture.refusal(Self.route("login.a.example", "web", in: "team"))
-        #expect(conflict?.owner == Problem.Subject.namespace("default"))
+        expectEqual(conflict?.owner, Problem.Subject.namespace("default"))
         #expect(try !isRefused("login.a.example", in: "default"), "its own it may lead elsewhere")
         #expect(try !isRefused("a.example", in: "team"), "a wildcard is for names below")
         #expect(try !isRefused("x.y.a.example", in: "team"), "and only for those right below")
@@ -201,7 +203,7 @@ import Testing
         let row = WebCertificateRow(
             name: given.name, source: .given, open: "\(given.version)", endsAt: fixture.now, triedAt: fixture.now)
         try fixture.apply(.putWebCertificate(row))
-        #expect(try fixture.state.read { try $0.webCertificates() } == [row])
+        try expectEqual(fixture.state.read { try $0.webCertificates() }, [row])
         spec.certificate = nil
         try fixture.apply(.putWebRoute(PutWebRoute(address: address, namespace: "default", spec: spec)))
         #expect(try fixture.state.read { try $0.webCertificates() }.isEmpty)
@@ -215,7 +217,7 @@ import Testing
         spec.certificate = "tls"
         try fixture.apply(
             .putWebRoute(PutWebRoute(address: try WebAddress("a.example"), namespace: "default", spec: spec)))
-        #expect(try fixture.refusal(.deleteSecret(SecretChange(secret: key)))?.detail.contains("a.example") == true)
+        try expectEqual(fixture.refusal(.deleteSecret(SecretChange(secret: key)))?.detail.contains("a.example"), true)
     }
 
     @Test func `another public authority is told of a new account, and asked at once`() throws {
@@ -229,8 +231,9 @@ import Testing
         let settings = ACMESettings(email: "a@example.com")
         try fixture.apply(.setACME(SetACME(settings: settings)))
         let (acme, rows) = try fixture.state.read { (try $0.acme(), try $0.webCertificates()) }
-        #expect(acme == settings)
-        #expect(rows.map(\.name) == ["a.example", "account"] && rows.first?.faults == 0)
+        expectEqual(acme, settings)
+        expectEqual(rows.map(\.name), ["a.example", "account"])
+        expectEqual(rows.first?.faults, 0)
         // Of one that was tried out browsers may believe nothing.
         row = WebCertificateRow(
             name: "a.example", source: .acme, sealed: "AA==", endsAt: fixture.now + 86_400_000, triedAt: fixture.now,
@@ -240,10 +243,10 @@ import Testing
             try fixture.apply(.setACME(SetACME(settings: ACMESettings(directory: directory))))
             let left = try #require(try fixture.state.read { try $0.webCertificates() }.first)
             #expect(left.sealed != nil && left.retryAt == nil)
-            #expect((left.triedAt.milliseconds == 0) == (directory != settings.directory))
+            expectEqual((left.triedAt.milliseconds == 0), (directory != settings.directory))
         }
         try fixture.apply(.setACME(SetACME(settings: nil)))
-        #expect(try fixture.state.read { try $0.acme() } == nil)
+        try expectEqual(fixture.state.read { try $0.acme() }, nil)
     }
 
     @Test func `the ACME account is kept until the authority or the external account changes`() throws {
@@ -278,10 +281,11 @@ import Testing
         let plain = WebCertificateRow(name: "a.example", source: .local, sealed: "AA==", triedAt: fixture.now)
         var row = plain
         (row.sealedOrder, row.renewAt, row.renewalCheckAt) = ("AQ==", fixture.now + 2, fixture.now + 1)
-        #expect(Change.putWebCertificate(plain).level == .level5 && Change.putWebCertificate(row).level == .level6)
+        expectEqual(Change.putWebCertificate(plain).level, .level5)
+        expectEqual(Change.putWebCertificate(row).level, .level6)
         for stored in [row, plain] {
             try fixture.apply(.putWebCertificate(stored))
-            #expect(try fixture.state.read { try $0.webCertificates() } == [stored])
+            try expectEqual(fixture.state.read { try $0.webCertificates() }, [stored])
         }
     }
 }

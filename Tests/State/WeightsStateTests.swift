@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -45,17 +46,17 @@ import Testing
         let early = try F()
         #expect(try early.refusal(Self.put("v")) != nil, "the level has none")
         let fixture = try Self.fixture()
-        #expect(try fixture.apply(Self.put("v-1", "v-2", "v-10", token: "AA==")).outcome == .done(.created))
-        #expect(try Self.phases(fixture) == [.fetching, .waiting, .waiting])
-        #expect(try fixture.state.read { try $0.volumes() }.map(\.key.name) == ["v-1", "v-10", "v-2"])
-        #expect(try fixture.state.read { try $0.sealedHubToken(of: Self.key) } == "AA==")
-        #expect(try Self.record(fixture, "v-2", .ready) == .done(.unchanged), "it waits")
-        #expect(try Self.record(fixture, "v-1", .ready, version: 1) == .done(.unchanged), "an earlier wish")
-        #expect(try Self.record(fixture, "v-1", .ready) == .done(.changed))
-        #expect(try Self.phases(fixture) == [.ready, .copying, .copying])
-        #expect(try fixture.state.read { try $0.sealedHubToken(of: Self.key) } == nil, "nobody asks the hub any more")
-        #expect(try Self.record(fixture, "v-10", .ready) == .done(.changed))
-        #expect(try Self.phases(fixture) == [.ready, .copying, .ready])
+        try expectEqual(fixture.apply(Self.put("v-1", "v-2", "v-10", token: "AA==")).outcome, .done(.created))
+        try expectEqual(Self.phases(fixture), [.fetching, .waiting, .waiting])
+        try expectEqual(fixture.state.read { try $0.volumes() }.map(\.key.name), ["v-1", "v-10", "v-2"])
+        try expectEqual(fixture.state.read { try $0.sealedHubToken(of: Self.key) }, "AA==")
+        try expectEqual(Self.record(fixture, "v-2", .ready), .done(.unchanged), "it waits")
+        try expectEqual(Self.record(fixture, "v-1", .ready, version: 1), .done(.unchanged), "an earlier wish")
+        try expectEqual(Self.record(fixture, "v-1", .ready), .done(.changed))
+        try expectEqual(Self.phases(fixture), [.ready, .copying, .copying])
+        try expectEqual(fixture.state.read { try $0.sealedHubToken(of: Self.key) }, nil, "nobody asks the hub any more")
+        try expectEqual(Self.record(fixture, "v-10", .ready), .done(.changed))
+        try expectEqual(Self.phases(fixture), [.ready, .copying, .ready])
     }
 
     @Test func `an installation starts and ends as a job does`() throws {
@@ -75,54 +76,54 @@ import Testing
         let events = all.filter { $0.kind == .job }
         let steps = try fixture.state.read { try $0.jobSteps(of: events) }
         #expect(events.allSatisfy { $0.name == "m.install" })
-        #expect(events.map { steps[$0] } == [.running, .failed, .running, .completed, nil, .running, .cancelled])
+        expectEqual(events.map { steps[$0] }, [.running, .failed, .running, .completed, nil, .running, .cancelled])
         let first = try #require(events.first)
-        #expect(try fixture.state.read { try $0.version(of: first) } == events.last?.version, "it has changed since")
+        try expectEqual(fixture.state.read { try $0.version(of: first) }, events.last?.version, "it has changed since")
         let ends = try fixture.state.read { try $0.jobEnds(after: JobEndPlace(index: 0, sub: 0), limit: 10) }
-        #expect(ends.map(\.state) == [.failed, .completed, .cancelled])
-        #expect(ends.first?.detail == Self.lost.message)
+        expectEqual(ends.map(\.state), [.failed, .completed, .cancelled])
+        expectEqual(ends.first?.detail, Self.lost.message)
     }
 
     @Test func `what failed is asked for once more, and another revision is another model`() throws {
         let fixture = try Self.fixture()
         try fixture.apply(Self.put("v-1", "v-2", token: "AA=="))
-        #expect(try fixture.apply(Self.put("v-1", "v-2")).outcome == .done(.unchanged), "it is under way")
-        #expect(try Self.record(fixture, "v-1", .failed) == .done(.unchanged), "a failure has a reason")
-        #expect(try Self.record(fixture, "v-1", .failed, Self.lost) == .done(.changed))
-        #expect(try Self.phases(fixture) == [.failed, .failed])
-        #expect(try fixture.state.read { try $0.weightsVolumes(of: Self.key) }.first?.reason == Self.lost)
-        #expect(try fixture.refusal(Self.put("v-1", "v-2", commit: "c2"))?.code == .conflict)
-        #expect(try fixture.apply(Self.put("v-1", "v-2")).outcome == .done(.changed))
-        #expect(try Self.phases(fixture) == [.fetching, .waiting])
+        try expectEqual(fixture.apply(Self.put("v-1", "v-2")).outcome, .done(.unchanged), "it is under way")
+        try expectEqual(Self.record(fixture, "v-1", .failed), .done(.unchanged), "a failure has a reason")
+        try expectEqual(Self.record(fixture, "v-1", .failed, Self.lost), .done(.changed))
+        try expectEqual(Self.phases(fixture), [.failed, .failed])
+        try expectEqual(fixture.state.read { try $0.weightsVolumes(of: Self.key) }.first?.reason, Self.lost)
+        try expectEqual(fixture.refusal(Self.put("v-1", "v-2", commit: "c2"))?.code, .conflict)
+        try expectEqual(fixture.apply(Self.put("v-1", "v-2")).outcome, .done(.changed))
+        try expectEqual(Self.phases(fixture), [.fetching, .waiting])
         _ = try Self.record(fixture, "v-1", .ready)
         // A check has found damage: what was copied from it comes from the hub, too.
-        #expect(try Self.record(fixture, "v-1", .failed, Self.lost) == .done(.changed))
-        #expect(try Self.phases(fixture) == [.failed, .fetching])
-        #expect(try fixture.apply(Self.put("v-1", "v-2")).outcome == .done(.changed))
-        #expect(try Self.phases(fixture) == [.waiting, .fetching])
+        try expectEqual(Self.record(fixture, "v-1", .failed, Self.lost), .done(.changed))
+        try expectEqual(Self.phases(fixture), [.failed, .fetching])
+        try expectEqual(fixture.apply(Self.put("v-1", "v-2")).outcome, .done(.changed))
+        try expectEqual(Self.phases(fixture), [.waiting, .fetching])
     }
 
     @Test func `a model goes with its volumes, all or none, and not while an app uses it`() throws {
         let fixture = try Self.fixture()
-        #expect(try fixture.refusal(Self.remove())?.code == .notFound)
+        try expectEqual(fixture.refusal(Self.remove())?.code, .notFound)
         try fixture.apply(Self.put("v-1", "v-2"))
         try fixture.apply(F.put("app", [F.service("a", volumes: ["v-2"])]))
-        #expect(try fixture.refusal(Self.remove())?.code == .volumeInUse)
+        try expectEqual(fixture.refusal(Self.remove())?.code, .volumeInUse)
         #expect(try fixture.state.read { try $0.volumes() }.allSatisfy { !$0.deleting })
         try fixture.apply(.deleteApp(AppChange(app: ObjectKey(name: "app"))))
         try fixture.apply(.removeApp(AppChange(app: ObjectKey(name: "app"))))
-        #expect(try fixture.apply(Self.remove(unfinished: true)).outcome == .done(.changed))
+        try expectEqual(fixture.apply(Self.remove(unfinished: true)).outcome, .done(.changed))
         #expect(try fixture.state.read { try $0.weights() }.isEmpty)
         #expect(try fixture.state.read { try $0.volumes() }.allSatisfy(\.deleting))
-        #expect(try fixture.refusal(Self.put("v-1"))?.code == .conflict, "its name is not free yet")
+        try expectEqual(fixture.refusal(Self.put("v-1"))?.code, .conflict, "its name is not free yet")
     }
 
     @Test func `only what is not all there is cancelled`() throws {
         let fixture = try Self.fixture()
         try fixture.apply(Self.put("v"))
         _ = try Self.record(fixture, "v", .ready)
-        #expect(try fixture.refusal(Self.remove(unfinished: true))?.code == .conflict)
-        #expect(try fixture.apply(Self.remove()).outcome == .done(.changed))
+        try expectEqual(fixture.refusal(Self.remove(unfinished: true))?.code, .conflict)
+        try expectEqual(fixture.apply(Self.remove()).outcome, .done(.changed))
     }
 
     @Test func `a volume that is deleted by itself leaves the model, and the last one takes it along`() throws {
@@ -132,7 +133,7 @@ import Testing
             let change = VolumeChange(volume: ObjectKey(name: volume))
             try fixture.apply(.deleteVolume(change))
             try fixture.apply(.removeVolume(change))
-            #expect(try Self.phases(fixture) == phases)
+            try expectEqual(Self.phases(fixture), phases)
         }
         #expect(try fixture.state.read { try $0.weights() }.isEmpty)
     }
@@ -140,7 +141,7 @@ import Testing
     @Test func `a volume of somebody else is not taken`() throws {
         let fixture = try Self.fixture()
         try fixture.apply(.putVolume(PutVolume(volume: ObjectKey(name: "v"), node: nil)))
-        #expect(try fixture.refusal(Self.put("v"))?.code == .conflict)
+        try expectEqual(fixture.refusal(Self.put("v"))?.code, .conflict)
         #expect(try fixture.state.read { try $0.weights() }.isEmpty)
     }
 
@@ -149,7 +150,7 @@ import Testing
         try fixture.apply(.putQuota(PutQuota(namespace: "default", limits: NamespaceQuota(volumes: 1))))
         #expect(try fixture.refusal(Self.put("v-1", "v-2")) != nil)
         #expect(try fixture.state.read { try $0.volumes().isEmpty && $0.weights().isEmpty })
-        #expect(try fixture.apply(Self.put("v-1")).outcome == .done(.created))
+        try expectEqual(fixture.apply(Self.put("v-1")).outcome, .done(.created))
     }
 
     @Test func `tokens of hubs are for admins`() async throws {
@@ -157,7 +158,7 @@ import Testing
         let problem = await #expect(throws: Problem.self) {
             try await fixture.state.query("SELECT * FROM hub_tokens", withSecrets: false)
         }
-        #expect(problem?.code == .forbidden)
+        expectEqual(problem?.code, .forbidden)
         _ = try await fixture.state.query("SELECT * FROM weights", withSecrets: false)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Glibc
 import Model
@@ -17,7 +18,7 @@ import Testing
         #expect(try await volumes.inspect(key) == nil && !exists(temporary.file("shop")))
         try await volumes.label(key, as: old)
         try temporary.write("42", to: "shop/data/data/orders")
-        #expect(try await volumes.inspect(key) == StoredData(label: old, hasFiles: true))
+        try await expectEqual(volumes.inspect(key), StoredData(label: old, hasFiles: true))
         return volumes
     }
 
@@ -25,16 +26,16 @@ import Testing
         try await withTemporaryDirectory("vol") { temporary in
             let volumes = try await labelled(in: temporary)
             let (data, away) = (temporary.file("shop/data/data"), temporary.file("away"))
-            #expect(rename(data, away) == 0)
-            #expect(try await volumes.inspect(key) == nil)
+            expectEqual(rename(data, away), 0)
+            try await expectEqual(volumes.inspect(key), nil)
             try makeDirectory(data)
-            #expect(try await volumes.inspect(key) == nil)
-            #expect(rename(away, data) == 0)
-            #expect(try await volumes.inspect(key)?.label == old)
+            try await expectEqual(volumes.inspect(key), nil)
+            expectEqual(rename(away, data), 0)
+            try await expectEqual(volumes.inspect(key)?.label, old)
             // The file system usually gives the new directory the inode number of the deleted one.
             try FileManager.default.removeItem(atPath: data)
             try makeDirectory(data)
-            #expect(try await volumes.inspect(key) == nil)
+            try await expectEqual(volumes.inspect(key), nil)
         }
     }
 
@@ -44,10 +45,10 @@ import Testing
             try FileManager.default.removeItem(atPath: temporary.file("shop/data/data"))
             _ = try await volumes.stage(key)
             try temporary.write("43", to: "shop/data/data.new/orders")
-            #expect(try await volumes.inspect(key) == nil)
+            try await expectEqual(volumes.inspect(key), nil)
             try await volumes.replaceByStaged(key, as: new)
-            #expect(try await volumes.inspect(key) == StoredData(label: new, hasFiles: true))
-            #expect(try temporary.read("shop/data/data/orders") == "43")
+            try await expectEqual(volumes.inspect(key), StoredData(label: new, hasFiles: true))
+            try expectEqual(temporary.read("shop/data/data/orders"), "43")
         }
     }
 
@@ -57,7 +58,8 @@ import Testing
         }
         var record = VolumeRecord.now(seeded: true)
         (record.label, record.place, record.pending) = (old, place(1), VolumeRecord.Pending(label: new, inode: 2))
-        #expect(record.label(at: place(1)) == old && record.label(at: place(2)) == new)
+        expectEqual(record.label(at: place(1)), old)
+        expectEqual(record.label(at: place(2)), new)
     }
 
     @Test func `a disk that was unmounted or replaced with an empty one is gone, but a copy on a new disk is not`() {

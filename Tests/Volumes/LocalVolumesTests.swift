@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Glibc
 import Model
@@ -23,9 +24,9 @@ import Testing
             defer { umask(before) }
             let volumes = LocalVolumes(directory: temporary.file("deep/volumes/"))
             let state = try await volumes.ensure(key)
-            #expect(state == VolumeState(path: temporary.file("deep/volumes/shop/data/data"), isSeeded: false))
-            #expect(mode(state.path) == 0o755)
-            #expect(mode(temporary.file("deep/volumes")) == 0o700)
+            expectEqual(state, VolumeState(path: temporary.file("deep/volumes/shop/data/data"), isSeeded: false))
+            expectEqual(mode(state.path), 0o755)
+            expectEqual(mode(temporary.file("deep/volumes")), 0o700)
             #expect(try temporary.read("deep/volumes/shop/data/volume.json").contains("\"seeded\":false"))
             try await volumes.markSeeded(key)
             #expect(try await LocalVolumes(directory: temporary.file("deep/volumes")).ensure(key).isSeeded)
@@ -39,7 +40,8 @@ import Testing
             try makeDirectory("\(staged)/\(FilePurpose.firstCopy)")
             try temporary.write("new", to: "shop/data/data.new/file")
             try await volumes.replaceByStaged(key)
-            #expect(try FileManager.default.contentsOfDirectory(atPath: try await volumes.ensure(key).path) == ["file"])
+            try expectEqual(
+                FileManager.default.contentsOfDirectory(atPath: try await volumes.ensure(key).path), ["file"])
         }
     }
 
@@ -50,7 +52,7 @@ import Testing
             try temporary.write("new", to: "shop/data/data.new/file")
             try await LocalVolumes(directory: temporary.path).discardAllStaged()
             #expect(!exists(staged))
-            #expect(try temporary.read("shop/data/data/file") == "old")
+            try expectEqual(temporary.read("shop/data/data/file"), "old")
         }
     }
 
@@ -65,7 +67,7 @@ import Testing
                     atPath: temporary.file("shop/\(name)/data"), withIntermediateDirectories: true)
             }
             try temporary.write("42", to: "shop/copied/data/orders")
-            #expect(try await volumes.listWithData().map(\.name).sorted() == ["copied", "unused"])
+            try await expectEqual(volumes.listWithData().map(\.name).sorted(), ["copied", "unused"])
         }
     }
 
@@ -73,9 +75,9 @@ import Testing
         try await withTemporaryDirectory("vol") { temporary in
             let volumes = LocalVolumes(directory: temporary.path)
             let path = try await volumes.ensure(key).path
-            #expect(chmod(path, 0o700) == 0)
+            expectEqual(chmod(path, 0o700), 0)
             _ = try await volumes.ensure(key)
-            #expect(mode(path) == 0o700)
+            expectEqual(mode(path), 0o700)
         }
     }
 
@@ -88,9 +90,9 @@ import Testing
             let volumes = LocalVolumes(directory: temporary.path)
             let state = try await volumes.ensure(key)
             #expect(!state.isSeeded)
-            #expect(mode(state.path) == 0o755)
+            expectEqual(mode(state.path), 0o755)
             #expect(!exists(temporary.file("shop/data/volume.json.new")))
-            #expect(try await volumes.ensure(key) == state)
+            try await expectEqual(volumes.ensure(key), state)
         }
     }
 
@@ -107,12 +109,12 @@ import Testing
             let volumes = LocalVolumes(directory: temporary.path)
             let path = try await volumes.ensure(key).path
             try await volumes.markSeeded(key)
-            #expect(rmdir(path) == 0)
+            expectEqual(rmdir(path), 0)
             let lost = await #expect(throws: VolumeError.self) { try await volumes.ensure(key) }
-            #expect(lost?.path == path)
+            expectEqual(lost?.path, path)
             try temporary.write("{", to: "shop/data/volume.json")
             let damaged = await #expect(throws: VolumeError.self) { try await volumes.ensure(key) }
-            #expect(damaged?.message.contains("corrupt") == true)
+            expectEqual(damaged?.message.contains("corrupt"), true)
             #expect(damaged?.hint != nil)
         }
     }
@@ -121,7 +123,7 @@ import Testing
         try await withTemporaryDirectory("vol") { temporary in
             let volumes = LocalVolumes(directory: temporary.path)
             let error = await #expect(throws: VolumeError.self) { try await volumes.markSeeded(key) }
-            #expect(error?.errno == ENOENT)
+            expectEqual(error?.errno, ENOENT)
             #expect(!exists(temporary.file("shop")))
         }
     }
@@ -138,7 +140,7 @@ import Testing
             #expect(try await volumes.list().isEmpty)
             try await volumes.delete(key)
             #expect(!exists(temporary.file("volumes/shop")))
-            #expect(try temporary.read("outside/data/file") == "mine")
+            try expectEqual(temporary.read("outside/data/file"), "mine")
         }
     }
 
@@ -152,7 +154,7 @@ import Testing
             try makeDirectory(temporary.file("volumes/shop/UPPER"))
             try temporary.write("x", to: "volumes/shop/file")
             try temporary.write("x", to: "volumes/file")
-            #expect(try await volumes.list() == [ObjectKey(name: "a"), ObjectKey(name: "b"), key])
+            try await expectEqual(volumes.list(), [ObjectKey(name: "a"), ObjectKey(name: "b"), key])
         }
     }
 
@@ -163,7 +165,7 @@ import Testing
                 for _ in 0..<50 { group.addTask { try await volumes.ensure(key) } }
                 return try await group.reduce(into: Set<VolumeState>()) { $0.insert($1) }
             }
-            #expect(states.count == 1)
+            expectEqual(states.count, 1)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Glibc
 import Model
@@ -18,7 +19,7 @@ import Testing
             var path = try await volumes.ensure(key).path
             for level in 0..<Removal.depthMax * 3 + 5 {
                 path += "/d"
-                #expect(mkdir(path, 0o755) == 0)
+                expectEqual(mkdir(path, 0o755), 0)
                 try Data("x".utf8).write(to: URL(fileURLWithPath: path + "/file"))
                 if level % 20 == 0 {
                     try link(path + "/folder", to: temporary.file("outside/folder"))
@@ -29,7 +30,7 @@ import Testing
             try await volumes.delete(key)
             #expect(!exists(temporary.file("volumes/shop")))
             #expect(try trash(temporary.file("volumes")).isEmpty)
-            #expect(try temporary.read("outside/folder/file") == "mine")
+            try expectEqual(temporary.read("outside/folder/file"), "mine")
         }
     }
 
@@ -38,10 +39,10 @@ import Testing
             let volumes = LocalVolumes(directory: temporary.path)
             let path = try await volumes.ensure(key).path
             try Data("x".utf8).write(to: URL(fileURLWithPath: path + "/read-only"))
-            #expect(chmod(path + "/read-only", 0) == 0)
-            #expect(mkfifo(path + "/pipe", 0o600) == 0)
+            expectEqual(chmod(path + "/read-only", 0), 0)
+            expectEqual(mkfifo(path + "/pipe", 0o600), 0)
             let odd: [CChar] = (Array((path + "/").utf8) + [255, 254, 10, 32, 0]).map { CChar(truncatingIfNeeded: $0) }
-            #expect(mkdir(odd, 0o755) == 0)
+            expectEqual(mkdir(odd, 0o755), 0)
             try await volumes.delete(key)
             #expect(try trash(temporary.path).isEmpty)
         }
@@ -53,7 +54,8 @@ import Testing
             let volumes = LocalVolumes(directory: temporary.path)
             let path = try await volumes.ensure(key).path
             try makeDirectory(path + "/a/b")
-            #expect(chmod(path + "/a/b", 0) == 0 && chmod(path + "/a", 0o500) == 0)
+            expectEqual(chmod(path + "/a/b", 0), 0)
+            expectEqual(chmod(path + "/a", 0o500), 0)
             try await volumes.delete(key)
             #expect(try trash(temporary.path).isEmpty)
         }
@@ -84,9 +86,9 @@ import Testing
             try Data("x".utf8).write(to: URL(fileURLWithPath: path + "/file"))
             let hurried = LocalVolumes(directory: temporary.path, limits: .init(removalTime: .zero))
             let error = await #expect(throws: VolumeError.self) { try await hurried.delete(key) }
-            #expect(error?.code == .deadlineExceeded)
+            expectEqual(error?.code, .deadlineExceeded)
             #expect(!exists(path))
-            #expect(try trash(temporary.path).count == 1)
+            try expectEqual(trash(temporary.path).count, 1)
             try await LocalVolumes(directory: temporary.path).delete(key)
             #expect(try trash(temporary.path).isEmpty)
         }
@@ -107,12 +109,12 @@ import Testing
                 let used = try #require(try await volumes.usedBytes(key))
                 #expect(place == "data" ? used >= 50_000 : used < 50_000)
                 let error = await #expect(throws: VolumeError.self) { try await volumes.delete(key) }
-                #expect(error?.errno == EBUSY)
+                expectEqual(error?.errno, EBUSY)
                 // A move that has failed or is done leaves the disk alone, too, but not what it has copied.
                 _ = try await volumes.stage(key)
                 #expect(try await !volumes.deleteCopy(of: key))
                 #expect(!exists(temporary.file("volumes/shop/data/data.new")))
-                #expect(try temporary.read("disk/file").count == 50_000)
+                try expectEqual(temporary.read("disk/file").count, 50_000)
             } catch {
                 try await unmountAll(temporary.path)
                 throw error
@@ -120,7 +122,7 @@ import Testing
             try await unmountAll(temporary.path)
             try await volumes.delete(key)
             #expect(try trash(temporary.file("volumes")).isEmpty)
-            #expect(try temporary.read("disk/file").count == 50_000)
+            try expectEqual(temporary.read("disk/file").count, 50_000)
         }
     }
 
@@ -158,10 +160,10 @@ import Testing
             try Data(repeating: 7, count: 200_000).write(to: URL(fileURLWithPath: path + "/file"))
             let once = try #require(try await volumes.usedBytes(key))
             #expect((200_000..<400_000).contains(once))
-            #expect(Glibc.link(path + "/file", path + "/again") == 0)
+            expectEqual(Glibc.link(path + "/file", path + "/again"), 0)
             try Data().write(to: URL(fileURLWithPath: path + "/sparse"))
-            #expect(truncate(path + "/sparse", 1 << 30) == 0)
-            #expect(try await volumes.usedBytes(key) == once)
+            expectEqual(truncate(path + "/sparse", 1 << 30), 0)
+            try await expectEqual(volumes.usedBytes(key), once)
         }
     }
 
@@ -170,7 +172,7 @@ import Testing
             let volumes = LocalVolumes(directory: temporary.path, limits: .init(usageEntriesMax: 3))
             let path = try await volumes.ensure(key).path
             for name in ["a", "b", "c"] { try Data().write(to: URL(fileURLWithPath: "\(path)/\(name)")) }
-            #expect(try await volumes.usedBytes(key) == 0)
+            try await expectEqual(volumes.usedBytes(key), 0)
             try Data().write(to: URL(fileURLWithPath: path + "/d"))
             await expectTooMuch(volumes)
             await expectTooMuch(LocalVolumes(directory: temporary.path, limits: .init(usageTime: .zero)))
@@ -181,7 +183,7 @@ import Testing
 
     private func expectTooMuch(_ volumes: LocalVolumes) async {
         let error = await #expect(throws: VolumeError.self) { try await volumes.usedBytes(key) }
-        #expect(error?.code == .deadlineExceeded)
+        expectEqual(error?.code, .deadlineExceeded)
     }
 }
 
@@ -189,8 +191,9 @@ import Testing
     @Test(arguments: [(ENOSPC, Reason.Code.noSpace), (EDQUOT, .noSpace), (EIO, .volumeFailed), (EXDEV, .volumeFailed)])
     func `a full disk has a code of its own`(number: Int32, code: Reason.Code) {
         let error = VolumeError.system("make", "/v/a", errno: number)
-        #expect(error.reason.code == code)
-        #expect(error.errno == number && error.path == "/v/a")
+        expectEqual(error.reason.code, code)
+        expectEqual(error.errno, number)
+        expectEqual(error.path, "/v/a")
         #expect(error.message.contains("/v/a") && error.message.contains("\(number)"))
     }
 }

@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -23,11 +24,11 @@ struct AppLifeTests {
             .on("GET /v1/apps/web", .ok(Sample.app()), .ok(stopped(ending: true)), .ok(stopped()))
             .on("GET /v1/apps/db", .ok(stopped("db")))
         let result = await hivemind(verb + ["web", "db"], daemon: daemon)
-        #expect(result.status == 0, "\(result)")
-        #expect(result.out == "app `web` is stopped\napp `db` is stopped\n")
+        expectEqual(result.status, 0, "\(result)")
+        expectEqual(result.out, "app `web` is stopped\napp `db` is stopped\n")
         #expect(result.err.contains("hivemind app start web db"))
         let orders = daemon.log.drop { $0.hasPrefix("GET") }.prefix(2)
-        #expect(orders == ["POST /v1/apps/web/stop", "POST /v1/apps/db/stop"], "both end at once")
+        expectEqual(orders, ["POST /v1/apps/web/stop", "POST /v1/apps/db/stop"], "both end at once")
     }
 
     @Test func `what leaves nothing behind is stopped when it is gone`() async {
@@ -42,10 +43,10 @@ struct AppLifeTests {
     @Test func `start follows a rollout where there is one, and waits for the replicas where there is none`() async {
         let rolled = DeployTests.daemon(Sample.rollout(.running), Sample.rollout(.rolledBack), isNew: false)
             .on("POST /v1/apps/web/start", .ok(Sample.app(), status: 202, operation: "op1"))
-        #expect(await hivemind("start", "web", daemon: rolled).status == 8)
+        await expectEqual(hivemind("start", "web", daemon: rolled).status, 8)
         let plain = FakeDaemon().on("POST /v1/apps/web/start", .ok(Sample.app(ready: 0), status: 202))
             .on("GET /v1/apps/web", .ok(Sample.app(status: .degraded, ready: 1)), .ok(Sample.app()))
-        #expect(await hivemind("start", "web", daemon: plain).status == 0)
+        await expectEqual(hivemind("start", "web", daemon: plain).status, 0)
         #expect(plain.log.filter { $0 == "GET /v1/apps/web" }.count >= 2)
     }
 
@@ -85,8 +86,8 @@ struct AppLifeTests {
         for (state, status) in [(RolloutView.State.succeeded, Int32(0)), (.rolledBack, 8), (.failed, 9)] {
             let daemon = DeployTests.daemon(Sample.rollout(state), isNew: false)
                 .on("POST /v1/apps/web/rollback", .ok(Sample.app(), status: 202, operation: "op1"))
-            #expect(await hivemind("rollback", "web", "--to", "3", daemon: daemon).status == status)
-            #expect(daemon.requests.first?.body == .bytes(Array(#"{"to":3}"#.utf8)))
+            await expectEqual(hivemind("rollback", "web", "--to", "3", daemon: daemon).status, status)
+            expectEqual(daemon.requests.first?.body, .bytes(Array(#"{"to":3}"#.utf8)))
         }
     }
 
@@ -108,13 +109,14 @@ struct AppLifeTests {
     @Test func `history says what changed in each release, who asked for it, how it went and why`() async {
         let daemon = FakeDaemon().on("GET /v1/apps/web/releases", .ok(Self.releases))
         let result = await hivemind("app", "history", "web", daemon: daemon)
-        #expect(
-            result.out == """
-                RELEASE  AGE  IMAGE  RESULT       BY  CHANGES
-                2        5h   web:2  rolled_back  ci  image web:1 -> web:2; env TOKEN; failed: it keeps ending
-                1        5h   web:1  succeeded    -   first release
+        expectEqual(
+            result.out,
+            """
+            RELEASE  AGE  IMAGE  RESULT       BY  CHANGES
+            2        5h   web:2  rolled_back  ci  image web:1 -> web:2; env TOKEN; failed: it keeps ending
+            1        5h   web:1  succeeded    -   first release
 
-                """)
+            """)
     }
 
     @Test func `a release that somebody took back did not fail`() async {
@@ -145,8 +147,8 @@ struct AppLifeTests {
         }
         let shown = await hivemind("app", "diff", "web", "--release", "1", "--to", "2", "--show-env", daemon: daemon)
         #expect(shown.out.contains("secret1") && shown.out.contains("secret2") && shown.out.contains("web:2"))
-        #expect(await hivemind("app", "diff", "web", "--to", "7", daemon: daemon).status == 6)
-        #expect(await hivemind("app", "diff", "web", "--to", "1", daemon: daemon).status == 6)
+        await expectEqual(hivemind("app", "diff", "web", "--to", "7", daemon: daemon).status, 6)
+        await expectEqual(hivemind("app", "diff", "web", "--to", "1", daemon: daemon).status, 6)
     }
 
     @Test func `a verb for several apps does what it can, and says which one is not there`() async {
@@ -172,13 +174,13 @@ struct AppLifeTests {
         let images = FakeDaemon().on("GET /v1/apps/nginx%3A1.27", .problem(Problem(.invalidName, "no")))
             .on("GET /v1/images", .ok(Sample.list(image)))
         #expect(await hivemind("inspect", "nginx:1.27", "-o", "name", daemon: images).out.contains("library/nginx"))
-        #expect(await hivemind("inspect", "absent", daemon: images).status == 6)
+        await expectEqual(hivemind("inspect", "absent", daemon: images).status, 6)
         // The id of some task begins with the name of a node.
         let chance = FakeDaemon().on("GET /v1/tasks/db", .ok(Sample.task("dbaaaaaaaaaa")))
             .on("GET /v1/nodes/db", .ok(Sample.node))
         #expect(await hivemind("inspect", "db", daemon: chance).out.contains("subnet:"))
         let away = FakeDaemon().fail("GET /v1/apps/web", CLIError(.connection, "away"))
-        #expect(await hivemind("inspect", "web", daemon: away).status == 3, "no other kind is guessed")
+        await expectEqual(hivemind("inspect", "web", daemon: away).status, 3, "no other kind is guessed")
     }
 
     private func task(_ id: String, _ state: String, exitCode: Int? = nil, restarts: Int = 0) -> TaskView {
@@ -202,11 +204,11 @@ struct AppLifeTests {
         let tasks = Sample.list(task("t1", "running"), task("t2", "stopped"), task("t3", "running"))
         let daemon = FakeDaemon().on("GET /v1/tasks?app=web", .ok(tasks)).on("POST /v1/tasks/t1/kill", .empty)
             .on("POST /v1/tasks/t3/kill", .empty)
-        #expect(await hivemind("kill", "-s", "hup", "web", daemon: daemon).status == 0)
+        await expectEqual(hivemind("kill", "-s", "hup", "web", daemon: daemon).status, 0)
         let sent = daemon.requests.filter { $0.method == "POST" }
-        #expect(sent.map(\.path) == ["/v1/tasks/t1/kill", "/v1/tasks/t3/kill"])
+        expectEqual(sent.map(\.path), ["/v1/tasks/t1/kill", "/v1/tasks/t3/kill"])
         #expect(sent.allSatisfy { $0.body == .bytes(Array(#"{"signal":"SIGHUP"}"#.utf8)) })
-        #expect(await hivemind("kill", "-s", "LOUD", "web", daemon: daemon).status == 2)
+        await expectEqual(hivemind("kill", "-s", "LOUD", "web", daemon: daemon).status, 2)
     }
 
     @Test func `a short form has the flags of its verb, and names itself in its examples`() throws {
@@ -215,7 +217,7 @@ struct AppLifeTests {
         func options(_ text: String) -> [String] {
             text.split(separator: "\n").map(String.init).filter { $0.hasPrefix("  -") }
         }
-        #expect(options(short) == options(long))
+        expectEqual(options(short), options(long))
         #expect(short.contains("hivemind deploy web --image nginx:1.27"))
         #expect(short.contains("USAGE: hivemind deploy"))
     }

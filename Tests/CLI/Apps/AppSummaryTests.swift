@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Console
+import Expectations
 import Model
 import Testing
 
@@ -46,11 +47,11 @@ struct AppSummaryTests {
             ]
             return PublishedText.lines(of: app).first
         }
-        #expect(line(5432) == "0.0.0.0:9000 -> 5432/tcp")
-        #expect(line(5432, at: "127.0.0.1") == "127.0.0.1:9000 -> 5432/tcp")
-        #expect(line(80) == "0.0.0.0:9000 -> 80/tcp (http://127.0.0.1:9000 on any node)")
-        #expect(line(443, at: "::1") == "https://[::1]:9000 -> 443/tcp")
-        #expect(line(7000, at: "10.0.0.1", health: .http(path: "/", port: nil)) == "http://10.0.0.1:9000 -> 7000/tcp")
-        #expect(line(5432, health: .http(path: "/", port: 8008)) == "0.0.0.0:9000 -> 5432/tcp")
+        expectEqual(line(5432), "0.0.0.0:9000 -> 5432/tcp")
+        expectEqual(line(5432, at: "127.0.0.1"), "127.0.0.1:9000 -> 5432/tcp")
+        expectEqual(line(80), "0.0.0.0:9000 -> 80/tcp (http://127.0.0.1:9000 on any node)")
+        expectEqual(line(443, at: "::1"), "https://[::1]:9000 -> 443/tcp")
+        expectEqual(line(7000, at: "10.0.0.1", health: .http(path: "/", port: nil)), "http://10.0.0.1:9000 -> 7000/tcp")
+        expectEqual(line(5432, health: .http(path: "/", port: 8008)), "0.0.0.0:9000 -> 5432/tcp")
     }
 }

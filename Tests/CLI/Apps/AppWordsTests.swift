@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -53,8 +54,8 @@ struct AppWordsTests {
     func `tasks mean their apps, each once, and services where the app has others`(
         words: String, parts: [String]
     ) throws {
-        #expect(try found(words) == parts)
-        #expect(try found(words, .start) == parts)
+        try expectEqual(found(words), parts)
+        try expectEqual(found(words, .start), parts)
     }
 
     @Test func `one of several replicas is not stopped for all, and the command that does it is named`() throws {
@@ -65,23 +66,24 @@ struct AppWordsTests {
             } catch { return error as? CLIError }
         }
         let stop = try #require(refusal("web.2", .stop))
-        #expect(stop.exit == .conflict && stop.message.contains("`web.2` is one of 3 replicas"))
-        #expect(stop.hint?.contains("`hivemind app scale web 2`") == true)
-        #expect(refusal("webaaaaaaaaa", .restart)?.hint?.contains("`hivemind kill -s TERM web.1`") == true)
-        #expect(refusal("frntaaaaaaaa", .stop)?.hint?.contains("`hivemind stop shop/front`") == true)
-        #expect(refusal("dbaaaaaaaaaa", .rm)?.hint?.contains("`hivemind rm shop` to delete the whole app") == true)
-        #expect(refusal("jbaaaaaaaaaa", .rm)?.message.contains("hivemind job delete import") == true)
-        #expect(refusal("weba webb webz", .stop)?.exit == .conflict, "what is no task is said after what is")
-        #expect(refusal("webo.7", .stop)?.exit == .notFound)
+        expectEqual(stop.exit, .conflict)
+        #expect(stop.message.contains("`web.2` is one of 3 replicas"))
+        expectEqual(stop.hint?.contains("`hivemind app scale web 2`"), true)
+        expectEqual(refusal("webaaaaaaaaa", .restart)?.hint?.contains("`hivemind kill -s TERM web.1`"), true)
+        expectEqual(refusal("frntaaaaaaaa", .stop)?.hint?.contains("`hivemind stop shop/front`"), true)
+        expectEqual(refusal("dbaaaaaaaaaa", .rm)?.hint?.contains("`hivemind rm shop` to delete the whole app"), true)
+        expectEqual(refusal("jbaaaaaaaaaa", .rm)?.message.contains("hivemind job delete import"), true)
+        expectEqual(refusal("weba webb webz", .stop)?.exit, .conflict, "what is no task is said after what is")
+        expectEqual(refusal("webo.7", .stop)?.exit, .notFound)
     }
 
     @Test func `a service of the Compose file here is meant where no app is called so`() throws {
         let services = ["db": "shop/db", "cache": "shop/cache"]
-        #expect(try found("db", services: services) == ["shop/db"])
+        try expectEqual(found("db", services: services), ["shop/db"])
         // As the id of another app's task begins.
-        #expect(try found("cach", services: ["cach": "shop/cach"]) == ["shop/cach"])
-        #expect(try found("cache", services: services) == ["cache"])
-        #expect(try found("db.1", services: services) == ["shop/db"])
+        try expectEqual(found("cach", services: ["cach": "shop/cach"]), ["shop/cach"])
+        try expectEqual(found("cache", services: services), ["cache"])
+        try expectEqual(found("db.1", services: services), ["shop/db"])
     }
 
     @Test func `what ps prints can be stopped, restarted and removed`() async {
@@ -108,8 +110,8 @@ struct AppWordsTests {
         let part = await hivemind("ps", "shop/db", "-q", daemon: daemon)
         #expect(part.status == 0 && part.out == "dbaaaaaaaaaa\n", "\(part)")
         let both = await hivemind("ps", "-q", "shop/db", "shop", daemon: daemon)
-        #expect(both.out.split(separator: "\n").count == 3, "\(both)")
-        #expect(await hivemind("ps", "shop/none", daemon: daemon).status == 6)
+        expectEqual(both.out.split(separator: "\n").count, 3, "\(both)")
+        await expectEqual(hivemind("ps", "shop/none", daemon: daemon).status, 6)
     }
     @Test(arguments: [
         ("name=sho", 3), ("name=web status=exited", 1), ("name=db name=cache", 2), ("ancestor=nginx id=cache", 1),
@@ -123,6 +125,6 @@ struct AppWordsTests {
         let filters = words.split(separator: " ").flatMap { ["-f", String($0)] }
         let result = await hivemind(["ps", "-q"] + filters, daemon: daemon)
         #expect(result.status == 0 && result.out.split(separator: "\n").count == count, "\(result)")
-        #expect(await hivemind("ps", "-f", "colour=red", daemon: daemon).status == 2)
+        await expectEqual(hivemind("ps", "-f", "colour=red", daemon: daemon).status, 2)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -14,12 +15,12 @@ struct AutoscaleTests {
         let daemon = FakeDaemon().on("GET /v1/apps/web/autoscale", .ok(ItemList<AutoscaleView>(items: [], index: 1)))
             .on("PUT /v1/apps/web/autoscale", .ok(view))
         let words = ["app", "autoscale", "web", "--max", "9", "--command", "count"]
-        #expect(await hivemind(words, daemon: daemon).status == 2, "how much is for one replica?")
+        await expectEqual(hivemind(words, daemon: daemon).status, 2, "how much is for one replica?")
         let result = await hivemind(words + ["--per-replica", "10"], daemon: daemon)
         #expect(result.status == 0 && result.err.contains("note: it failed"), "\(result)")
         let request = try #require(daemon.requests.first { $0.method == "PUT" })
         guard case .bytes(let bytes) = request.body else { throw CLIError(.general, "no body was sent") }
-        #expect(try JSON.decode(AutoscaleRequest.self, from: Data(bytes)) == rule)
+        try expectEqual(JSON.decode(AutoscaleRequest.self, from: Data(bytes)), rule)
     }
 
     @Test func `an idle time that cannot be is refused by the name of its flag`() async {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -18,11 +19,11 @@ import Testing
     @Test func `next times are those of the zone, also where its clocks change`() throws {
         let berlin: String = "CET-1CEST,M3.5.0,M10.5.0/3"
         let spring: String = try times("30 2 * * *", from: "2026-03-28T01:30:00Z", in: berlin)
-        #expect(spring == "2026-03-28 02:30, 2026-03-29 03:00, 2026-03-30 02:30")
+        expectEqual(spring, "2026-03-28 02:30, 2026-03-29 03:00, 2026-03-30 02:30")
         let autumn: String = try times("30 * * * *", from: "2026-10-25T00:30:00Z", in: berlin)
-        #expect(autumn == "2026-10-25 02:30, 2026-10-25 02:30, 2026-10-25 03:30")
+        expectEqual(autumn, "2026-10-25 02:30, 2026-10-25 02:30, 2026-10-25 03:30")
         let india: String = try times("@daily", from: "2026-12-30T18:30:00Z", in: "IST-5:30")
-        #expect(india == "2026-12-31 00:00, 2027-01-01 00:00, 2027-01-02 00:00")
+        expectEqual(india, "2026-12-31 00:00, 2027-01-01 00:00, 2027-01-02 00:00")
     }
 
     @Test(arguments: ["default", "other"])
@@ -40,9 +41,9 @@ import Testing
         let isPaused: Bool = namespace == cron.namespace
         for words in [["cron", "ls"], ["cron", "info", "nightly"]] {
             let result = await hivemind(words, daemon: daemon)
-            #expect(result.status == 0, "\(result)")
-            #expect(result.out.contains("paused") == isPaused, "\(result)")
-            #expect(result.err.contains("was revoked") == isPaused, "\(result)")
+            expectEqual(result.status, 0, "\(result)")
+            expectEqual(result.out.contains("paused"), isPaused, "\(result)")
+            expectEqual(result.err.contains("was revoked"), isPaused, "\(result)")
             if isPaused { #expect(!result.out.contains("03:00"), "\(result)") }
         }
     }

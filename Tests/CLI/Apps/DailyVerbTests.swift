@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -38,8 +39,8 @@ struct DailyVerbTests {
 
     @Test func `what runs is paused, and what is paused goes on`() {
         let all = [task("running"), task("paused"), task("pausing"), task("restarting", pid: nil)]
-        #expect(TaskPause.meant(all, isPausing: true).map(\.state) == ["running", "paused", "pausing"])
-        #expect(TaskPause.meant(all, isPausing: false).map(\.state) == ["paused", "pausing"])
+        expectEqual(TaskPause.meant(all, isPausing: true).map(\.state), ["running", "paused", "pausing"])
+        expectEqual(TaskPause.meant(all, isPausing: false).map(\.state), ["paused", "pausing"])
     }
 
     @Test func `pause waits until the container is frozen, and says whose it is`() async {
@@ -57,10 +58,10 @@ struct DailyVerbTests {
         func parts(_ names: [String], _ service: String? = nil) throws -> [ServiceLife.Part]? {
             try ServiceChoice.parse(service.map { ["--service", $0] } ?? []).parts(names)
         }
-        #expect(try parts(["web", "db"]) == nil)
+        try expectEqual(parts(["web", "db"]), nil)
         let db = ServiceLife.Part(app: "shop", service: "db")
-        #expect(try parts(["shop/db"]) == [db])
-        #expect(try parts(["shop", "shop/db"], "db") == [db])
+        try expectEqual(parts(["shop/db"]), [db])
+        try expectEqual(parts(["shop", "shop/db"], "db"), [db])
         for names in [["shop/"], ["/db"], ["a/b/c"]] {
             #expect(throws: CLIError.self) { try parts(names) }
         }
@@ -94,7 +95,7 @@ struct DailyVerbTests {
         let result = await hivemind("rm", "-fv", "web", daemon: daemon)
         #expect(result.status == 0 && result.err.contains("data is kept in volumes mine, web-files"), "\(result)")
         #expect(result.err.contains("`web-files` is kept, because it is not known to have been created for the image"))
-        #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-data"])
+        expectEqual(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") }, ["DELETE /v1/volumes/web-data"])
     }
 
     @Test func `several volumes and images go at once, and what stays says why`() async {
@@ -103,7 +104,7 @@ struct DailyVerbTests {
             .on("DELETE /v1/volumes/c", .empty).on("DELETE /v1/images?", .empty)
         let result = await hivemind("volume", "rm", "-f", "a", "b", "c", daemon: daemon)
         #expect(result.status == 7 && result.err.contains("`b` is used by"), "\(result)")
-        #expect(result.out == "volume `a` deleted\nvolume `c` deleted\n")
+        expectEqual(result.out, "volume `a` deleted\nvolume `c` deleted\n")
         let images = await hivemind("rmi", "x:1", "y:2", daemon: daemon)
         #expect(images.status == 0 && images.out.split(separator: "\n").count == 2, "\(images)")
     }
@@ -136,7 +137,7 @@ struct DailyVerbTests {
         let result = await hivemind("volume", "rename", "data", "notes", daemon: daemon)
         #expect(result.status == 0 && result.out == "volume `data` renamed to `notes`\n", "\(result)")
         #expect(result.err.contains("`data` with `notes` in the files that you use to deploy `web`"), "\(result)")
-        #expect(await hivemind("volume", "rename", "data").status == 2)
+        await expectEqual(hivemind("volume", "rename", "data").status, 2)
     }
 
     @Test func `status says that it is asked from inside a container, and as what`() async {
@@ -154,9 +155,9 @@ struct DailyVerbTests {
         defer { folder.remove() }
         let file = try folder.write("hmt_one\n", to: "token")
         let identity = try #require(IdentityFile { $0 == "HIVEMIND_TOKEN_FILE" ? file : nil })
-        #expect(identity.token == "hmt_one")
+        expectEqual(identity.token, "hmt_one")
         try folder.write("hmt_two", to: "token")
-        #expect(identity.token == "hmt_two")
+        expectEqual(identity.token, "hmt_two")
         let server = try UnixServer(path: folder.file("d.sock"), answer: "HTTP/1.1 204 No Content\r\n\r\n")
         _ = try await SocketTransport(socket: server.path, identity: identity).send(
             APIRequest(method: "GET", path: "/v1/apps"))
@@ -171,12 +172,12 @@ struct DailyVerbTests {
         let daemon = FakeDaemon().on(
             "GET /v1/images/archive?name=web%3A1%2Cdb", APIReply(status: 200, body: Array("a tar stream".utf8)))
         let file = directory.path + "/web.tar"
-        #expect(await hivemind("image", "save", "web:1", "db", "-o", file, daemon: daemon).status == 0)
-        #expect(try String(contentsOf: URL(filePath: file), encoding: .utf8) == "a tar stream")
+        await expectEqual(hivemind("image", "save", "web:1", "db", "-o", file, daemon: daemon).status, 0)
+        try expectEqual(String(contentsOf: URL(filePath: file), encoding: .utf8), "a tar stream")
         let again = await hivemind("image", "save", "web:1", "db", "-o", file, daemon: daemon)
         #expect(again.status == 7 && again.err.contains("--force"), "\(again)")
         let absent = directory.path + "/absent.tar"
-        #expect(await hivemind("image", "save", "none", "-o", absent, daemon: daemon).status == 6)
+        await expectEqual(hivemind("image", "save", "none", "-o", absent, daemon: daemon).status, 6)
         #expect(!FileManager.default.fileExists(atPath: absent))
     }
 
@@ -203,7 +204,7 @@ struct DailyVerbTests {
         let daemon = FakeDaemon().on(
             "POST /v1/notify/team/test", .ok(NotifyTestView(name: "team", host: "h", status: 204, milliseconds: 12)))
         let result = await hivemind("notify", "test", "team", daemon: daemon)
-        #expect(result.out == "`team` at h accepted the test message: status 204 after 12 ms\n", "\(result)")
+        expectEqual(result.out, "`team` at h accepted the test message: status 204 after 12 ms\n", "\(result)")
     }
 
     @Test func `mail is told of alerts by a server whose password is no argument`() async throws {
@@ -221,11 +222,13 @@ struct DailyVerbTests {
             return try JSON.decode(NotifyRequest.self, from: Data(bytes)).mail
         }
         let typed = try await sent(.init(isTTY: true, secret: "open sesame"))
-        #expect(typed?.password?.text == "open sesame" && typed?.encryption == .tls && typed?.port == 465)
-        #expect(try await sent(.init(input: "open sesame\n")) == typed)
-        #expect(try await sent(.init(files: ["/key": "open sesame\n"]), ["--password-file", "/key"]) == typed)
+        expectEqual(typed?.password?.text, "open sesame")
+        expectEqual(typed?.encryption, .tls)
+        expectEqual(typed?.port, 465)
+        try await expectEqual(sent(.init(input: "open sesame\n")), typed)
+        try await expectEqual(sent(.init(files: ["/key": "open sesame\n"]), ["--password-file", "/key"]), typed)
         for wrong in [Array(words.dropLast(4)), ["notify", "add", "slack", "https://a", "--to", "a@example.com"]] {
-            #expect(await hivemind(wrong).status == 2, "\(wrong)")
+            await expectEqual(hivemind(wrong).status, 2, "\(wrong)")
         }
     }
 
@@ -236,15 +239,16 @@ struct DailyVerbTests {
                 events: [.jobs])
             let daemon = FakeDaemon().on("PUT /v1/notify/webhook", .ok(view))
             let result = await hivemind(["notify", "add", "webhook", "https://ci.example"] + words, daemon: daemon)
-            #expect(result.out == "notification target `webhook` at ci.example added for jobs\n", "\(result)")
+            expectEqual(result.out, "notification target `webhook` at ci.example added for jobs\n", "\(result)")
             guard case .bytes(let bytes)? = daemon.requests.first?.body else { return nil }
             return try JSON.decode(NotifyRequest.self, from: Data(bytes)).events
         }
-        #expect(try await sent([]) == nil)
-        #expect(try await sent(["--events", "jobs"]) == [.jobs])
-        #expect(try await sent(["--events", "alerts,jobs"]) == [.alerts, .jobs])
+        try await expectEqual(sent([]), nil)
+        try await expectEqual(sent(["--events", "jobs"]), [.jobs])
+        try await expectEqual(sent(["--events", "alerts,jobs"]), [.alerts, .jobs])
         for wrong in ["job", "", "alerts,all"] {
-            #expect(await hivemind("notify", "add", "webhook", "https://a", "--events", wrong).status == 2, "\(wrong)")
+            await expectEqual(
+                hivemind("notify", "add", "webhook", "https://a", "--events", wrong).status, 2, "\(wrong)")
         }
     }
 
@@ -255,12 +259,12 @@ struct DailyVerbTests {
         let list = await hivemind("alert", "rule", "ls", daemon: daemon)
         for word in ["node_down", "off", "a node is not responding"] { #expect(list.out.contains(word), "\(list)") }
         let off = await hivemind("alert", "rule", "disable", "node_down", daemon: daemon)
-        #expect(off.out == "alert rule `node_down` disabled\n", "\(off)")
+        expectEqual(off.out, "alert rule `node_down` disabled\n", "\(off)")
         guard case .bytes(let bytes)? = daemon.requests.last?.body else {
             Issue.record("nothing was sent")
             return
         }
-        #expect(try JSON.decode(AlertRuleRequest.self, from: Data(bytes)).enabled == false)
+        try expectEqual(JSON.decode(AlertRuleRequest.self, from: Data(bytes)).enabled, false)
     }
 
     @Test func `log targets are listed with how far each node is`() async throws {
@@ -287,11 +291,13 @@ struct DailyVerbTests {
         let added = await hivemind(
             "log-target", "add", "loki", "--to", "-", "--headers", "/token", "--app", "web", daemon: daemon,
             options: .init(files: ["/token": "Authorization: Bearer x\n\n"], input: "loki+https://logs.example.com\n"))
-        #expect(added.status == 0, "\(added)")
+        expectEqual(added.status, 0, "\(added)")
         guard case .bytes(let bytes)? = daemon.requests.last?.body else { throw CLIError(.general, "no body") }
         let request = try JSON.decode(LogTargetRequest.self, from: Data(bytes))
-        #expect(request.url.text == "loki+https://logs.example.com" && request.apps == ["web"])
-        #expect(request.headers?.map(\.text) == ["Authorization: Bearer x"] && request.namespaces == nil)
+        expectEqual(request.url.text, "loki+https://logs.example.com")
+        expectEqual(request.apps, ["web"])
+        expectEqual(request.headers?.map(\.text), ["Authorization: Bearer x"])
+        expectEqual(request.namespaces, nil)
         let tried = await hivemind("log-target", "test", "loki", daemon: daemon)
         #expect(tried.status == 1 && tried.out.contains("accepted") && tried.err.contains("1 of 2"), "\(tried)")
     }
@@ -306,7 +312,7 @@ struct DailyVerbTests {
             .init(labels: ["task": task], points: [[last - 10, 1], [last, 1]])
         }
         let view = MetricsRangeView(series: [series("old", until: 1_000), series("new", until: 2_000)], step: 10)
-        #expect(view.present.series.map { $0.labels["task"] } == ["new"])
-        #expect(MetricsRangeView(series: [series("old", until: 1_000)], step: 10).present.series.count == 1)
+        expectEqual(view.present.series.map { $0.labels["task"] }, ["new"])
+        expectEqual(MetricsRangeView(series: [series("old", until: 1_000)], step: 10).present.series.count, 1)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -46,7 +47,7 @@ struct DeployTests {
         let daemon = Self.daemon(Sample.rollout(.succeeded, updated: 3))
         let result = await hivemind(
             ["app", "deploy", "web"] + Self.everyFlag, daemon: daemon, options: Self.surroundings)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         let request = try #require(try daemon.written.first)
         var expected = ServiceSpec(
             name: "web", image: "nginx:1.27", replicas: 3, entrypoint: ["/bin/sh"], command: ["-c", "echo --image x"],
@@ -82,7 +83,7 @@ struct DeployTests {
             beforeRelease: ReleaseCommand(command: ["migrate", "the tables"], timeoutMilliseconds: 1_200_000),
             balance: .source)
         expected.reloadSignal = "hup"
-        #expect(request.services == [expected])
+        expectEqual(request.services, [expected])
     }
 
     @Test func `the pace of a release and its canary go to the daemon`() async throws {
@@ -92,12 +93,13 @@ struct DeployTests {
             "--update-delay",
             "1m", "--update-order", "stop-first", "--update-failure-action", "pause", "--update-monitor", "5s",
             "--update-max-failure-ratio", "0.25", daemon: daemon)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         let rules = UpdateRules(
             parallelism: 2, delayMilliseconds: 60_000, order: .stopFirst, failureAction: .pause,
             monitorMilliseconds: 5000, maxFailurePermille: 250)
-        #expect(
-            try daemon.written == [
+        try expectEqual(
+            daemon.written,
+            [
                 PutAppRequest(services: [ServiceSpec(name: "web", image: "nginx", update: rules)], canary: "10%")
             ])
     }
@@ -115,16 +117,16 @@ struct DeployTests {
         let daemon = Self.daemon(Sample.rollout(.succeeded, updated: 3)).on("GET /v1/routes", .ok(Sample.list(route)))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", "--canary", "1", daemon: daemon)
         let isSaid: Bool = result.err.contains("not by errors and latency")
-        #expect(result.status == 0, "\(result.err)")
-        #expect(isSaid == (namespace == "b"), "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
+        expectEqual(isSaid, (namespace == "b"), "\(result.err)")
     }
 
     @Test func `a domain is part of the one request`() async throws {
         let daemon = Self.daemon(Sample.rollout(.succeeded))
         let words = ["app", "deploy", "web", "--image", "nginx", "--domain"]
-        #expect(await hivemind(words + ["not a domain"], daemon: daemon).status == 2)
-        #expect(await hivemind(words + ["a.example.com"], daemon: daemon).status == 0)
-        #expect(try daemon.written.map(\.domains) == [["a.example.com"]])
+        await expectEqual(hivemind(words + ["not a domain"], daemon: daemon).status, 2)
+        await expectEqual(hivemind(words + ["a.example.com"], daemon: daemon).status, 0)
+        try expectEqual(daemon.written.map(\.domains), [["a.example.com"]])
     }
 
     @Test func `blue-green and the command before a release go to the daemon, and what is kept is said`() async throws {
@@ -138,11 +140,11 @@ struct DeployTests {
         let result = await hivemind(
             "app", "update", "web", "--update-mode", "blue-green", "--keep-old", "10m", "--before-release", "migrate",
             daemon: daemon)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         #expect(result.err.contains("hivemind app rollback web"), "\(result.err)")
         let service = try #require(try daemon.written.first?.services.first)
-        #expect(service.update == UpdateRules(mode: .blueGreen, keepOldMilliseconds: 600_000))
-        #expect(service.beforeRelease == ReleaseCommand(command: ["migrate"]))
+        expectEqual(service.update, UpdateRules(mode: .blueGreen, keepOldMilliseconds: 600_000))
+        expectEqual(service.beforeRelease, ReleaseCommand(command: ["migrate"]))
     }
 
     @Test(arguments: [
@@ -166,7 +168,7 @@ struct DeployTests {
             .on("GET /v1/apps/web", .problem(Problem(.notFound, "no app `web`")))
             .on("GET /v1/apps/web", .ok(Sample.app(rollout: rollout)))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", daemon: daemon)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         for words in ["on 1 of 3 replicas", "hivemind rollout promote web", "hivemind rollout abort web"] {
             #expect(result.err.contains(words), "\(result.err)")
         }
@@ -179,7 +181,7 @@ struct DeployTests {
             "--mount", "type=volume,src=data,dst=/data", "--shm-size", "1g", "--pids-limit", "50", "--restart",
             "unless-stopped", "--stop-timeout", "30", "--stop-signal", "37", "--security-opt", "no-new-privileges:true",
             "--expose", "80", "nginx:1.27", "--", "nginx", "-t", daemon: daemon)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         let expected = ServiceSpec(
             name: "web", image: "nginx:1.27", command: ["nginx", "-t"],
             mounts: [
@@ -189,7 +191,7 @@ struct DeployTests {
             ports: [PortSpec(hostPort: 8080, containerPort: 80, hostAddress: IPAddress("127.0.0.1"))],
             resources: Resources(cpuMillis: 2000, memoryBytes: 512 << 20, pidsMax: 50), stopSignal: "37",
             stopTimeoutMilliseconds: 30_000, noNewPrivileges: true)
-        #expect(try daemon.written.first?.services == [expected])
+        try expectEqual(daemon.written.first?.services, [expected])
     }
 
     @Test(arguments: [
@@ -198,7 +200,7 @@ struct DeployTests {
     ])
     func `a flag of Docker without a place here gets told what to write`(flag: String, hint: String) async {
         let result = await hivemind("app", "deploy", "web", "--image", "x", flag)
-        #expect(result.status == 2)
+        expectEqual(result.status, 2)
         #expect(result.err.contains("hint: ") && result.err.contains(hint), "\(result.err)")
     }
 
@@ -213,8 +215,8 @@ struct DeployTests {
     @Test func `JSON of a deploy is the app as it is at the end`() async throws {
         let daemon = Self.daemon(Sample.rollout(.succeeded, updated: 3))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", "-o", "json", daemon: daemon)
-        #expect(result.status == 0)
-        #expect(try JSON.decode(AppView.self, from: Data(result.out.utf8)) == Sample.app())
+        expectEqual(result.status, 0)
+        try expectEqual(JSON.decode(AppView.self, from: Data(result.out.utf8)), Sample.app())
         #expect(!result.err.contains("next:"))
     }
 
@@ -228,7 +230,7 @@ struct DeployTests {
             Sample.rollout(.running), Sample.rollout(.rolledBack, reason: reason, failedTask: "kaaaaaaaaaaa"))
         daemon.on("GET /v1/apps/web/logs?task=kaaaaaaaaaaa&tail=20", .lines(log))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", daemon: daemon)
-        #expect(result.status == 8)
+        expectEqual(result.status, 8)
         try expectGolden(result.transcript, "deploy/rolled-back.txt")
     }
 
@@ -236,7 +238,7 @@ struct DeployTests {
         let reason = Reason(.commandNotFound, "`nope` is not in the image", hint: "mend the command after --")
         let daemon = Self.daemon(Sample.rollout(.failed, reason: reason, failedTask: "kaaaaaaaaaaa"))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", daemon: daemon)
-        #expect(result.status == 9)
+        expectEqual(result.status, 9)
         try expectGolden(result.transcript, "deploy/failed.txt")
     }
 
@@ -251,7 +253,8 @@ struct DeployTests {
         view.findings = [Finding("other", .cluster, "unrelated", fix: "no"), finding]
         let daemon = Self.daemon(rollout).on("GET /v1/why/app/web", .ok(view))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", daemon: daemon)
-        #expect(result.status == 9 && result.err.contains("cause: app web: the image has no `curl`\n  exit 127"))
+        expectEqual(result.status, 9)
+        #expect(result.err.contains("cause: app web: the image has no `curl`\n  exit 127"))
         #expect(result.err.hasSuffix("hint: use --health-http\n") && !result.err.contains("unrelated"), "\(result)")
     }
 
@@ -263,7 +266,7 @@ struct DeployTests {
             let daemon = FakeDaemon().on(Self.put, .problem(Problem(code, "image `x` is no good", hint: "mend it")))
             if isExisting { daemon.on("GET /v1/apps/web", .ok(Sample.app())) }
             let result = await hivemind("app", "deploy", "web", "--image", "x", daemon: daemon)
-            #expect(result.status == status)
+            expectEqual(result.status, status)
             #expect(result.err.contains("image `x` is no good\nhint: mend it"))
         }
     }
@@ -271,7 +274,7 @@ struct DeployTests {
     @Test func `a port conflict ends with 7 whether or not the app existed`() async {
         let daemon = FakeDaemon().on(Self.put, .problem(Problem(.portConflict, "port 8080 belongs to `api`")))
         let result = await hivemind("app", "deploy", "web", "--image", "x", daemon: daemon)
-        #expect(result.status == 7)
+        expectEqual(result.status, 7)
     }
 
     @Test func `the time is over: exit 10, the rollout goes on`() async throws {
@@ -284,7 +287,7 @@ struct DeployTests {
         let daemon = Self.daemon(Sample.rollout(.running))
         let result = await hivemind(
             "app", "deploy", "web", "--image", "x", daemon: daemon, options: .init(isInterrupted: true))
-        #expect(result.status == 130)
+        expectEqual(result.status, 130)
         #expect(result.err.contains("continues"))
         #expect(!daemon.log.contains { $0.hasPrefix("DELETE") })
     }
@@ -293,13 +296,13 @@ struct DeployTests {
         let daemon = Self.daemon(Sample.rollout(.running))
         let result = await hivemind("app", "deploy", "web", "--image", "x", "--no-wait", daemon: daemon)
         try expectGolden(result.transcript, "deploy/no-wait.txt")
-        #expect(daemon.log == ["GET /v1/apps/web", Self.put, "GET /v1/operations/op1"])
+        expectEqual(daemon.log, ["GET /v1/apps/web", Self.put, "GET /v1/operations/op1"])
     }
 
     @Test func `nothing to change is said and waits for nothing`() async {
         let daemon = FakeDaemon().on(Self.put, .ok(Sample.app())).on("GET /v1/apps/web", .ok(Sample.app()))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx:1.27", daemon: daemon)
-        #expect(result.status == 0)
+        expectEqual(result.status, 0)
         #expect(result.err.contains("nothing to change"))
     }
 
@@ -318,7 +321,7 @@ struct DeployTests {
 
     @Test func `a newer deploy that took over ends with 7`() async {
         let daemon = Self.daemon(Sample.rollout(.superseded))
-        #expect(await hivemind("app", "deploy", "web", "--image", "x", daemon: daemon).status == 7)
+        await expectEqual(hivemind("app", "deploy", "web", "--image", "x", daemon: daemon).status, 7)
     }
 
     @Test func `a daemon that restarts meanwhile is waited for, one that stays away is an error`() async {
@@ -328,10 +331,10 @@ struct DeployTests {
             .on("GET /v1/apps/web", .ok(Sample.app()))
         back.fail("GET /v1/operations/op1", away).fail("GET /v1/operations/op1", away)
             .on("GET /v1/operations/op1", .ok(Sample.operation(Sample.rollout(.succeeded))))
-        #expect(await hivemind("app", "deploy", "web", "--image", "x", daemon: back).status == 0)
+        await expectEqual(hivemind("app", "deploy", "web", "--image", "x", daemon: back).status, 0)
         let gone = FakeDaemon().on(Self.put, .ok(Sample.app(), status: 202, operation: "op1"))
             .fail("GET /v1/operations/op1", away)
-        #expect(await hivemind("app", "deploy", "web", "--image", "x", daemon: gone).status == 3)
+        await expectEqual(hivemind("app", "deploy", "web", "--image", "x", daemon: gone).status, 3)
     }
 
     @Test func `a daemon that is upgraded meanwhile may take half a minute, and that is said once`() async {
@@ -361,8 +364,9 @@ struct DeployTests {
     @Test func `of several services each image is shown once`() {
         let specs = ["db:1", "web:2", "web:2"].enumerated().map { ServiceSpec(name: "s\($0)", image: $1) }
         let text = AppText.summary(Sample.app(of: specs[0], specs[1], specs[2])).rendered(.plain)
-        #expect(
-            text.split(separator: "\n").filter { $0.hasPrefix("image:") }.map { $0.split(separator: " ")[1] } == [
+        expectEqual(
+            text.split(separator: "\n").filter { $0.hasPrefix("image:") }.map { $0.split(separator: " ")[1] },
+            [
                 "db:1", "web:2",
             ])
     }
@@ -374,7 +378,7 @@ struct DeployTests {
             .on(Self.tasksPath, behind, .ok(Sample.list(Sample.task("kaaaaaaaaaaa"))))
             .on("GET /v1/apps/web", .ok(Sample.app()))
             .on("GET /v1/operations/op1", behind, .ok(Sample.operation(Sample.rollout(.succeeded))))
-        #expect(await hivemind("app", "deploy", "web", "--image", "x", daemon: daemon).status == 0)
+        await expectEqual(hivemind("app", "deploy", "web", "--image", "x", daemon: daemon).status, 0)
     }
 
     @Test func `a deploy that waits for an image says on a terminal how much of it is there`() async {

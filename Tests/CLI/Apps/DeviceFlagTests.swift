@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Compose
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -25,7 +26,7 @@ import Testing
             ("driver=amd,count=all", DeviceReservation(kind: "amd.com/gpu")),
         ] as [(String, DeviceReservation)])
     func `GPUs are asked for as Docker has it`(text: String, expected: DeviceReservation) throws {
-        #expect(try DeviceParser.reservation(text, flag: "--gpus") == expected)
+        try expectEqual(DeviceParser.reservation(text, flag: "--gpus"), expected)
     }
 
     @Test(arguments: [
@@ -54,8 +55,8 @@ import Testing
         ] {
             let daemon = UpdateTests.daemon(Sample.app(of: spec))
             let result = await hivemind(["app", "update", "web"] + flags, daemon: daemon)
-            #expect(result.status == 0, "\(result)")
-            #expect(try daemon.written.first?.services.first?.resources.reservedDevices == expected)
+            expectEqual(result.status, 0, "\(result)")
+            try expectEqual(daemon.written.first?.services.first?.resources.reservedDevices, expected)
         }
     }
 
@@ -96,7 +97,8 @@ import Testing
     {
         let plan = try plan(service)
         let spec = try #require(plan.services.first)
-        #expect(spec.resources.reservedDevices == expected && spec.options?.devices == nil)
+        expectEqual(spec.resources.reservedDevices, expected)
+        expectEqual(spec.options?.devices, nil)
         #expect(plan.refused.isEmpty && plan.findings.contains { $0.message == KeyTable.devices }, "\(plan.findings)")
         _ = try Validation.app(AppSpec(key: ObjectKey(name: plan.app), services: plan.services))
     }
@@ -106,14 +108,14 @@ import Testing
         "{driver: nvidia, count: 1, capabilities: [gpu]}, {driver: nvidia, device_ids: ['0'], capabilities: [gpu]}",
     ])
     func `devices that nobody knows are refused by their key`(device: String) throws {
-        #expect(try plan(Self.deploy(device)).refused.map(\.key) == ["deploy.resources.reservations.devices"])
+        try expectEqual(plan(Self.deploy(device)).refused.map(\.key), ["deploy.resources.reservations.devices"])
     }
 
     @Test func `GPUs of a manifest are reserved`() throws {
         let plan = try KubernetesSample.app("resources: {limits: {nvidia.com/gpu: 2}, requests: {nvidia.com/gpu: 2}}")
         #expect(plan.refused.isEmpty, "\(plan.refused)")
         let reserved = plan.apps.first?.services.first?.resources.reservedDevices
-        #expect(reserved == [DeviceReservation(kind: Self.gpu, count: 2)])
+        expectEqual(reserved, [DeviceReservation(kind: Self.gpu, count: 2)])
     }
 
     // MARK: - Nodes

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import ArgumentParser
+import Expectations
 import Model
 import Testing
 
@@ -72,7 +73,7 @@ struct DryRunTests {
         let daemon = FakeDaemon().on("DELETE /v1/apps/web?dry_run=true", Self.would("deleted", "app", "web"))
         let result = await hivemind("rm", "web", "--dry-run", daemon: daemon)
         #expect(result.status == 0 && result.out == "would delete app `web`\n", "\(result)")
-        #expect(daemon.log.filter { !$0.hasPrefix("GET") } == ["DELETE /v1/apps/web?dry_run=true"])
+        expectEqual(daemon.log.filter { !$0.hasPrefix("GET") }, ["DELETE /v1/apps/web?dry_run=true"])
     }
 
     @Test func `a verb without it says so and sends nothing`() async {

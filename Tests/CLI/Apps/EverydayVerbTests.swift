@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FeatureAPI
 import Model
 import Testing
@@ -41,7 +42,7 @@ struct EverydayVerbTests {
         let daemon = FakeDaemon()
         let none = await hivemind("push", "app:1", daemon: daemon, options: .init(environment: ["PATH": "/nowhere"]))
         #expect(none.status == 1 && none.err.contains("has no registry host") && daemon.log.isEmpty, "\(none)")
-        #expect(await hivemind("push", "app:1", "r:5000/app:1", "--from", "docker").status == 2)
+        await expectEqual(hivemind("push", "app:1", "r:5000/app:1", "--from", "docker").status, 2)
     }
 
     @Test func `a drain names every volume that stays, and a node that takes them`() {
@@ -62,7 +63,7 @@ struct EverydayVerbTests {
         let found = StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed + [node("gamma", nil)])
         #expect(found.hint.hasSuffix("move data --to gamma\nhivemind volume move logs --to gamma"), "\(found.hint)")
         #expect(found.question != nil)
-        #expect(StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed).question == nil)
+        expectEqual(StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed).question, nil)
     }
 
     @Test func `a task that writes a path of its node does not move with its volumes`() {
@@ -86,8 +87,8 @@ struct EverydayVerbTests {
         let leaving = item("web", Reason(.nodeDrained, "is stopping"))
         let both = DrainRest([bound, once])
         #expect(both.canMoveVolumes && !both.isAllKept)
-        #expect(both.notes.first == "task t of app shop stays; hivemind volume move data --to NODE")
-        #expect(DrainRest([once]).notes == ["task t of app shop runs once; hivemind app restart shop"])
+        expectEqual(both.notes.first, "task t of app shop stays; hivemind volume move data --to NODE")
+        expectEqual(DrainRest([once]).notes, ["task t of app shop runs once; hivemind app restart shop"])
         #expect(!DrainRest([once]).canMoveVolumes && !DrainRest([bound, job]).canMoveVolumes)
         #expect(!DrainRest([bound, once, leaving]).canMoveVolumes && DrainRest([once, leaving]).notes.isEmpty)
         #expect(DrainRest([bound]).isAllKept && !DrainRest([]).isAllKept)
@@ -124,8 +125,8 @@ struct EverydayVerbTests {
     }
 
     @Test func `prune needs no noun, and the logs of an app have the filters of all logs`() async {
-        #expect(DockerVerbs.translated(["prune", "--volumes"]) == ["system", "prune", "--volumes"])
-        #expect(DockerVerbs.translated(["compose", "prune"]) == nil)
+        expectEqual(DockerVerbs.translated(["prune", "--volumes"]), ["system", "prune", "--volumes"])
+        expectEqual(DockerVerbs.translated(["compose", "prune"]), nil)
         let result = await hivemind("app", "logs", "web", "-f", "--previous")
         #expect(result.status == 2 && result.err.contains("cannot be combined with --previous"), "\(result)")
     }
@@ -137,7 +138,7 @@ struct EverydayVerbTests {
             buildctl build --frontend dockerfile.v0 --local context=src --local dockerfile=ci/ --opt filename=File \
             --opt build-arg:A=1 --opt build-arg:B=2 --output type=docker,name=a:1,dest=/t/a.tar
             """
-        #expect(words.joined(separator: " ") == expected)
+        expectEqual(words.joined(separator: " "), expected)
     }
 
     @Test(arguments: ["models describe a", "models history a", "weights info a", "weights usage"])
@@ -157,8 +158,8 @@ struct EverydayVerbTests {
             .on("GET /v1/tasks", .ok(Sample.list(replica, part)))
         await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {
             let all = await completeTargets(words: ["hivemind", "exec", ""], index: 2, prefix: "")
-            #expect(all == ["shop", "shop/db", "shop/db.1", "web", "web.2"])
-            #expect(await completeTargets(words: ["hivemind", "exec", "k"], index: 2, prefix: "k") == ["k3x"])
+            expectEqual(all, ["shop", "shop/db", "shop/db.1", "web", "web.2"])
+            await expectEqual(completeTargets(words: ["hivemind", "exec", "k"], index: 2, prefix: "k"), ["k3x"])
         }
     }
 
@@ -178,9 +179,9 @@ struct EverydayVerbTests {
     @Test func `the shell is told what can be asked why`() async {
         let daemon = FakeDaemon().on("GET /v1/nodes", .ok(Sample.list(Sample.node)))
         await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {
-            #expect(await completeWhy(words: ["hivemind", "why", ""], index: 2, prefix: "") == WhyCommand.kinds)
-            #expect(await completeWhy(words: ["hivemind", "why", "node", ""], index: 3, prefix: "") == ["alpha"])
-            #expect(await completeNodeNames(words: ["hivemind"], index: 1, prefix: "") == ["alpha"])
+            await expectEqual(completeWhy(words: ["hivemind", "why", ""], index: 2, prefix: ""), WhyCommand.kinds)
+            await expectEqual(completeWhy(words: ["hivemind", "why", "node", ""], index: 3, prefix: ""), ["alpha"])
+            await expectEqual(completeNodeNames(words: ["hivemind"], index: 1, prefix: ""), ["alpha"])
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Synchronization
@@ -40,7 +41,7 @@ import Testing
         #expect(result.err.contains("the daemon is unreachable"))
         // Once it is back, it is asked for what is current.
         let last = daemon.requests.map(\.path).last { $0.hasPrefix("/v1/jobs/") }
-        #expect(last == "/v1/jobs/work-5")
+        expectEqual(last, "/v1/jobs/work-5")
     }
 
     @Test func `whoever follows a job is told when it has ended`() async throws {
@@ -66,8 +67,8 @@ import Testing
             }
             bell.listen(to: job, Client(transport: daemon, namespace: nil))
             try await bell.pause(.seconds(60), terminal)
-            #expect(hasSlept.withLock { $0 } == (state == .running))
-            #expect(bell.ended?.exitCode == (state == .completed ? 0 : nil))
+            expectEqual(hasSlept.withLock { $0 }, (state == .running))
+            expectEqual(bell.ended?.exitCode, (state == .completed ? 0 : nil))
         }
     }
 
@@ -94,7 +95,7 @@ import Testing
 
     @Test func `schedules that do not mean what they seem to are doubted`() {
         let odd: [String] = ["*/90 * * * *", "0 */624 * * *", "0 18 1-7 * TUE"]
-        for text in odd { #expect(CronText.doubts(about: text).count == 1, "\(text)") }
+        for text in odd { expectEqual(CronText.doubts(about: text).count, 1, "\(text)") }
         let plain: [String] = ["@daily", "*/15 * * * *", "0 */24 * * *", "0 3 1 * *", "0 3 ? * mon"]
         for text in plain { #expect(CronText.doubts(about: text).isEmpty, "\(text)") }
     }
@@ -116,13 +117,13 @@ import Testing
         let daemon = FakeDaemon().fail("POST /v1/jobs", lost).fail("POST /v1/jobs", Self.absence)
             .on("POST /v1/jobs", Self.job(.completed)).on("GET /v1/apps/work-5/logs?", .lines([AppLogLine]()))
         let result = await hivemind("job", "run", "work", "--image", "work:1", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         let keys = daemon.requests.filter { $0.method == "POST" }.map { $0.headers["Idempotency-Key"] ?? "" }
         #expect(keys.count == 3 && Set(keys).count == 1 && keys[0].count == 24, "\(keys)")
 
         let none = FakeDaemon().fail("POST /v1/jobs", Self.absence)
         #expect(await hivemind("job", "run", "work", "--image", "work:1", daemon: none).status != 0)
-        #expect(none.requests.count { $0.method == "POST" } == 1)
+        expectEqual(none.requests.count { $0.method == "POST" }, 1)
     }
 
     @Test func `results are printed for scripts, which fail when one is missing or cut`() async {
@@ -164,16 +165,16 @@ import Testing
 
     @Test func `progress is a bar where per cent are known`() throws {
         var job = try JSON.decode(JobView.self, from: Data(Self.job(.running).body))
-        #expect(JobText.bar(job) == nil)
+        expectEqual(JobText.bar(job), nil)
         job.progressText = "loading"
-        #expect(JobText.bar(job) == "loading")
+        expectEqual(JobText.bar(job), "loading")
         job.progress = 42
-        #expect(JobText.bar(job) == "████████░░░░░░░░░░░░ 42 % loading")
+        expectEqual(JobText.bar(job), "████████░░░░░░░░░░░░ 42 % loading")
     }
 
     @Test func `a daemon that stays away ends it after a minute`() async throws {
         let result = await hivemind("job", "wait", "work-5", daemon: daemon())
-        #expect(result.status == Self.absence.exit.rawValue, "\(result)")
+        expectEqual(result.status, Self.absence.exit.rawValue, "\(result)")
         #expect(result.err.contains(Self.absence.message))
     }
 }

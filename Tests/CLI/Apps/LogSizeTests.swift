@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Model
 import Testing
 
@@ -7,10 +8,10 @@ import Testing
 
 @Suite struct LogSizeTests {
     @Test func `options of Docker become one size`() throws {
-        #expect(try DockerLogOptions.size([]) == nil)
-        #expect(try DockerLogOptions.size(["max-size=10m", "max-file=5"]) == Int64(50 << 20))
-        #expect(try DockerLogOptions.size(["max-size=1k"]) == LogSize.range.lowerBound)
-        #expect(try DockerLogOptions.size(["max-size=-1"]) == LogSize.range.upperBound)
+        try expectEqual(DockerLogOptions.size([]), nil)
+        try expectEqual(DockerLogOptions.size(["max-size=10m", "max-file=5"]), Int64(50 << 20))
+        try expectEqual(DockerLogOptions.size(["max-size=1k"]), LogSize.range.lowerBound)
+        try expectEqual(DockerLogOptions.size(["max-size=-1"]), LogSize.range.upperBound)
     }
 
     @Test(arguments: ["tag=a", "max-size", "max-size=much", "max-file=0"])
@@ -19,7 +20,8 @@ import Testing
     }
 
     @Test func `files together are never larger than the size`() {
-        #expect(LogSize(nil).files == 3 && LogSize(nil).fileBytes == LogSize.usualFileBytes)
+        expectEqual(LogSize(nil).files, 3)
+        expectEqual(LogSize(nil).fileBytes, LogSize.usualFileBytes)
         for bytes in [LogSize.range.lowerBound, 50 << 20, LogSize.range.upperBound] {
             let size = LogSize(bytes)
             #expect(size.files * size.fileBytes <= bytes && size.fileBytes >= 4096 && size.files <= 100)

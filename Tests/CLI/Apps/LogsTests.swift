@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -27,9 +28,9 @@ import Testing
     @Test func `lines of several tasks begin with their replica, in its colour`() async {
         let daemon = FakeDaemon().on("GET /v1/tasks?app=web", Self.two)
             .on("GET /v1/logs?target=web", .lines([Self.line("b", replica: 2), Self.line("a")]))
-        #expect(await hivemind("logs", "web", daemon: daemon).out == "web.2 | b\nweb.1 | a\n")
+        await expectEqual(hivemind("logs", "web", daemon: daemon).out, "web.2 | b\nweb.1 | a\n")
         let colored = await hivemind("logs", "web", daemon: daemon, options: .init(isTTY: true))
-        #expect(colored.out == "\u{1B}[33mweb.2 |\u{1B}[0m b\n\u{1B}[36mweb.1 |\u{1B}[0m a\n")
+        expectEqual(colored.out, "\u{1B}[33mweb.2 |\u{1B}[0m b\n\u{1B}[36mweb.1 |\u{1B}[0m a\n")
     }
 
     @Test func `names with a kind, as of kubectl, mean the app, unless there is one called like the kind`() async {
@@ -37,7 +38,7 @@ import Testing
             .on("GET /v1/logs?target=web", .lines([Self.line("a")]))
         for word in ["deployment/web", "deployment.apps/web", "deploy/web", "svc/web", "service/web", "pod/web"] {
             let result = await hivemind("logs", word, daemon: daemon)
-            #expect(result.out == "a\n", "\(word): \(result)")
+            expectEqual(result.out, "a\n", "\(word): \(result)")
         }
         var own = Self.task("k1", 1)
         own.app = "svc"
@@ -45,8 +46,8 @@ import Testing
         said.app = "svc"
         let service = FakeDaemon().on("GET /v1/apps/svc", .ok(Sample.app("svc")))
             .on("GET /v1/tasks?app=svc", .ok(Sample.list(own))).on("GET /v1/logs?", .lines([said]))
-        #expect(await hivemind("logs", "svc/web", daemon: service).out == "its own\n")
-        #expect(service.log.last?.contains("target=svc") == true, "\(service.log)")
+        await expectEqual(hivemind("logs", "svc/web", daemon: service).out, "its own\n")
+        expectEqual(service.log.last?.contains("target=svc"), true, "\(service.log)")
         let life = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app()))
             .on("POST /v1/apps/web/restart", .ok(Sample.app(), status: 202))
         let result = await hivemind("restart", "deployment/web", "--no-wait", daemon: life)
@@ -60,15 +61,15 @@ import Testing
         let daemon = FakeDaemon().on("GET /v1/tasks?app=web&all=true", Self.one).on(path, .lines([Self.line("a")]))
         let words = ["logs", "web.1", "--tail", "5", "--since", "10m", "--until", "1m", "--grep", "a|b", "--previous"]
         let shown = await hivemind(words + ["-o", "json"], daemon: daemon)
-        #expect(try JSON.decode(AppLogLine.self, from: Data(shown.out.utf8)) == Self.line("a"), "\(shown)")
+        try expectEqual(JSON.decode(AppLogLine.self, from: Data(shown.out.utf8)), Self.line("a"), "\(shown)")
     }
 
     @Test func `a task is found by its id, all apps by --all`() async {
         let daemon = FakeDaemon().on("GET /v1/tasks?app=k1", .ok(ItemList<TaskView>(items: [], index: 1)))
             .on("GET /v1/tasks/k1", .ok(Self.task("k1", 1))).on("GET /v1/tasks", Self.one)
             .on("GET /v1/logs?task=k1", .lines([Self.line("a")])).on("GET /v1/logs", .lines([Self.line("a")]))
-        #expect(await hivemind("logs", "k1", daemon: daemon).out == "a\n")
-        #expect(await hivemind("logs", "--all", daemon: daemon).out == "web.1 | a\n")
+        await expectEqual(hivemind("logs", "k1", daemon: daemon).out, "a\n")
+        await expectEqual(hivemind("logs", "--all", daemon: daemon).out, "web.1 | a\n")
     }
 
     @Test func `what there is to know about the lines is on standard error in every format`() async {
@@ -77,8 +78,8 @@ import Testing
             .on("GET /v1/logs?target=web", .lines([notice, Self.line("a")]))
         for format in ["table", "json"] {
             let shown = await hivemind("logs", "web", "-o", format, daemon: daemon)
-            #expect(shown.err == "note: lines before were cut off\n")
-            #expect(shown.out.split(separator: "\n").count == 1)
+            expectEqual(shown.err, "note: lines before were cut off\n")
+            expectEqual(shown.out.split(separator: "\n").count, 1)
         }
     }
 
@@ -87,16 +88,16 @@ import Testing
         let daemon = FakeDaemon().on("GET /v1/tasks?app=web", Self.one)
             .on("GET /v1/logs?target=web", .lines([line, Self.line("x\0\u{1B}[2J")]))
         // What captures the output makes text of it.
-        #expect(await hivemind("logs", "web", daemon: daemon).out == "x\0\u{1B}[2J\u{FFFD}\nx\0\u{1B}[2J\n")
+        await expectEqual(hivemind("logs", "web", daemon: daemon).out, "x\0\u{1B}[2J\u{FFFD}\nx\0\u{1B}[2J\n")
         let shown = await hivemind("logs", "web", daemon: daemon, options: .init(isTTY: true))
-        #expect(shown.out == "x??[2J\u{FFFD}\nx??[2J\n")
+        expectEqual(shown.out, "x??[2J\u{FFFD}\nx??[2J\n")
     }
 
     @Test func `colours of an app end with its line, and go where none are wanted`() {
         let text = "\u{1B}[1;31mred\u{1B}[K\ttext\r"
-        #expect(text.onTerminal(usesColor: true) == "\u{1B}[1;31mred?[K\ttext\u{1B}[0m")
-        #expect(text.onTerminal(usesColor: false) == "red?[K\ttext")
-        #expect("10%\r20% \u{85} é".onTerminal(usesColor: true) == "10% 20% ? é")
+        expectEqual(text.onTerminal(usesColor: true), "\u{1B}[1;31mred?[K\ttext\u{1B}[0m")
+        expectEqual(text.onTerminal(usesColor: false), "red?[K\ttext")
+        expectEqual("10%\r20% \u{85} é".onTerminal(usesColor: true), "10% 20% ? é")
     }
 
     @Test(arguments: [

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -33,7 +34,7 @@ struct MetricsTests {
         #expect(lines[1].hasSuffix("▇██") || lines[1].hasSuffix("███"), "\(result.out)")
         #expect(lines[2].contains("memory") && lines[2].contains("4 KiB"), "\(result.out)")
         #expect(result.err.contains("cannot get metrics from node `beta`: it is down"))
-        #expect(daemon.log.last?.contains("&target=web.2") == true, "\(daemon.log)")
+        expectEqual(daemon.log.last?.contains("&target=web.2"), true, "\(daemon.log)")
     }
 
     @Test func `without a target nodes are meant, and programs get the answer as it came`() async throws {
@@ -42,9 +43,9 @@ struct MetricsTests {
         let daemon = FakeDaemon().on("GET /v1/metrics/range?", .ok(view))
         let table = await hivemind("metrics", daemon: daemon)
         #expect(table.out.contains("node alpha  cpu") && table.out.contains("▁") || table.out.contains("█"), "\(table)")
-        #expect(daemon.log.last?.contains("name=hivemind_node_cpu_percent%2C") == true, "\(daemon.log)")
+        expectEqual(daemon.log.last?.contains("name=hivemind_node_cpu_percent%2C"), true, "\(daemon.log)")
         let json = await hivemind("metrics", "--since", "2h", "-o", "json", daemon: daemon)
-        #expect(try JSON.decode(MetricsRangeView.self, from: Data(json.out.utf8)) == view)
-        #expect(daemon.log.last?.contains("&from=2026-") == true, "\(daemon.log)")
+        try expectEqual(JSON.decode(MetricsRangeView.self, from: Data(json.out.utf8)), view)
+        expectEqual(daemon.log.last?.contains("&from=2026-"), true, "\(daemon.log)")
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -32,7 +33,7 @@ import Testing
     @Test func `a plan shows what changes, where, whence the image, and its id`() async throws {
         let daemon = FakeDaemon().on("POST /v1/apps/web/plan", .ok(Self.plan(Self.changed)))
         let result = await hivemind("app", "plan", "web", "--image", "web:2", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         for words in [
             "new on a x2, b; 1 unchanged", "web:2, already on the nodes, from the registry", "web:1",
             "plan \(Self.id)\n",
@@ -40,10 +41,10 @@ import Testing
             #expect(result.out.contains(words), "\(result.out)")
         }
         let name = await hivemind("app", "plan", "web", "--image", "web:2", "-o", "name", daemon: daemon)
-        #expect(name.out == "\(Self.id)\n")
+        expectEqual(name.out, "\(Self.id)\n")
         let dry = await hivemind("app", "deploy", "web", "--image", "web:2", "--dry-run", daemon: daemon)
-        #expect(dry.out == result.out)
-        #expect(Set(daemon.log) == ["POST /v1/apps/web/plan"])
+        expectEqual(dry.out, result.out)
+        expectEqual(Set(daemon.log), ["POST /v1/apps/web/plan"])
     }
 
     @Test func `a plan starts with its grave losses`() {
@@ -83,18 +84,19 @@ import Testing
                 "PUT /v1/apps/web?plan=\(Self.id)",
                 .ok(Sample.app(status: .deploying, ready: 0), status: 202, operation: "op1"))
         let result = await hivemind("app", "deploy", "web", "--image", "web:2", "--plan", Self.id, daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         #expect(daemon.log.contains("PUT /v1/apps/web?plan=\(Self.id)") && !daemon.log.contains("PUT /v1/apps/web"))
 
         let stale = DeployTests.daemon(Sample.rollout(.succeeded), isNew: true).on(
             "POST /v1/apps/web/plan?plan=old",
             .problem(Problem(.preconditionFailed, "the plan does not hold any more: the app was changed")))
         let refused = await hivemind("app", "deploy", "web", "--image", "web:2", "--plan", "old", daemon: stale)
-        #expect(refused.status == CLIExitStatus.conflict.rawValue && refused.err.contains("the app was changed"))
+        expectEqual(refused.status, CLIExitStatus.conflict.rawValue)
+        #expect(refused.err.contains("the app was changed"))
         #expect(!stale.log.contains { $0.hasPrefix("PUT") })
         let dry = await hivemind(
             "app", "deploy", "web", "--image", "web:2", "--plan", "old", "--dry-run", daemon: stale)
-        #expect(dry.status == CLIExitStatus.conflict.rawValue, "\(dry)")
+        expectEqual(dry.status, CLIExitStatus.conflict.rawValue, "\(dry)")
     }
 
     @Test func `without a name it is about the Compose file, which names its app itself`() async throws {

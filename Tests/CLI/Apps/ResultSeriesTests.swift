@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -43,9 +44,9 @@ import Testing
         let counts = try lines.map { line in
             try JSON.decode(TaskListView.self, from: Data(line.utf8)).items.count
         }
-        #expect(counts == [1, 2])
+        expectEqual(counts, [1, 2])
         let documents = await watched("yaml").out.split(separator: "\n").filter { $0 == "---" }
-        #expect(documents.count == 2)
+        expectEqual(documents.count, 2)
     }
 
     @Test func `nobody has to write to a pipe to see that it is closed`() async throws {

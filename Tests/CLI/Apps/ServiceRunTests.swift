@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -57,12 +58,17 @@ struct ServiceRunTests {
                 "manage", "migrate", "--all", daemon: daemon, options: options)
             #expect(result.status == 0 && result.out == "job\n", "\(result)")
             let spec = try #require(try daemon.written.first?.services.first)
-            #expect(try daemon.written.count == 1)
-            #expect(spec.image == "shop:1" && spec.command == ["manage", "migrate", "--all"] && spec.user == "ada")
-            #expect(spec.environment == ["LEVEL": "debug", "DB": "db", "MINE": "2"])
-            #expect(spec.mounts == [MountSpec(source: .volume("web-media"), target: "/media")])
-            #expect(spec.ports.isEmpty && spec.replicas == 1 && spec.restart == .no && spec.dependsOn == nil)
-            #expect(RunOf(spec) == RunOf(app: "web", service: "front"))
+            try expectEqual(daemon.written.count, 1)
+            expectEqual(spec.image, "shop:1")
+            expectEqual(spec.command, ["manage", "migrate", "--all"])
+            expectEqual(spec.user, "ada")
+            expectEqual(spec.environment, ["LEVEL": "debug", "DB": "db", "MINE": "2"])
+            expectEqual(spec.mounts, [MountSpec(source: .volume("web-media"), target: "/media")])
+            #expect(spec.ports.isEmpty)
+            expectEqual(spec.replicas, 1)
+            expectEqual(spec.restart, .no)
+            expectEqual(spec.dependsOn, nil)
+            expectEqual(RunOf(spec), RunOf(app: "web", service: "front"))
         }
     }
 
@@ -72,10 +78,11 @@ struct ServiceRunTests {
             let result = await hivemind(
                 "app", "run", "-d", "--name", "job", "--entrypoint", "sh -c 'echo hi'", "-P", "front", daemon: daemon,
                 options: options)
-            #expect(result.status == 0, "\(result)")
+            expectEqual(result.status, 0, "\(result)")
             let spec = try #require(try daemon.written.first?.services.first)
-            #expect(spec.entrypoint == ["sh", "-c", "echo hi"] && spec.command == nil)
-            #expect(spec.ports.map(\.description) == ["8080:80/tcp"])
+            expectEqual(spec.entrypoint, ["sh", "-c", "echo hi"])
+            expectEqual(spec.command, nil)
+            expectEqual(spec.ports.map(\.description), ["8080:80/tcp"])
         }
     }
 
@@ -86,13 +93,13 @@ struct ServiceRunTests {
                 "app", "run", "-d", "--name", "job", "front", daemon: absent, options: options)
             #expect(result.status == 0 && result.out == "job\n", "\(result)")
             let both = try absent.written.map { $0.services.map(\.name) }
-            #expect(both == [["db"], ["job"]])
+            expectEqual(both, [["db"], ["job"]])
             #expect(result.err.contains("starting db"))
             let alone = daemon()
             _ = await hivemind(
                 "app", "run", "-d", "--name", "job", "--no-deps", "front", daemon: alone, options: options)
             let one = try alone.written.map { $0.services.map(\.name) }
-            #expect(one == [["job"]])
+            expectEqual(one, [["job"]])
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -42,9 +43,9 @@ struct ServiceWordTests {
     private func deployed(_ options: FakeTerminal.Options) async throws -> AppView {
         let first = daemon(nil)
         let result = await hivemind(["up"], daemon: first, options: options)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         let specs = try #require(try first.written.first?.services).map { try Validation.service($0) }
-        #expect(specs.map(\.name) == ["front", "db", "mail"])
+        expectEqual(specs.map(\.name), ["front", "db", "mail"])
         return Sample.app(of: specs[0], specs[1], specs[2])
     }
 
@@ -56,8 +57,8 @@ struct ServiceWordTests {
             ] {
                 let daemon = daemon(nil)
                 let result = await hivemind(["up"] + words, daemon: daemon, options: options)
-                #expect(result.status == 0, "\(result)")
-                #expect(try daemon.written.first?.services.map(\.name).sorted() == names)
+                expectEqual(result.status, 0, "\(result)")
+                try expectEqual(daemon.written.first?.services.map(\.name).sorted(), names)
             }
             let strange = await hivemind(["up", "frnt"], daemon: daemon(nil), options: options)
             #expect(strange.status == 2 && strange.err.contains("`frnt` is neither a service"), "\(strange)")
@@ -65,7 +66,7 @@ struct ServiceWordTests {
             _ = try directory.subdirectory("db")
             let built = daemon(nil)
             _ = await hivemind(["up", "db"], daemon: built, options: options)
-            #expect(try built.written.first?.services.map(\.name) == ["db"])
+            try expectEqual(built.written.first?.services.map(\.name), ["db"])
         }
     }
 
@@ -82,9 +83,9 @@ struct ServiceWordTests {
         try await inProject(Self.alternatives) { directory, options in
             let up = daemon(nil)
             let started = await hivemind(["up", "cpu"], daemon: up, options: options)
-            #expect(started.status == 0, "\(started)")
+            expectEqual(started.status, 0, "\(started)")
             let first = try up.written.first
-            #expect(first?.services.map(\.name) == ["cpu"])
+            expectEqual(first?.services.map(\.name), ["cpu"])
 
             let there = FakeDaemon().on("GET /v1/apps", .ok(ItemList<AppView>(items: [], index: 1)))
                 .on("GET /v1/tasks?all=true", .ok(TaskListView(items: [], index: 1)))
@@ -92,7 +93,7 @@ struct ServiceWordTests {
                 .on("GET /v1/apps/web", .ok(Sample.app())).on("DELETE /v1/apps/web", .ok(Sample.app(), status: 202))
                 .on("POST /v1/apps/web/stop?service=cpu", .ok(Sample.app(), status: 202))
             let stopped = await hivemind(["stop", "cpu", "--no-wait"], daemon: there, options: options)
-            #expect(stopped.status == 0, "\(stopped)")
+            expectEqual(stopped.status, 0, "\(stopped)")
             let down = await hivemind(["down", "--no-wait"], daemon: there, options: options)
             #expect(down.status == 0 && there.log.contains("DELETE /v1/apps/web"), "\(down)")
         }
@@ -107,13 +108,13 @@ struct ServiceWordTests {
             let daemon = daemon(app)
             let result = await hivemind(
                 ["up", "db", "--scale", "db=2"], daemon: daemon, options: options)
-            #expect(result.status == 0, "\(result)")
+            expectEqual(result.status, 0, "\(result)")
             let written = try #require(try daemon.written.first?.services)
-            #expect(Set(written.map(\.name)) == ["front", "db", "mail", "old"])
-            #expect(written.first { $0.name == "db" }?.replicas == 2)
-            #expect(written.first { $0.name == "mail" } == app.services[2].spec)
+            expectEqual(Set(written.map(\.name)), ["front", "db", "mail", "old"])
+            expectEqual(written.first { $0.name == "db" }?.replicas, 2)
+            expectEqual(written.first { $0.name == "mail" }, app.services[2].spec)
             let put = daemon.requests.first { $0.method == "PUT" }
-            #expect(put?.headers["If-Match"] == "\"41\"")
+            expectEqual(put?.headers["If-Match"], "\"41\"")
         }
     }
 
@@ -138,8 +139,8 @@ struct ServiceWordTests {
             let daemon = daemon(app)
             let result = await hivemind(
                 ["up", "--force-recreate", "--scale", "db=2"], daemon: daemon, options: options)
-            #expect(result.status == 0, "\(result)")
-            #expect(try daemon.written.map(\.recreate) == [["db", "front", "mail"]])
+            expectEqual(result.status, 0, "\(result)")
+            try expectEqual(daemon.written.map(\.recreate), [["db", "front", "mail"]])
             #expect(!daemon.log.contains { $0.contains("/restart") })
         }
     }
@@ -164,15 +165,15 @@ struct ServiceWordTests {
             func pulled(_ words: String...) async throws -> [String] {
                 let daemon = FakeDaemon().on("POST /v1/images/pull", .ok(summary))
                 let result = await hivemind(["image", "pull"] + words, daemon: daemon, options: options)
-                #expect(result.status == 0, "\(result)")
+                expectEqual(result.status, 0, "\(result)")
                 return try daemon.requests.compactMap { request in
                     guard case .bytes(let bytes) = request.body else { return nil }
                     return try JSON.decode(PullImageRequest.self, from: Data(bytes)).image
                 }
             }
             let (named, all) = (try await pulled("db", "redis:7"), try await pulled())
-            #expect(named == ["postgres", "redis:7"])
-            #expect(all == ["nginx", "postgres", "mailhog"])
+            expectEqual(named, ["postgres", "redis:7"])
+            expectEqual(all, ["nginx", "postgres", "mailhog"])
         }
     }
 
@@ -184,7 +185,7 @@ struct ServiceWordTests {
             .on("GET /v1/operations/op2", .ok(Sample.operation(Sample.rollout(.succeeded))))
             .on("GET /v1/tasks?app=shop&all=true", .ok(TaskListView(items: [], index: 1)))
         let result = await hivemind("restart", "shop/a", "shop/b", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
     }
 
     /// As scripts have them, whatever other app is called like a service.

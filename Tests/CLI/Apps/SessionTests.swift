@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -30,7 +31,7 @@ import Testing
         let daemon = daemon(.output(Array("out\n".utf8)), .errorOutput(Array("err\n".utf8)), .ended(code: 5))
         let result = await hivemind("exec", "web", "--", "ls", "-l", daemon: daemon)
         #expect(result.status == 5 && result.out == "out\n" && result.err == "err\n", "\(result)")
-        #expect(try purpose(daemon) == .run(ProgramSpec(command: ["ls", "-l"])))
+        try expectEqual(purpose(daemon), .run(ProgramSpec(command: ["ls", "-l"])))
     }
 
     /// Flags of exec come before its target or behind it, those of the program behind `--` or its name.
@@ -41,31 +42,32 @@ import Testing
     func `words of exec and those of the program are told apart`(line: String) async throws {
         let daemon = daemon(.ended(code: 0))
         let result = await hivemind(line.split(separator: " ").map(String.init), daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         let program = ProgramSpec(
             command: ["cat", "-u"], environment: ["A": "1"], user: "ada", workingDirectory: "/srv")
-        #expect(try purpose(daemon) == .run(program))
+        try expectEqual(purpose(daemon), .run(program))
     }
 
     @Test func `a program can be left to itself`() async throws {
         let daemon = daemon(.ended(code: 0))
         let result = await hivemind("exec", "-dit", "web", "backup", daemon: daemon, options: .init(isTTY: true))
         #expect(result.status == 0 && result.err.isEmpty, "\(result)")
-        #expect(try purpose(daemon) == .run(ProgramSpec(command: ["backup"], isDetached: true)))
+        try expectEqual(purpose(daemon), .run(ProgramSpec(command: ["backup"], isDetached: true)))
     }
 
     @Test func `a terminal is given only where there is one`() async throws {
         let there = daemon(.ended(code: 0))
         _ = await hivemind("exec", "-it", "web", "top", daemon: there, options: .init(isTTY: true))
         let size = TerminalSize(columns: 100, rows: 30)
-        #expect(
-            try purpose(there)
-                == .run(
-                    ProgramSpec(command: ["top"], terminal: size, hasInput: true, environment: ["TERM": "xterm"])))
+        try expectEqual(
+            purpose(there),
+            .run(
+                ProgramSpec(command: ["top"], terminal: size, hasInput: true, environment: ["TERM": "xterm"])))
         let script = daemon(.ended(code: 0))
         let result = await hivemind("exec", "-it", "web", "top", daemon: script)
-        #expect(result.status == 0 && result.err.contains("not a terminal"))
-        #expect(try purpose(script) == .run(ProgramSpec(command: ["top"], hasInput: true)))
+        expectEqual(result.status, 0)
+        #expect(result.err.contains("not a terminal"))
+        try expectEqual(purpose(script), .run(ProgramSpec(command: ["top"], hasInput: true)))
     }
 
     /// `docker compose exec -T db psql < dump.sql` restores a dump.
@@ -88,15 +90,17 @@ import Testing
             let options = FakeTerminal.Options(
                 isTTY: isTTY, environment: ["PWD": directory.path], input: "select 1")
             let result = await hivemind(words, daemon: daemon, options: options)
-            #expect(result.status == 0, "\(result)")
+            expectEqual(result.status, 0, "\(result)")
             guard case .run(let program) = try purpose(daemon) else {
                 Issue.record("\(words) runs nothing")
                 continue
             }
-            #expect(program.command == ["psql"] && program.hasInput && (program.terminal != nil) == hasTerminal)
+            expectEqual(program.command, ["psql"])
+            #expect(program.hasInput)
+            expectEqual((program.terminal != nil), hasTerminal)
             let body = try #require(daemon.requests.first { $0.path == "/v1/sessions" }?.body)
             guard case .bytes(let bytes) = body else { continue }
-            #expect(try JSON.decode(SessionRequest.self, from: Data(bytes)).task == "t1")
+            try expectEqual(JSON.decode(SessionRequest.self, from: Data(bytes)).task, "t1")
         }
     }
 
@@ -116,8 +120,8 @@ import Testing
             .fail("GET /v1/sessions/s1/output", CLIError(.connection, "lost the connection"))
             .on("GET /v1/whoami", .problem(problem))
         let result = await hivemind("exec", "web", "ls", daemon: closing)
-        #expect(result.status == (isRevoked ? 4 : 3), "\(result)")
-        #expect(result.err.contains("the token is no longer valid") == isRevoked, "\(result)")
+        expectEqual(result.status, (isRevoked ? 4 : 3), "\(result)")
+        expectEqual(result.err.contains("the token is no longer valid"), isRevoked, "\(result)")
     }
 
     @Test func `a session that breaks off is no success`() async {
@@ -152,8 +156,8 @@ import Testing
         ] {
             let daemon = daemon(.output([1, 2]), .ended(code: 0))
             let result = await hivemind("cp", source, target, daemon: daemon, options: .init(input: "tar."))
-            #expect(result.status == 0, "\(result)")
-            #expect(try purpose(daemon) == expected)
+            expectEqual(result.status, 0, "\(result)")
+            try expectEqual(purpose(daemon), expected)
         }
         let failing = daemon(.errorOutput(Array("no room\n".utf8)), .ended(code: 1))
         let result = await hivemind("cp", "-", "web:/srv", daemon: failing)
@@ -179,7 +183,9 @@ import Testing
             "run", "--rm", "--name", "job", "-e", "A=1", "busybox:1", "--", "echo", "hi", daemon: daemon)
         #expect(result.status == 3 && result.out == "hi\n", "\(result)")
         let spec = try #require(try daemon.written.first?.services.first)
-        #expect(spec.command == ["echo", "hi"] && spec.attach == .pipes && spec.restart == .no)
+        expectEqual(spec.command, ["echo", "hi"])
+        expectEqual(spec.attach, .pipes)
+        expectEqual(spec.restart, .no)
         #expect(daemon.log.contains("DELETE /v1/apps/job"))
     }
 
@@ -190,8 +196,8 @@ import Testing
         let result = await hivemind(
             "run", flags, "--name", "box", "--namespace", "blue", "debian:12", "bash", daemon: daemon)
         #expect(result.status == 0 && result.out == "box\n", "\(result)")
-        #expect(result.err.contains("hivemind attach box --namespace blue") == (mode != nil), "\(result)")
-        #expect(try daemon.written.first?.services.first?.attach == mode)
+        expectEqual(result.err.contains("hivemind attach box --namespace blue"), (mode != nil), "\(result)")
+        try expectEqual(daemon.written.first?.services.first?.attach, mode)
     }
 
     @Test(arguments: ["-n 5 x", "-- -c x"])
@@ -200,9 +206,9 @@ import Testing
             .on("GET /v1/tasks?", .ok(TaskListView(items: [Sample.task("t1")], index: 5)))
         let line = "run -d --name box --image busybox:1 \(words)"
         let result = await hivemind(line.split(separator: " ").map(String.init), daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         let command = words.split(separator: " ").map(String.init).filter { $0 != "--" }
-        #expect(try daemon.written.first?.services.first?.command == command)
+        try expectEqual(daemon.written.first?.services.first?.command, command)
     }
 
     @Test func `what runs by itself is removed by the cluster, and when it never began at once`() async throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -38,14 +39,15 @@ struct StatsTests {
         let daemon = FakeDaemon().on("GET /v1/stats", .ok(Self.all))
         let result = await hivemind("stats", "--no-stream", "-o", "json", daemon: daemon)
         #expect(result.out.contains("\"memory_peak_bytes\": null") && result.out.contains("\"cpu_percent\": 12.34"))
-        #expect(try JSON.decode(NodesList<TaskStatsView>.self, from: Data(result.out.utf8)) == Self.all)
+        try expectEqual(JSON.decode(NodesList<TaskStatsView>.self, from: Data(result.out.utf8)), Self.all)
     }
 
     @Test func `what apps and nodes use is summed up`() async throws {
         let daemon = FakeDaemon().on("GET /v1/stats", .ok(Self.all))
         let apps = await hivemind("stats", "--no-stream", "--by", "app", "-o", "json", daemon: daemon)
         let sums = try JSON.decode(NodesList<UsageSum>.self, from: Data(apps.out.utf8)).items
-        #expect(sums.map(\.app) == ["db", "web"] && sums.map(\.tasks) == [1, 2])
+        expectEqual(sums.map(\.app), ["db", "web"])
+        expectEqual(sums.map(\.tasks), [1, 2])
         #expect(sums[1].cpuPercent == 112.35 && sums[1].memoryBytes == 120 << 20 && sums[1].processes == 6)
         let nodes = await hivemind("stats", "--no-stream", "--by", "node", daemon: daemon)
         #expect(nodes.out.contains("alpha      2   24.7  120 MiB"), "\(nodes.out)")
@@ -59,12 +61,12 @@ struct StatsTests {
         let tasks = TaskListView(items: [first, second], index: 7)
         let daemon = FakeDaemon().on("GET /v1/tasks?app=web", .ok(tasks)).on("GET /v1/stats?app=web", .ok(Self.all))
             .on("GET /v1/stats?task=t2", .ok(Self.all)).on("GET /v1/stats?task=t1%2Ct2", .ok(Self.all))
-        #expect(await hivemind("stats", "web", "--no-stream", daemon: daemon).status == 0)
-        #expect(daemon.log.last == "GET /v1/stats?app=web")
-        #expect(await hivemind("stats", "web.2", "--no-stream", daemon: daemon).status == 0)
-        #expect(daemon.log.last == "GET /v1/stats?task=t2")
-        #expect(await hivemind("stats", "web/web", "web.1", "--no-stream", daemon: daemon).status == 0)
-        #expect(daemon.log.last == "GET /v1/stats?task=t1%2Ct2")
+        await expectEqual(hivemind("stats", "web", "--no-stream", daemon: daemon).status, 0)
+        expectEqual(daemon.log.last, "GET /v1/stats?app=web")
+        await expectEqual(hivemind("stats", "web.2", "--no-stream", daemon: daemon).status, 0)
+        expectEqual(daemon.log.last, "GET /v1/stats?task=t2")
+        await expectEqual(hivemind("stats", "web/web", "web.1", "--no-stream", daemon: daemon).status, 0)
+        expectEqual(daemon.log.last, "GET /v1/stats?task=t1%2Ct2")
         let wrong = await hivemind("stats", "web.3", "--no-stream", daemon: daemon)
         #expect(wrong.status == 6 && wrong.err.contains("web.1"), "\(wrong)")
     }
@@ -75,15 +77,15 @@ struct StatsTests {
         let piped = await hivemind("stats", "-o", "json", daemon: daemon)
         #expect(piped.status == 5 && piped.out.split(separator: "\n").count == 2, "\(piped)")
         for line in piped.out.split(separator: "\n") {
-            #expect(try JSON.decode(NodesList<TaskStatsView>.self, from: Data(line.utf8)) == Self.all)
+            try expectEqual(JSON.decode(NodesList<TaskStatsView>.self, from: Data(line.utf8)), Self.all)
         }
         let other = FakeDaemon().on(
             "GET /v1/stats", .ok(Self.all), .ok(Self.all), .problem(Problem(.forbidden, "the token has expired")))
         let drawn = await hivemind("stats", daemon: other, options: .init(isTTY: true))
         // Four lines and the node that is missing.
-        #expect(drawn.out.split(separator: "\u{1B}[5A").count == 2, "\(drawn.out)")
+        expectEqual(drawn.out.split(separator: "\u{1B}[5A").count, 2, "\(drawn.out)")
         let forever = FakeDaemon().on("GET /v1/stats", .ok(Self.all))
-        #expect(await hivemind("stats", daemon: forever, options: .init(isInterrupted: true)).status == 0)
+        await expectEqual(hivemind("stats", daemon: forever, options: .init(isInterrupted: true)).status, 0)
     }
 
     @Test func `more lines than the window has are counted`() {
@@ -107,7 +109,7 @@ struct StatsTests {
             usual.status == 0 && usual.out.contains("4711       1  web   75:12.34   3 MiB  nginx: ?[31mmaster"),
             "\(usual)")
         let chosen = await hivemind("top", "web", "user,pid", "cmd", daemon: daemon)
-        #expect(chosen.out == "USER   PID  COMMAND\nweb   4711  nginx: ?[31mmaster\n", "\(chosen)")
+        expectEqual(chosen.out, "USER   PID  COMMAND\nweb   4711  nginx: ?[31mmaster\n", "\(chosen)")
         let wrong = await hivemind("top", "web", "tty", daemon: daemon)
         #expect(wrong.status == 2 && wrong.err.contains("unknown column `tty`") && wrong.err.contains("rss"))
     }

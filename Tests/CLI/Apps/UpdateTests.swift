@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -32,7 +33,7 @@ struct UpdateTests {
     ) async throws -> ServiceSpec {
         let daemon = Self.daemon(Sample.app(of: spec))
         let result = await hivemind(["app", "update", "web"] + flags, daemon: daemon, options: options)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         return try #require(try daemon.written.first?.services.first)
     }
 
@@ -43,8 +44,8 @@ struct UpdateTests {
         var expected = Self.full
         expected.image = "nginx:1.28"
         expected.imageDigest = nil
-        #expect(try daemon.written == [PutAppRequest(services: [expected])])
-        #expect(daemon.requests.first { $0.method == "PUT" }?.headers["If-Match"] == "\"41\"")
+        try expectEqual(daemon.written, [PutAppRequest(services: [expected])])
+        expectEqual(daemon.requests.first { $0.method == "PUT" }?.headers["If-Match"], "\"41\"")
     }
 
     @Test func `one time of a health check changes alone, and another check keeps the times`() async throws {
@@ -52,10 +53,10 @@ struct UpdateTests {
         spec.health = HealthCheck(.tcp(port: 80), intervalMilliseconds: 2000, retries: 7)
         var expected = spec
         expected.health?.timeoutMilliseconds = 1000
-        #expect(try await updated("--health-timeout", "1s", of: spec) == expected)
+        try await expectEqual(updated("--health-timeout", "1s", of: spec), expected)
         expected = spec
         expected.health?.probe = .http(path: "/well", port: 80)
-        #expect(try await updated("--health-http", ":80/well", of: spec) == expected)
+        try await expectEqual(updated("--health-http", ":80/well", of: spec), expected)
         spec.health = nil
         let result = await hivemind(
             "app", "update", "web", "--health-timeout", "1s", daemon: Self.daemon(Sample.app(of: spec)))
@@ -68,9 +69,9 @@ struct UpdateTests {
             var spec = Self.full
             spec.health = check
             let quick: ServiceSpec = try await updated("--health-tcp", "80", "--health-retries", "2", of: spec)
-            #expect(quick.health?.startPeriodMilliseconds == 0)
+            expectEqual(quick.health?.startPeriodMilliseconds, 0)
             let usual: ServiceSpec = try await updated("--health-tcp", "80", of: spec)
-            #expect(usual.health?.startPeriodMilliseconds == 60_000)
+            expectEqual(usual.health?.startPeriodMilliseconds, 60_000)
         }
     }
 
@@ -89,7 +90,7 @@ struct UpdateTests {
         expected.mounts.append(MountSpec(source: .tmpfs(sizeBytes: nil), target: "/tmp"))
         expected.placement = Placement(constraints: ["node.labels.zone == us"])
         expected.capabilitiesAdd = ["CAP_NET_ADMIN", "CAP_SYS_TIME"]
-        #expect(spec == expected)
+        expectEqual(spec, expected)
     }
 
     @Test func `every flag of a deploy changes the same of an app that is there`() async throws {
@@ -101,7 +102,7 @@ struct UpdateTests {
         let there = Self.daemon(Sample.app(of: bare))
         _ = await hivemind(
             ["app", "update", "web"] + DeployTests.everyFlag, daemon: there, options: DeployTests.surroundings)
-        #expect(try there.written.first?.services == [ServiceChange.normalised(deployed)])
+        try expectEqual(there.written.first?.services, [ServiceChange.normalised(deployed)])
         // A field that is new in a service needs a flag above, if it is no matter of Compose files.
         for (old, new) in zip(Mirror(reflecting: bare).children, Mirror(reflecting: deployed).children)
         where ![
@@ -129,7 +130,7 @@ struct UpdateTests {
         var expected = Self.full
         expected.replicas = 1
         expected.resources.memoryBytes = nil
-        #expect(spec == expected)
+        expectEqual(spec, expected)
     }
 
     @Test func `what is taken away is named`() async throws {
@@ -140,7 +141,7 @@ struct UpdateTests {
         var expected = ServiceSpec(name: "web", image: "nginx:1.27", replicas: 3, environment: ["B": "2"])
         expected.imageDigest = Self.full.imageDigest
         expected.resources.memoryBytes = 64 << 20
-        #expect(spec == expected)
+        expectEqual(spec, expected)
     }
 
     @Test(arguments: [
@@ -165,10 +166,11 @@ struct UpdateTests {
         let daemon = Self.daemon(Sample.app(of: api, database))
         let vague = await hivemind("app", "update", "web", "--memory", "1g", daemon: daemon)
         #expect(vague.status == 2 && vague.err.contains("--service: api, db"), "\(vague)")
-        #expect(await hivemind("app", "update", "web", "--service", "db", "--memory", "1g", daemon: daemon).status == 0)
+        await expectEqual(
+            hivemind("app", "update", "web", "--service", "db", "--memory", "1g", daemon: daemon).status, 0)
         var larger = database
         larger.resources.memoryBytes = 1 << 30
-        #expect(try daemon.written == [PutAppRequest(services: [api, larger])])
+        try expectEqual(daemon.written, [PutAppRequest(services: [api, larger])])
     }
 
     @Test func `whoever was faster is not written over`() async throws {
@@ -178,12 +180,12 @@ struct UpdateTests {
         let daemon = FakeDaemon()
             .on("GET /v1/apps/web", .ok(Sample.app(of: Self.full)), .ok(Sample.app(of: changed, version: 42)))
             .on(DeployTests.put, stale, .ok(Sample.app(of: changed)))
-        #expect(await hivemind("app", "update", "web", "--user", "7", daemon: daemon).status == 0)
+        await expectEqual(hivemind("app", "update", "web", "--user", "7", daemon: daemon).status, 0)
         changed.user = "7"
-        #expect(try daemon.written.last?.services == [changed])
+        try expectEqual(daemon.written.last?.services, [changed])
         let never = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app(of: Self.full))).on(DeployTests.put, stale)
-        #expect(await hivemind("app", "update", "web", "--user", "7", daemon: never).status == 7)
-        #expect(try never.written.count == AppUpdate.attemptsMax)
+        await expectEqual(hivemind("app", "update", "web", "--user", "7", daemon: never).status, 7)
+        try expectEqual(never.written.count, AppUpdate.attemptsMax)
     }
 
     @Test func `what a newer daemon knows of a service is not lost through this program`() async throws {
@@ -203,30 +205,31 @@ struct UpdateTests {
             change(&written)
             return DeployLoss.between([Self.full], [written]).map { "\($0.kind): \($0.message)" }
         }
-        #expect(losses { _ in } == [])
-        #expect(
+        expectEqual(losses { _ in }, [])
+        expectEqual(
             losses {
                 $0.image = "nginx:1.28"; $0.imageDigest = nil; $0.replicas = 5; $0.environment["C"] = "3"
                 $0.user = "7"; $0.mounts[0].readOnly = true; $0.ports[0].hostPort = 8081
-            } == [])
-        #expect(losses { $0.ports[0].hostPort = nil } == [], "the daemon keeps the host port")
-        #expect(losses { $0.replicas = 1 } == ["replicas: `web` scales down from 3 replicas to 1"])
-        #expect(losses { $0.ports.removeLast() } == ["port: `web` loses port 8443:443/tcp"])
-        #expect(losses { $0.mounts.removeFirst() } == ["volume: `web` no longer mounts volume data on /data"])
-        #expect(losses { $0.mounts[0].source = .volume("new") } == losses { $0.mounts.removeFirst() })
-        #expect(losses { $0.environment = [:] } == ["setting: `web` loses the environment variables A, B"])
-        #expect(losses { $0.labels = [:] } == ["setting: `web` loses the label tier"])
-        #expect(losses { $0.resources.memoryBytes = nil } == ["setting: `web` loses its memory limit"])
-        #expect(losses { $0.placement = nil } == ["setting: `web` loses its placement constraints"])
-        #expect(losses { $0.health = nil } == ["setting: `web` loses its health check"])
-        #expect(losses { $0.command = nil } == ["setting: `web` loses its command"])
+            }, [])
+        expectEqual(losses { $0.ports[0].hostPort = nil }, [], "the daemon keeps the host port")
+        expectEqual(losses { $0.replicas = 1 }, ["replicas: `web` scales down from 3 replicas to 1"])
+        expectEqual(losses { $0.ports.removeLast() }, ["port: `web` loses port 8443:443/tcp"])
+        expectEqual(losses { $0.mounts.removeFirst() }, ["volume: `web` no longer mounts volume data on /data"])
+        expectEqual(losses { $0.mounts[0].source = .volume("new") }, losses { $0.mounts.removeFirst() })
+        expectEqual(losses { $0.environment = [:] }, ["setting: `web` loses the environment variables A, B"])
+        expectEqual(losses { $0.labels = [:] }, ["setting: `web` loses the label tier"])
+        expectEqual(losses { $0.resources.memoryBytes = nil }, ["setting: `web` loses its memory limit"])
+        expectEqual(losses { $0.placement = nil }, ["setting: `web` loses its placement constraints"])
+        expectEqual(losses { $0.health = nil }, ["setting: `web` loses its health check"])
+        expectEqual(losses { $0.command = nil }, ["setting: `web` loses its command"])
         let other = ServiceSpec(name: "db", image: "postgres")
-        #expect(
-            DeployLoss.between([Self.full, other], [Self.full]).map(\.message) == ["the app loses its service `db`"])
+        expectEqual(
+            DeployLoss.between([Self.full, other], [Self.full]).map(\.message), ["the app loses its service `db`"])
         var global = other
         global.mode = .global
-        #expect(
-            DeployLoss.between([global], [other]).map(\.message) == [
+        expectEqual(
+            DeployLoss.between([global], [other]).map(\.message),
+            [
                 "`db` changes from one replica on every node to 1 replica"
             ])
     }
@@ -241,11 +244,11 @@ struct UpdateTests {
         automation.autoscale = AutoscaleRequest(min: 1, max: 3, cpuPercent: 70)
         old.automation = automation
         old.routes = [DeclaredRoute(address: "a.example", spec: WebRouteSpec(app: "web"))]
-        #expect(
-            DeployLoss.between([old], [Self.full]).map(\.kind) == [.backup, .standby, .schedule, .autoscaling, .route])
+        expectEqual(
+            DeployLoss.between([old], [Self.full]).map(\.kind), [.backup, .standby, .schedule, .autoscaling, .route])
         var renamed = old
         renamed.name = "front"
-        #expect(DeployLoss.between([old], [renamed]).map(\.kind) == [.service, .volume, .volume, .autoscaling])
+        expectEqual(DeployLoss.between([old], [renamed]).map(\.kind), [.service, .volume, .volume, .autoscaling])
     }
 
     private static let short = [
@@ -255,9 +258,9 @@ struct UpdateTests {
     @Test func `without a terminal a deploy warns and goes on`() async throws {
         let daemon = Self.daemon(Sample.app(of: Self.full))
         let result = await hivemind(Self.short, daemon: daemon)
-        #expect(result.status == 0)
-        #expect(try daemon.written.first?.services.first?.replicas == 1)
-        #expect(daemon.requests.first { $0.method == "PUT" }?.headers["If-Match"] == nil)
+        expectEqual(result.status, 0)
+        try expectEqual(daemon.written.first?.services.first?.replicas, 1)
+        expectEqual(daemon.requests.first { $0.method == "PUT" }?.headers["If-Match"], nil)
         try expectGolden(result.transcript, "deploy/losses.txt")
     }
 
@@ -266,11 +269,11 @@ struct UpdateTests {
         let no = await hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
         #expect(no.status == 1 && no.err.contains("deploy `web` anyway? [y/N]"), "\(no)")
         #expect(try daemon.written.isEmpty)
-        #expect(await hivemind(Self.short + ["--yes"], daemon: daemon, options: .init(isTTY: true)).status == 0)
-        #expect(await hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["y"])).status == 0)
-        #expect(try daemon.written.count == 2)
-        #expect(
-            daemon.requests.last { $0.method == "PUT" }?.headers["If-Match"] == "\"41\"",
+        await expectEqual(hivemind(Self.short + ["--yes"], daemon: daemon, options: .init(isTTY: true)).status, 0)
+        await expectEqual(hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["y"])).status, 0)
+        try expectEqual(daemon.written.count, 2)
+        expectEqual(
+            daemon.requests.last { $0.method == "PUT" }?.headers["If-Match"], "\"41\"",
             "a yes is about what was shown")
     }
 
@@ -287,7 +290,7 @@ struct UpdateTests {
                 ["app", "deploy", "web", "--image", "y"] + flags, daemon: daemon,
                 options: .init(isTTY: true, answers: ["y"]))
             #expect(result.status == 0 && result.err.contains("[y/N]") == isAsked, "\(result)")
-            #expect(result.err.contains("scales down from 5 replicas to 4") == isAsked, "\(result)")
+            expectEqual(result.err.contains("scales down from 5 replicas to 4"), isAsked, "\(result)")
         }
     }
 
@@ -308,7 +311,7 @@ struct UpdateTests {
                 "app", "deploy", "web", "--image", "y", daemon: Self.daemon(Sample.app(of: spec)),
                 options: .init(isTTY: true))
             #expect(result.status == 0 && !result.err.contains("[y/N]"), "\(result)")
-            #expect(result.err.ranges(of: "warning: ").count == warnings, "\(result)")
+            expectEqual(result.err.ranges(of: "warning: ").count, warnings, "\(result)")
         }
     }
 
@@ -319,8 +322,8 @@ struct UpdateTests {
             let result = await hivemind(
                 "app", "deploy", "web", "--image", "x", "--replicas", replicas,
                 daemon: Self.daemon(Sample.app(of: database)))
-            #expect(
-                result.err.ranges(of: "warning: `web` no longer mounts volume web-data").count == warnings, "\(result)")
+            expectEqual(
+                result.err.ranges(of: "warning: `web` no longer mounts volume web-data").count, warnings, "\(result)")
         }
     }
 
@@ -328,17 +331,17 @@ struct UpdateTests {
         func update(_ words: String...) -> String {
             DeployReview.update(insteadOf: ["app", "deploy"] + words, hidesValues: false)
         }
-        #expect(update("deploy", "--image", "x:1", "-y") == "app update deploy --image x:1")
-        #expect(
-            update("web", "--constraint", "node.role == voter", "-e", "A=b c", "--", "sh", "-c", "echo 'a' --yes")
-                == #"app update web --constraint 'node.role == voter' -e 'A=b c' -- sh -c 'echo '\''a'\'' --yes'"#)
+        expectEqual(update("deploy", "--image", "x:1", "-y"), "app update deploy --image x:1")
+        expectEqual(
+            update("web", "--constraint", "node.role == voter", "-e", "A=b c", "--", "sh", "-c", "echo 'a' --yes"),
+            #"app update web --constraint 'node.role == voter' -e 'A=b c' -- sh -c 'echo '\''a'\'' --yes'"#)
         let flags = "--env A=b --env=C=d -e E=f -eG=h --env HOME --env-file f -- login secret"
         let hidden = DeployReview.update(
             insteadOf: ["app", "deploy", "web"] + flags.split(separator: " ").map(String.init), hidesValues: true)
-        #expect(
-            DeployReview.update(insteadOf: ["deploy", "web", "--image", "x"], hidesValues: false)
-                == "app update web --image x")
-        #expect(hidden == "app update web --env A=… --env=C=… -e E=… -eG=… --env HOME --env-file f -- …")
+        expectEqual(
+            DeployReview.update(insteadOf: ["deploy", "web", "--image", "x"], hidesValues: false),
+            "app update web --image x")
+        expectEqual(hidden, "app update web --env A=… --env=C=… -e E=… -eG=… --env HOME --env-file f -- …")
     }
 
     // MARK: Shared data
@@ -364,7 +367,7 @@ struct UpdateTests {
             #expect(script.err.contains("--volume data-{replica}:/path"), "names the way out: \(script)")
             let (no, none) = await run(one, .init(isTTY: true, answers: ["n"]))
             #expect(no.status == 1 && no.err.contains(text) && none == 0, "\(no)")
-            #expect(await run(one, .init(isTTY: true, answers: ["y"])).0.status == 0)
+            await expectEqual(run(one, .init(isTTY: true, answers: ["y"])).0.status, 0)
             let (more, _) = await run(two, .init(isTTY: true))
             #expect(more.status == 0 && more.err.contains(text) && !more.err.contains("[y/N]"), "\(more)")
             var same = two
@@ -383,16 +386,16 @@ struct UpdateTests {
             change(&spec)
             return SharedWrites(from: nil, to: spec).sources
         }
-        #expect(sources(.volume("data")) { _ in } == ["volume data"])
-        #expect(sources(.volume("data-{replica}")) { _ in } == [])
-        #expect(sources(.bind("/srv")) { _ in } == ["host path /srv"])
-        #expect(sources(.bind("/srv")) { $0.placement = Placement(maxReplicasPerNode: 1) } == [])
-        #expect(
+        expectEqual(sources(.volume("data")) { _ in }, ["volume data"])
+        expectEqual(sources(.volume("data-{replica}")) { _ in }, [])
+        expectEqual(sources(.bind("/srv")) { _ in }, ["host path /srv"])
+        expectEqual(sources(.bind("/srv")) { $0.placement = Placement(maxReplicasPerNode: 1) }, [])
+        expectEqual(
             sources(.bind("/srv")) {
                 $0.mode = .global; $0.replicas = 1
-            } == [])
-        #expect(sources(.tmpfs(sizeBytes: nil)) { _ in } == [])
-        #expect(sources(.volume("data"), readOnly: true) { _ in } == [])
-        #expect(sources(.volume("data")) { $0.replicas = 1 } == [])
+            }, [])
+        expectEqual(sources(.tmpfs(sizeBytes: nil)) { _ in }, [])
+        expectEqual(sources(.volume("data"), readOnly: true) { _ in }, [])
+        expectEqual(sources(.volume("data")) { $0.replicas = 1 }, [])
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -17,9 +18,9 @@ struct VerbTests {
         let daemon = FakeDaemon().on("POST /v1/apps/web/scale", .ok(Sample.app(desired: 5), status: 202))
             .on("GET /v1/apps/web", .ok(Sample.app(ready: 3, desired: 5)), .ok(Sample.app(ready: 5, desired: 5)))
         let result = await hivemind(["app", "scale"] + words, daemon: daemon)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         let scaling = daemon.requests.first { $0.method == "POST" }
-        #expect(scaling?.body == .bytes(Array(#"{"replicas":5}"#.utf8)))
+        expectEqual(scaling?.body, .bytes(Array(#"{"replicas":5}"#.utf8)))
         #expect(result.out.contains("5 of 5 ready"))
     }
 
@@ -28,20 +29,20 @@ struct VerbTests {
         let daemon = FakeDaemon().on("POST /v1/apps/web/scale", .ok(Sample.app(desired: 5), status: 202))
             .on("GET /v1/apps/web", .ok(Sample.app(ready: 5, desired: 5)))
         let result = await hivemind(["app", "scale"] + words, daemon: daemon)
-        #expect(result.status == 0, "\(result.err)")
+        expectEqual(result.status, 0, "\(result.err)")
         guard case .bytes(let body)? = daemon.requests.first(where: { $0.method == "POST" })?.body else {
             Issue.record("nothing was asked for")
             return
         }
-        #expect(try JSON.decode(ScaleRequest.self, from: Data(body)) == ScaleRequest(service: "api", replicas: 5))
-        #expect(await hivemind("app", "scale", "web/api", "5", "--service", "db", daemon: daemon).status == 2)
+        try expectEqual(JSON.decode(ScaleRequest.self, from: Data(body)), ScaleRequest(service: "api", replicas: 5))
+        await expectEqual(hivemind("app", "scale", "web/api", "5", "--service", "db", daemon: daemon).status, 2)
     }
 
     @Test func `restart waits for its rollout`() async {
         let daemon = DeployTests.daemon(Sample.rollout(.running), Sample.rollout(.succeeded), isNew: false)
             .on("POST /v1/apps/web/restart", .ok(Sample.app(), status: 202, operation: "op1"))
-        #expect(await hivemind("app", "restart", "web", daemon: daemon).status == 0)
-        #expect(daemon.log.filter { $0 == "GET /v1/operations/op1" }.count == 2)
+        await expectEqual(hivemind("app", "restart", "web", daemon: daemon).status, 0)
+        expectEqual(daemon.log.filter { $0 == "GET /v1/operations/op1" }.count, 2)
     }
 
     @Test func `delete waits until the app is not found`() async throws {
@@ -59,7 +60,7 @@ struct VerbTests {
                             sizeBytes: 0, usedBytes: nil, usedBy: ["web"], createdAt: Sample.start))))
         let result = await hivemind("app", "delete", "web", "--yes", daemon: daemon)
         try expectGolden(result.transcript, "output/app_delete.txt")
-        #expect(daemon.log.count == 4)
+        expectEqual(daemon.log.count, 4)
     }
 
     @Test func `what replicas leave behind is named when they go, and with their app`() async {
@@ -93,7 +94,7 @@ struct VerbTests {
     ])
     func `Docker's short words for lists and ends are understood`(words: String, meaning: String?) {
         let translated = DockerFlags.translated(words.split(separator: " ").map { String($0) })
-        #expect(translated?.joined(separator: " ") == meaning)
+        expectEqual(translated?.joined(separator: " "), meaning)
     }
 
     @Test func `flags of Docker work where a verb has none of that name`() async {
@@ -117,12 +118,12 @@ struct VerbTests {
         for answer in ["", "n", "maybe"] {
             let result = await hivemind(
                 "app", "rm", "web", daemon: daemon, options: .init(isTTY: true, answers: [answer]))
-            #expect(result.status == 1)
+            expectEqual(result.status, 1)
             #expect(result.err.contains("delete app `web`? [y/N]"))
         }
         #expect(!daemon.log.contains("DELETE /v1/apps/web"))
         let result = await hivemind("app", "rm", "web", daemon: daemon, options: .init(isTTY: true, answers: ["y"]))
-        #expect(result.status == 0)
+        expectEqual(result.status, 0)
         let absent = await hivemind("app", "rm", "web", daemon: daemon, options: .init(isTTY: true))
         #expect(absent.status == 6 && !absent.err.contains("[y/N]"), "nobody is asked about what does not exist")
     }
@@ -138,7 +139,7 @@ struct VerbTests {
     @Test func `tasks of an unknown app are an error, not an empty list`() async {
         let daemon = FakeDaemon().on("GET /v1/tasks?app=nope", .ok(ItemList<TaskView>(items: [], index: 1)))
             .on("GET /v1/apps/nope?consistency=local", .problem(Problem(.notFound, "app `nope` does not exist")))
-        #expect(await hivemind("ps", "nope", daemon: daemon).status == 6)
+        await expectEqual(hivemind("ps", "nope", daemon: daemon).status, 6)
     }
 
     @Test func `replicas no node takes are listed with the reason`() async {
@@ -172,17 +173,19 @@ struct VerbTests {
             .on("GET /v1/apps/web/logs?follow=true&task=ka", .lines([lines[0]]))
             .on("GET /v1/apps/web/logs", .lines([lines[0]]))
         let all = await hivemind("app", "logs", "web", "--tail", "2", "--since", "10m", "--timestamps", daemon: daemon)
-        #expect(
-            all.out == """
-                kaaaaaaaaaaa | 2026-03-01T12:30:05.000Z one
-                kbbbbbbbbbbb | 2026-03-01T12:30:05.000Z two
+        expectEqual(
+            all.out,
+            """
+            kaaaaaaaaaaa | 2026-03-01T12:30:05.000Z one
+            kbbbbbbbbbbb | 2026-03-01T12:30:05.000Z two
 
-                """)
+            """)
         let one = await hivemind("app", "logs", "web", "-f", "--task", "ka", daemon: daemon)
-        #expect(one.out == "one\n" && one.status == 0)
-        #expect(daemon.requests.last?.timeout == nil)
+        expectEqual(one.out, "one\n")
+        expectEqual(one.status, 0)
+        expectEqual(daemon.requests.last?.timeout, nil)
         let json = await hivemind("app", "logs", "web", "-o", "json", daemon: daemon)
-        #expect((try? JSON.decode(AppLogLine.self, from: Data(json.out.utf8))) == lines[0])
+        expectEqual((try? JSON.decode(AppLogLine.self, from: Data(json.out.utf8))), lines[0])
     }
 
     @Test func `logs that are followed go on after the daemon has started again`() async {
@@ -211,7 +214,7 @@ struct VerbTests {
         let shown = await hivemind("app", "logs", "web", "-f", daemon: daemon)
         let isOutage: Bool = failures > 1
         #expect(shown.status == 4 && shown.err.contains("was revoked"), "\(shown)")
-        #expect(shown.err.contains("is not responding") == isOutage, "\(shown)")
+        expectEqual(shown.err.contains("is not responding"), isOutage, "\(shown)")
     }
 
     @Test func `logs of what has ended are not followed for ever`() async {
@@ -226,7 +229,9 @@ struct VerbTests {
         let daemon = FakeDaemon().on("GET /v1/crons/dump", .ok(["name": "dump"]))
         let create = ["cron", "create", "dump", "--schedule", "@daily", "--image", "x"]
         let refused = await hivemind(create, daemon: daemon)
-        #expect(refused.status == 7 && refused.err.contains("--replace") && daemon.log == ["GET /v1/crons/dump"])
+        expectEqual(refused.status, 7)
+        #expect(refused.err.contains("--replace"))
+        expectEqual(daemon.log, ["GET /v1/crons/dump"])
         _ = await hivemind(create + ["--replace"], daemon: daemon)
         #expect(daemon.log.contains("PUT /v1/crons/dump"))
         _ = await hivemind("why", "web", daemon: daemon)
@@ -239,7 +244,8 @@ struct VerbTests {
         let daemon = FakeDaemon().on("GET /v1/tasks?app=web&all=true", .ok(ItemList<TaskView>(items: [], index: 1)))
             .on("GET /v1/apps/web/logs", .lines([notice]))
         let shown = await hivemind("app", "logs", "web", daemon: daemon)
-        #expect(shown.out == "" && shown.err.contains("note: node `beta` does not answer"))
+        expectEqual(shown.out, "")
+        #expect(shown.err.contains("note: node `beta` does not answer"))
     }
 
     @Test func `the doctor ends with 1 when a way is not healthy`() async {
@@ -249,7 +255,8 @@ struct VerbTests {
         }
         let path = "GET /v1/network/doctor"
         let well = await hivemind("network", "doctor", daemon: FakeDaemon().on(path, .ok(view(.healthy, nil))))
-        #expect(well.status == 0 && well.out.contains("healthy"))
+        expectEqual(well.status, 0)
+        #expect(well.out.contains("healthy"))
         let reason = Reason(.networkFailed, "no way", hint: "allow UDP port 4789")
         let ill = await hivemind("network", "doctor", daemon: FakeDaemon().on(path, .ok(view(.blockedUDP, reason))))
         #expect(ill.status == 1 && ill.out.contains("blocked_udp") && ill.err.contains("allow UDP port 4789"))
@@ -258,7 +265,7 @@ struct VerbTests {
     @Test func `logs of an unknown app end with 6`() async {
         let daemon = FakeDaemon().on("GET /v1/apps/no/logs", .problem(Problem(.notFound, "app `no` does not exist")))
             .on("GET /v1/tasks?app=no&all=true", .ok(ItemList<TaskView>(items: [], index: 1)))
-        #expect(await hivemind("app", "logs", "no", daemon: daemon).status == 6)
+        await expectEqual(hivemind("app", "logs", "no", daemon: daemon).status, 6)
     }
 
     @Test func `a config comes from a value, a file or standard input, with its condition`() async {
@@ -271,13 +278,13 @@ struct VerbTests {
         _ = await hivemind("config", "set", "c", daemon: daemon, options: options)
         _ = await hivemind("config", "set", "--name", "c", "of name", daemon: daemon, options: options)
         let bodies = daemon.requests.map(\.body)
-        #expect(
-            bodies
-                == ["of value", "of file", "of input", "of input", "of name"].map {
-                    .bytes(Array(#"{"data":"\#($0)"}"#.utf8))
-                })
-        #expect(daemon.requests[1].headers["If-Match"] == "\"7\"")
-        #expect(daemon.requests[2].headers["If-None-Match"] == "*")
+        expectEqual(
+            bodies,
+            ["of value", "of file", "of input", "of input", "of name"].map {
+                .bytes(Array(#"{"data":"\#($0)"}"#.utf8))
+            })
+        expectEqual(daemon.requests[1].headers["If-Match"], "\"7\"")
+        expectEqual(daemon.requests[2].headers["If-None-Match"], "*")
     }
 
     @Test func `a config that apps have is there when they run with it, and 8 says that they do not`() async {
@@ -294,10 +301,10 @@ struct VerbTests {
                 .on("GET /v1/tasks?", .ok(ItemList<TaskView>(items: [], index: 1)))
         }
         let failed = await hivemind("config", "set", "c", "x", daemon: daemon(bad))
-        #expect(failed.status == 8, "\(failed)")
+        expectEqual(failed.status, 8, "\(failed)")
         let quick = daemon(bad)
-        #expect(await hivemind("config", "set", "c", "x", "--no-wait", daemon: quick).status == 0)
-        #expect(quick.log == ["PUT /v1/configs/c"])
+        await expectEqual(hivemind("config", "set", "c", "x", "--no-wait", daemon: quick).status, 0)
+        expectEqual(quick.log, ["PUT /v1/configs/c"])
         let good = await hivemind("config", "set", "c", "x", daemon: daemon(Sample.rollout(.succeeded)))
         #expect(good.status == 0 && good.out == "config `c` saved (version ID 43)\n", "\(good)")
     }
@@ -310,15 +317,15 @@ struct VerbTests {
         for words in [["c", ""], ["--name", "c", ""], ["c", "-"], ["c", "--file", "empty"]] {
             let result = await hivemind(
                 ["config", "set"] + words, daemon: daemon, options: .init(files: ["empty": ""]))
-            #expect(result.status == 0, "\(words): \(result)")
+            expectEqual(result.status, 0, "\(words): \(result)")
         }
-        #expect(daemon.requests.map(\.body) == Array(repeating: .bytes(Array(#"{"data":""}"#.utf8)), count: 4))
+        expectEqual(daemon.requests.map(\.body), Array(repeating: .bytes(Array(#"{"data":""}"#.utf8)), count: 4))
     }
 
     @Test func `an archive is streamed from its file`() async {
         let daemon = FakeDaemon().on("POST /v1/images/import", .ok(Sample.list(Sample.image)))
-        #expect(await hivemind("image", "import", "app.tar", daemon: daemon).status == 0)
-        #expect(daemon.requests.first?.body == .file("app.tar"))
+        await expectEqual(hivemind("image", "import", "app.tar", daemon: daemon).status, 0)
+        expectEqual(daemon.requests.first?.body, .file("app.tar"))
     }
 
     @Test func `a pull shows each layer, and works with a daemon that does not say how far it is`() async {
@@ -328,8 +335,8 @@ struct VerbTests {
                 PullProgress.Layer(digest: "sha256:0123456789abcdef", receivedBytes: 1 << 20, sizeBytes: 1 << 20),
                 PullProgress.Layer(digest: "sha256:fedcba9876543210", receivedBytes: 3 << 19, sizeBytes: 3 << 20),
             ])
-        #expect(
-            PullWatch.lines(pull).map(\.text) == ["  0123456789ab  1 MiB, complete", "  fedcba987654  1.5 of 3 MiB"])
+        expectEqual(
+            PullWatch.lines(pull).map(\.text), ["  0123456789ab  1 MiB, complete", "  fedcba987654  1.5 of 3 MiB"])
         let daemon = FakeDaemon().on("POST /v1/images/pull", .ok(Sample.image))
         let result = await hivemind("image", "pull", "nginx", daemon: daemon, options: .init(isTTY: true))
         #expect(result.status == 0 && result.out.contains("nginx"), "\(result)")
@@ -347,21 +354,21 @@ struct VerbTests {
         let daemon = FakeDaemon().fail(
             "GET /version", CLIError(.connection, "the daemon does not run", hint: "start it"))
         let table = await hivemind("version", daemon: daemon)
-        #expect(table.status == 0)
+        expectEqual(table.status, 0)
         #expect(table.out.contains(BuildInfo.version))
-        #expect(await hivemind("version", "-o", "json", daemon: daemon).status == 3)
+        await expectEqual(hivemind("version", "-o", "json", daemon: daemon).status, 3)
     }
 
     @Test func `suggested commands reach the same objects`() async {
         let daemon = FakeDaemon().on("PUT /v1/volumes/data?namespace=blue", .ok(Sample.volume))
         let result = await hivemind("volume", "create", "data", "--namespace", "blue", "--socket", "/s", daemon: daemon)
         #expect(result.err.contains("hivemind volume info data --namespace blue --socket /s"))
-        #expect(result.out == "volume `data` already exists\n")
+        expectEqual(result.out, "volume `data` already exists\n")
     }
 
     @Test func `lists are drawn again and again on a terminal`() async {
         let daemon = FakeDaemon().on("GET /v1/tasks", .ok(TaskListView(items: [Sample.task("t1")], index: 5)))
         let drawn = await hivemind("ps", "--watch", daemon: daemon, options: .init(isTTY: true, isInterrupted: true))
-        #expect(drawn.status == 0, "\(drawn)")
+        expectEqual(drawn.status, 0, "\(drawn)")
     }
 }

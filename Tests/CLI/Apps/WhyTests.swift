@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -56,9 +57,9 @@ import Testing
     }
 
     @Test func `text in backticks stays on one line, unless they are unbalanced`() {
-        #expect("run `hivemind node ls` now".wrapped(to: 10) == ["run", "`hivemind node ls`", "now"])
-        #expect("a `b c d".wrapped(to: 4) == ["a `b", "c d"])
-        #expect("hivemind a b, or sudo c".wrapped(to: 9, hasCommands: true) == ["hivemind a b,", "or sudo c"])
+        expectEqual("run `hivemind node ls` now".wrapped(to: 10), ["run", "`hivemind node ls`", "now"])
+        expectEqual("a `b c d".wrapped(to: 4), ["a `b", "c d"])
+        expectEqual("hivemind a b, or sudo c".wrapped(to: 9, hasCommands: true), ["hivemind a b,", "or sudo c"])
     }
 
     @Test func `without a finding it says what was checked, and names other objects of that name`() {
@@ -72,7 +73,7 @@ import Testing
             A volume has the same name: `hivemind why volume web`
 
             """
-        #expect(WhyText.rendered(view, .plain) == expected)
+        expectEqual(WhyText.rendered(view, .plain), expected)
     }
 
     @Test func `the fix of a long finding comes before its evidence, and a guess is marked`() {
@@ -80,7 +81,8 @@ import Testing
             "full", .node("a"), "is full", evidence: Array(repeating: "fact", count: 9), fix: "free space",
             command: "hivemind system prune", guess: true)
         let lines: [String] = Array(WhyText.lines(of: finding, .plain).prefix(4))
-        #expect(lines == ["node a (a guess): is full", "  Fix: free space:", "       hivemind system prune", "  fact"])
+        expectEqual(
+            lines, ["node a (a guess): is full", "  Fix: free space:", "       hivemind system prune", "  fact"])
     }
 
     @Test func `the items of an older node are grouped by their reason`() {
@@ -90,6 +92,6 @@ import Testing
             WhyView.Item(about: "node c", reason: full),
         ]
         let text = WhyText.rendered(WhyView(kind: "app", name: "web", answer: "waits", items: items), .plain)
-        #expect(text == "waits\n\nnode a, c: not enough memory\n")
+        expectEqual(text, "waits\n\nnode a, c: not enough memory\n")
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -18,8 +19,8 @@ import Testing
         let server = try UnixServer(path: folder.file("d.sock"), answer: Self.reply("200 OK", body))
         let environment = ["HIVEMIND_SOCKET": server.path, "HIVEMIND_NAMESPACE": "blue"]
         let answer = try await Client.connect { environment[$0] }.call(SystemAPI.version)
-        #expect(answer.value.version == "9.9.9")
-        #expect(answer.body == Array(body.utf8))
+        expectEqual(answer.value.version, "9.9.9")
+        expectEqual(answer.body, Array(body.utf8))
         #expect(server.finish().hasPrefix("GET /version?namespace=blue HTTP/1.1\r\n"))
     }
 
@@ -30,8 +31,9 @@ import Testing
         let server = try UnixServer(path: folder.file("d.sock"), answer: Self.reply("404 Not Found", problem))
         let client = try Client.connect(socket: server.path) { _ in nil }
         let error = await #expect(throws: CLIError.self) { try await client.send(QuotaAPI.delete, "blue") }
-        #expect(error?.exit == .notFound && error?.message == "no such quota")
-        #expect(error?.code == Problem.Code.notFound.rawValue)
+        expectEqual(error?.exit, .notFound)
+        expectEqual(error?.message, "no such quota")
+        expectEqual(error?.code, Problem.Code.notFound.rawValue)
         #expect(server.finish().hasPrefix("DELETE /v1/quotas/blue HTTP/1.1\r\n"))
     }
 
@@ -47,18 +49,18 @@ import Testing
         try file.write(saved)
         for name in ["prod", nil] {
             let client = try Client.connect(context: name, environment: environment)
-            #expect((client.transport as? RenewingTransport)?.context == context)
+            expectEqual((client.transport as? RenewingTransport)?.context, context)
         }
         let error = #expect(throws: CLIError.self) { try Client.connect(context: "test", environment: environment) }
-        #expect(error?.exit == .notFound)
+        expectEqual(error?.exit, .notFound)
     }
 
     @Test func `parameters are percent-encoded, and only the address of a route keeps its slashes`() throws {
         let client = try Client.connect(socket: "unused.sock") { _ in nil }
-        #expect(client.request(ConfigAPI.get.description, ["a/b c?"]).path == "/v1/configs/a%2Fb%20c%3F")
+        expectEqual(client.request(ConfigAPI.get.description, ["a/b c?"]).path, "/v1/configs/a%2Fb%20c%3F")
         let address = try WebAddress("*.example.com/api")
-        #expect(client.request(RouteAPI.get.description, [address]).path == "/v1/routes/%2A.example.com/api")
+        expectEqual(client.request(RouteAPI.get.description, [address]).path, "/v1/routes/%2A.example.com/api")
         let why = client.request(SystemAPI.why.description, ["app", "web"], query: [("a", "1&2"), ("b", nil)])
-        #expect(why.path == "/v1/why/app/web?a=1%262")
+        expectEqual(why.path, "/v1/why/app/web?a=1%262")
     }
 }

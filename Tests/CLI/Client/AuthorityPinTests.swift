@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -17,7 +18,7 @@ struct AuthorityPinTests {
 
     @Test func `the client computes the same digest as the daemon`() throws {
         for text in [pem, "# the CA\n\(pem)\n", pem.replacing("\n", with: "\r\n")] {
-            #expect(try AuthorityPin.digest(of: text) == Hexadecimal.text(authority.digest))
+            try expectEqual(AuthorityPin.digest(of: text), Hexadecimal.text(authority.digest))
         }
     }
 

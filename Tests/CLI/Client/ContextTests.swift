@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -38,25 +39,26 @@ struct ContextTests {
             let added = await hivemind(
                 "context", "add", "prod", "--address", "10.0.0.1", "--address", "b.example:99", "--ca-digest", digest,
                 "--token", token, daemon: daemon, options: .init(environment: environment), fake: fake)
-            #expect(added.status == 0, "\(added)")
-            #expect(daemon.log == ["GET /v1/authority", "GET /v1/authority", "GET /v1/whoami"])
+            expectEqual(added.status, 0, "\(added)")
+            expectEqual(daemon.log, ["GET /v1/authority", "GET /v1/authority", "GET /v1/whoami"])
             // First nobody is believed and nothing said, then the one of the digest, and only then comes the token.
-            #expect(fake.contexts.map { $0.authority == nil } == [true, false, false])
-            #expect(fake.contexts.map { $0.token == nil } == [true, true, false])
-            #expect(fake.contexts.last?.addresses == ["10.0.0.1:4483", "b.example:99"])
+            expectEqual(fake.contexts.map { $0.authority == nil }, [true, false, false])
+            expectEqual(fake.contexts.map { $0.token == nil }, [true, true, false])
+            expectEqual(fake.contexts.last?.addresses, ["10.0.0.1:4483", "b.example:99"])
 
             let file = directory.file("a/b/contexts.json")
             let attributes = try FileManager.default.attributesOfItem(atPath: file)
-            #expect(attributes[.posixPermissions] as? Int == 0o600)
+            expectEqual(attributes[.posixPermissions] as? Int, 0o600)
             let parent = try FileManager.default.attributesOfItem(atPath: directory.file("a/b"))
-            #expect(parent[.posixPermissions] as? Int == 0o700)
-            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.file("a/b")) == ["contexts.json"])
+            expectEqual(parent[.posixPermissions] as? Int, 0o700)
+            try expectEqual(FileManager.default.contentsOfDirectory(atPath: directory.file("a/b")), ["contexts.json"])
 
             let other = FakeTerminal()
-            #expect(
-                await hivemind("version", daemon: daemon, options: .init(environment: environment), fake: other).status
-                    == 0)
-            #expect(other.contexts.map(\.name) == ["prod"] && other.sockets.isEmpty)
+            await expectEqual(
+                hivemind("version", daemon: daemon, options: .init(environment: environment), fake: other).status,
+                0)
+            expectEqual(other.contexts.map(\.name), ["prod"])
+            #expect(other.sockets.isEmpty)
         }
     }
 
@@ -113,7 +115,7 @@ struct ContextTests {
             let piped = await hivemind(
                 "login", "--name", "two", "--address", "a", "--ca-digest", digest, "--token-stdin", daemon: daemon,
                 options: .init(environment: environment, answers: [" \(token)\n"]))
-            #expect(piped.status == 0, "\(piped)")
+            expectEqual(piped.status, 0, "\(piped)")
         }
     }
 
@@ -126,18 +128,18 @@ struct ContextTests {
                 let added = await hivemind(
                     "context", "add", name, "--token", token, "--address", "\(name).example", "--ca-digest", digest,
                     daemon: daemon, options: .init(environment: environment))
-                #expect(added.status == 0)
+                expectEqual(added.status, 0)
             }
             let list = await run("context", "ls")
             #expect(list.out.contains("prod.example:4483") && list.out.contains("local"), "\(list)")
             let json = await run("context", "ls", "-o", "json")
             let export = await run("context", "export", "test")
-            #expect(export.out == "hivemind context create test --address test.example:4483 --ca-digest \(digest)\n")
+            expectEqual(export.out, "hivemind context create test --address test.example:4483 --ca-digest \(digest)\n")
             for result in [list, json, export] { #expect(!result.out.contains(secret) && !result.err.contains(secret)) }
             #expect(await run("context", "export", "test", "--with-token").out.contains("--token \(token)"))
 
-            #expect(await run("context", "use", "test").status == 0)
-            #expect(await run("context", "use", "nowhere").status == 6)
+            await expectEqual(run("context", "use", "test").status, 0)
+            await expectEqual(run("context", "use", "nowhere").status, 6)
             let removed = await run("context", "rm", "test")
             #expect(removed.status == 0 && removed.err.contains("auth token revoke"), "\(removed)")
             // Nothing is chosen then: this machine's daemon.
@@ -156,7 +158,8 @@ struct ContextTests {
                     ["context"] + words, daemon: daemon, options: .init(environment: all))
             }
             for name in ["one", "two"] {
-                #expect(await run("add", name, "--address", name, "--ca-digest", digest, "--token", token).status == 0)
+                await expectEqual(
+                    run("add", name, "--address", name, "--ca-digest", digest, "--token", token).status, 0)
             }
             let (used, listed, shown) = (await run("use", "one"), await run("ls"), await run("show"))
             for result in [used, listed, shown] { #expect(result.err.contains("unset \(variable)"), "\(result)") }
@@ -171,7 +174,7 @@ struct ContextTests {
                 let added = await hivemind(
                     "context", "add", name, "--address", name, "--ca-digest", digest, "--token", token, daemon: daemon,
                     options: .init(environment: environment))
-                #expect(added.status == 0)
+                expectEqual(added.status, 0)
             }
             func target(_ more: [String: String], _ arguments: String...) async -> String {
                 let fake = FakeTerminal()
@@ -180,13 +183,13 @@ struct ContextTests {
                     ["version"] + arguments, daemon: daemon, options: .init(environment: merged), fake: fake)
                 return (fake.contexts.map(\.name) + fake.sockets).joined(separator: ",")
             }
-            #expect(await target([:]) == "one")
-            #expect(await target([:], "--context", "two") == "two")
-            #expect(await target([:], "--context", "local") == Target.defaultSocket)
-            #expect(await target(["HIVEMIND_CONTEXT": "two"]) == "two")
-            #expect(await target(["HIVEMIND_CONTEXT": "two", "HIVEMIND_SOCKET": "/s"]) == "/s")
-            #expect(await target(["HIVEMIND_SOCKET": "/s"], "--context", "two") == "two")
-            #expect(await target([:], "--context", "two", "--socket", "/t") == "/t")
+            await expectEqual(target([:]), "one")
+            await expectEqual(target([:], "--context", "two"), "two")
+            await expectEqual(target([:], "--context", "local"), Target.defaultSocket)
+            await expectEqual(target(["HIVEMIND_CONTEXT": "two"]), "two")
+            await expectEqual(target(["HIVEMIND_CONTEXT": "two", "HIVEMIND_SOCKET": "/s"]), "/s")
+            await expectEqual(target(["HIVEMIND_SOCKET": "/s"], "--context", "two"), "two")
+            await expectEqual(target([:], "--context", "two", "--socket", "/t"), "/t")
             let unknown = await hivemind(
                 "ps", "--context", "none", daemon: daemon, options: .init(environment: environment))
             #expect(unknown.status == 6 && unknown.err.contains("use one of: one, two"), "\(unknown)")
@@ -194,7 +197,7 @@ struct ContextTests {
             let join = await hivemind(
                 "cluster", "join", "hmj_0", "--context", "two", daemon: daemon, options: .init(environment: environment)
             )
-            #expect(join.status == 2, "\(join)")
+            expectEqual(join.status, 2, "\(join)")
         }
     }
 
@@ -232,10 +235,10 @@ struct AuthTests {
             "auth", "token", "create", "--name", "ci", "--role", "operator", "--namespace", "shop", "--ttl", "30d",
             daemon: daemon)
         try expectGolden(result.transcript, "output/auth_token_create.txt")
-        #expect(
-            daemon.requests.first?.body
-                == .bytes(Array(#"{"name":"ci","namespace":"shop","role":"operator","ttl":"30d"}"#.utf8)))
-        #expect(await hivemind("auth", "token", "create", "--ttl", "soon", daemon: daemon).status == 2)
+        expectEqual(
+            daemon.requests.first?.body,
+            .bytes(Array(#"{"name":"ci","namespace":"shop","role":"operator","ttl":"30d"}"#.utf8)))
+        await expectEqual(hivemind("auth", "token", "create", "--ttl", "soon", daemon: daemon).status, 2)
     }
 
     @Test func `a token that was to have fewer rights than a node can keep is taken back`() async {
@@ -243,8 +246,8 @@ struct AuthTests {
             .on("DELETE /v1/tokens/abcdefgh", .empty)
         let result = await hivemind("auth", "token", "create", "--without", "exec,forward", daemon: daemon)
         #expect(result.status != 0 && result.out.isEmpty && result.err.contains("no token was created"), "\(result)")
-        #expect(daemon.requests.first?.body == .bytes(Array(#"{"without":["exec","forward"]}"#.utf8)))
-        #expect(daemon.requests.last?.method == "DELETE")
+        expectEqual(daemon.requests.first?.body, .bytes(Array(#"{"without":["exec","forward"]}"#.utf8)))
+        expectEqual(daemon.requests.last?.method, "DELETE")
     }
 
     @Test func `tokens are listed without secrets and revoked by id`() async throws {
@@ -256,7 +259,7 @@ struct AuthTests {
             .on("DELETE /v1/tokens/zz", .empty)
         try expectGolden(
             await hivemind("auth", "token", "ls", daemon: daemon).transcript, "output/auth_token_ls.txt")
-        #expect(await hivemind("auth", "token", "revoke", "zz", daemon: daemon).status == 0)
+        await expectEqual(hivemind("auth", "token", "revoke", "zz", daemon: daemon).status, 0)
     }
 
     @Test func `can-i says yes, or no with the reason and exit code 5`() async {
@@ -264,7 +267,8 @@ struct AuthTests {
             .on("GET /v1/can-i?verb=deploy&kind=app", .ok(PermissionView(allowed: true)))
             .on("GET /v1/can-i?verb=rm&kind=token", .ok(PermissionView(allowed: false, reason: "it takes an admin")))
         let yes = await hivemind("auth", "can-i", "deploy", "app", daemon: daemon)
-        #expect(yes.status == 0 && yes.out == "yes\n")
+        expectEqual(yes.status, 0)
+        expectEqual(yes.out, "yes\n")
         let no = await hivemind("auth", "can-i", "rm", "token", daemon: daemon)
         #expect(no.status == 5 && no.out == "no\n" && no.err.contains("it takes an admin"), "\(no)")
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -21,11 +22,12 @@ struct EarlyAddressTests {
         let result = await hivemind(
             Self.deploy, daemon: Self.daemon(endingAs: Sample.operation(Sample.rollout(.succeeded))))
         let lines = result.err.split(separator: "\n")
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         #expect(
             result.err.contains("app `web` is ready at:\n  https://a.example.com\n  0.0.0.0:8080 -> 80/tcp"),
             "\(result)")
-        #expect(lines.count { $0.hasPrefix("watching release 2 for 8 more seconds; Ctrl-C is safe") } == 1, "\(result)")
+        expectEqual(
+            lines.count { $0.hasPrefix("watching release 2 for 8 more seconds; Ctrl-C is safe") }, 1, "\(result)")
     }
 
     /// - Parameter latePolls: how often the rollout still runs after its watch period.
@@ -42,7 +44,7 @@ struct EarlyAddressTests {
         daemon.on("GET /v1/operations/op1", .ok(Sample.operation(Sample.rollout(.succeeded))))
         let fake = FakeTerminal()
         let result = await hivemind(Self.deploy, daemon: daemon, fake: fake)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         #expect(milliseconds.contains(Int(fake.elapsed / .milliseconds(1))))
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -34,8 +35,9 @@ struct SocketExchangeTests {
     @Test(arguments: [1, 2, 3, 7, 1_000])
     func `a chunked response is decoded from pieces of any size`(size: Int) throws {
         let reply = try decode(Self.chunked.utf8, size: size)
-        #expect(reply.status == 200 && reply.headers["x-a"] == "b: c")
-        #expect(reply.body == Array("one\n\r\ntwo\nthree".utf8))
+        expectEqual(reply.status, 200)
+        expectEqual(reply.headers["x-a"], "b: c")
+        expectEqual(reply.body, Array("one\n\r\ntwo\nthree".utf8))
     }
 
     @Test func `a response that is cut off anywhere is rejected`() {
@@ -58,7 +60,7 @@ struct SocketExchangeTests {
     @Test func `the status and the method decide whether a body follows`() throws {
         #expect(try decode("HTTP/1.1 204 No Content\r\n\r\nx".utf8).body.isEmpty)
         #expect(try decode("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n".utf8, method: "HEAD").body.isEmpty)
-        #expect(try decode("HTTP/1.1 200 OK\r\n\r\nx".utf8).body == Array("x".utf8))
+        try expectEqual(decode("HTTP/1.1 200 OK\r\n\r\nx".utf8).body, Array("x".utf8))
     }
 
     @Test func `lines cross chunks and may be empty or unterminated`() async throws {
@@ -68,7 +70,7 @@ struct SocketExchangeTests {
             for try await line in SocketTransport(socket: server.path).lines(APIRequest(method: "GET", path: "/")) {
                 lines.append(String(decoding: line, as: UTF8.self))
             }
-            #expect(lines == ["one", "", "two", "three"])
+            expectEqual(lines, ["one", "", "two", "three"])
             #expect(server.finish().contains("\r\nUser-Agent: hivemind/"))
         }
     }
@@ -79,7 +81,8 @@ struct SocketExchangeTests {
             let error = await #expect(throws: CLIError.self) {
                 try await SocketTransport(socket: server.path).send(APIRequest(method: "POST", path: "/"))
             }
-            #expect(error?.exit == .connection && error?.isAnswerLost == true)
+            expectEqual(error?.exit, .connection)
+            expectEqual(error?.isAnswerLost, true)
             _ = server.finish()
         }
     }
@@ -92,7 +95,8 @@ struct SocketExchangeTests {
                     APIRequest(method: "PUT", path: "/", body: body, timeout: nil, silence: .milliseconds(50)),
                 ] {
                     let error = await #expect(throws: CLIError.self) { try await transport.send(request) }
-                    #expect(error?.exit == .timeout && error?.isAnswerLost == true)
+                    expectEqual(error?.exit, .timeout)
+                    expectEqual(error?.isAnswerLost, true)
                 }
             }
         }
@@ -122,7 +126,7 @@ struct SocketExchangeTests {
                 APIRequest(method: "GET", path: "/", headers: ["A": "b\r\nC: d"]),
             ] {
                 let error = await #expect(throws: CLIError.self) { try await transport.send(request) }
-                #expect(error?.exit == .general)
+                expectEqual(error?.exit, .general)
             }
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Foundation
 import Glibc
 import Model
@@ -19,9 +20,9 @@ struct SocketTests {
             let error = await #expect(throws: CLIError.self) {
                 try await SocketTransport(socket: path).send(APIRequest(method: "GET", path: "/v1/status"))
             }
-            #expect(error?.exit == .connection)
-            #expect(error?.message.contains(path) == true)
-            #expect(error?.hint == (path == stale ? Hints.startDaemon : Hints.noSocket))
+            expectEqual(error?.exit, .connection)
+            expectEqual(error?.message.contains(path), true)
+            expectEqual(error?.hint, (path == stale ? Hints.startDaemon : Hints.noSocket))
         }
     }
 
@@ -37,8 +38,9 @@ struct SocketTests {
         let client = Client(transport: SocketTransport(socket: server.path), namespace: "blue")
         let endpoint = Endpoint<QueryRequest, VersionView>(.put, "/version", access: .public, group: nil, summary: "")
         let view = try await client.call(endpoint, body: QueryRequest(sql: "x"))
-        #expect(view.value.version == "9.9.9")
-        #expect(view.status == 202 && view.operation == "op7")
+        expectEqual(view.value.version, "9.9.9")
+        expectEqual(view.status, 202)
+        expectEqual(view.operation, "op7")
         let request = server.finish()
         #expect(request.hasPrefix("PUT /version?namespace=blue HTTP/1.1\r\n"))
         #expect(request.hasSuffix(#"{"sql":"x"}"#))
@@ -55,7 +57,7 @@ struct SocketTests {
         let error = await #expect(throws: CLIError.self) {
             try await client.logs(app: "x", [], timeout: .seconds(60)) { _, _ in }
         }
-        #expect(error?.exit == .notFound)
+        expectEqual(error?.exit, .notFound)
         _ = server.finish()
     }
 
@@ -70,7 +72,7 @@ struct SocketTests {
         let client = Client(transport: SocketTransport(socket: server.path), namespace: nil)
         var texts: [String] = []
         try await client.logs(app: "x", [("follow", "true")], timeout: nil) { line, _ in texts.append(line.text) }
-        #expect(texts == ["T", "T"])
+        expectEqual(texts, ["T", "T"])
         #expect(server.finish().hasPrefix("GET /v1/apps/x/logs?follow=true HTTP/1.1\r\n"))
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import FoundationEssentials
 import TestSupport
 import Testing
@@ -41,14 +42,14 @@ import Testing
                 "POST /v1/backup?", APIReply(status: 200, body: Array(Self.newer.utf8)),
                 APIReply(status: 200, body: Array(damaged.utf8)))
             let saved = await hivemind("admin", "backup", directory.file("good"), daemon: daemon)
-            #expect(saved.status == 0, "\(saved)")
+            expectEqual(saved.status, 0, "\(saved)")
             let text = try directory.read("good")
-            #expect(text == Self.newer)
-            #expect(daemon.requests.first?.silence == .seconds(300), "a daemon that hangs must end the command")
+            expectEqual(text, Self.newer)
+            expectEqual(daemon.requests.first?.silence, .seconds(300), "a daemon that hangs must end the command")
             let refused = await hivemind("admin", "backup", directory.file("bad"), daemon: daemon)
             #expect(refused.status != 0 && refused.err.contains("damaged"), "\(refused)")
             let files = try FileManager.default.contentsOfDirectory(atPath: directory.path)
-            #expect(files == ["good"])
+            expectEqual(files, ["good"])
         }
     }
 
@@ -61,7 +62,7 @@ import Testing
             let status = await Terminal.$current.withValue(terminal) {
                 await Hivemind.execute(["admin", "backup", directory.file("backup")])
             }
-            #expect(status == 130)
+            expectEqual(status, 130)
             let files = try FileManager.default.contentsOfDirectory(atPath: directory.path)
             #expect(files.isEmpty)
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -25,7 +26,7 @@ struct AdminBundleTests {
             #expect(made.status == 0 && made.out == "\(path)\n", "\(made)")
             #expect(made.err.contains("skipped nodes.json") && made.err.contains("skipped alerts.json"), "\(made)")
             let rights = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
-            #expect(rights == 0o600)
+            expectEqual(rights, 0o600)
             let content = try await text(path)
             for word in ["LEVEL", "tier", "nginx:1.27", "1.2.3", "a line of the log", "alerts.json"] {
                 #expect(content.contains(word), "\(word)")
@@ -34,8 +35,8 @@ struct AdminBundleTests {
 
             let again = await hivemind("admin", "bundle", path, daemon: Self.daemon)
             #expect(again.status == 7 && again.err.contains("already exists"), "\(again)")
-            #expect(await hivemind("admin", "bundle", path, "--force", daemon: Self.daemon).status == 0)
-            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["fault.tar.gz"])
+            await expectEqual(hivemind("admin", "bundle", path, "--force", daemon: Self.daemon).status, 0)
+            try expectEqual(FileManager.default.contentsOfDirectory(atPath: directory.path), ["fault.tar.gz"])
         }
     }
 
@@ -43,8 +44,8 @@ struct AdminBundleTests {
         try await withTemporaryDirectory("bundle") { directory in
             let path = directory.file("fault.tar.gz")
             let daemon = FakeDaemon().fail("GET /v1/status", CLIError(.connection, "nobody answers"))
-            #expect(await hivemind("admin", "bundle", path, daemon: daemon).status == 0)
-            #expect(daemon.log == ["GET /v1/status"], "it is asked once")
+            await expectEqual(hivemind("admin", "bundle", path, daemon: daemon).status, 0)
+            expectEqual(daemon.log, ["GET /v1/status"], "it is asked once")
             let content = try await text(path)
             #expect(content.contains("a line of the log"))
         }

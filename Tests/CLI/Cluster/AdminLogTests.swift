@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Glibc
 import Raft
@@ -60,7 +61,7 @@ struct AdminLogTests {
     ])
     func `a whole log is shown as reviewed`(words: [String]) async throws {
         let result = try await run(words)
-        #expect(result.status == 0)
+        expectEqual(result.status, 0)
         let name = words.map { $0.filter { $0 != "-" } }.joined(separator: "_")
         try expectGolden(result.transcript, "output/admin_log_\(name).txt")
     }
@@ -68,7 +69,7 @@ struct AdminLogTests {
     @Test(arguments: [["inspect"], ["verify"]])
     func `damage is named by segment and byte, and fails only the check`(words: [String]) async throws {
         let result = try await run(words, spoil: Self.flip("00000000000000000001.log", 300))
-        #expect(result.status == (words == ["verify"] ? 1 : 0))
+        expectEqual(result.status, (words == ["verify"] ? 1 : 0))
         try expectGolden(result.transcript, "output/admin_log_\(words[0])_damaged.txt")
     }
 
@@ -76,11 +77,13 @@ struct AdminLogTests {
         try await withTemporaryDirectory("adm") { directory in
             for verb in ["inspect", "verify"] {
                 let nothing = await hivemind("admin", "log", verb, "--data-dir", directory.file("nothing"))
-                #expect(nothing.status == 6 && nothing.err.contains("is not a data directory"))
+                expectEqual(nothing.status, 6)
+                #expect(nothing.err.contains("is not a data directory"))
             }
             try #require(mkdir(directory.file("log"), 0o700) == 0)
             let empty = await hivemind("admin", "log", "verify", "--data-dir", directory.path)
-            #expect(empty.status == 6 && empty.err.contains("contains no Raft log"))
+            expectEqual(empty.status, 6)
+            #expect(empty.err.contains("contains no Raft log"))
         }
     }
 
@@ -91,10 +94,11 @@ struct AdminLogTests {
             defer { close(lock) }
             try #require(lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0)
             let used = await hivemind("admin", "log", "verify", "--data-dir", directory.path)
-            #expect(used.status == 7 && used.err.contains("a running daemon is using"))
+            expectEqual(used.status, 7)
+            #expect(used.err.contains("a running daemon is using"))
             // Not by closing: a program that another test starts has a copy of the descriptor for a moment.
             try #require(flock(lock, LOCK_UN) == 0)
-            #expect(await hivemind("admin", "log", "verify", "--data-dir", directory.path).status == 0)
+            await expectEqual(hivemind("admin", "log", "verify", "--data-dir", directory.path).status, 0)
         }
     }
 }

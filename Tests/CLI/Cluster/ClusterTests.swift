@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -18,7 +19,7 @@ struct ClusterTests {
         let daemon = FakeDaemon().on("GET /v1/cluster", .ok(Sample.leaderless)).on("GET /v1/status", .ok(status))
         let result = await hivemind("cluster", "status", daemon: daemon)
         try expectGolden(result.transcript, "output/cluster_status_without_a_leader.txt")
-        #expect(daemon.log == ["GET /v1/cluster", "GET /v1/status"])
+        expectEqual(daemon.log, ["GET /v1/cluster", "GET /v1/status"])
     }
 
     @Test func `a member that does not take this one is named with its words`() async {
@@ -34,13 +35,13 @@ struct ClusterTests {
     @Test func `leadership goes to whom is named, in either form, or to whom the leader chooses`() async {
         let path = "POST /v1/cluster/transfer-leader"
         let daemon = FakeDaemon().on(path, .ok(LeaderView(leader: "beta", previous: "alpha", term: 3)))
-        #expect(await hivemind("cluster", "transfer-leader", daemon: daemon).status == 0)
-        #expect(await hivemind("cluster", "transfer-leader", "beta", daemon: daemon).status == 0)
-        #expect(await hivemind("cluster", "transfer-leader", "--name", "beta", daemon: daemon).status == 0)
-        #expect(await hivemind("cluster", "transfer-leader", "beta", "--name", "x", daemon: daemon).status == 2)
-        #expect(
-            daemon.requests.map(\.body)
-                == ["{}", #"{"to":"beta"}"#, #"{"to":"beta"}"#].map { .bytes(Array($0.utf8)) })
+        await expectEqual(hivemind("cluster", "transfer-leader", daemon: daemon).status, 0)
+        await expectEqual(hivemind("cluster", "transfer-leader", "beta", daemon: daemon).status, 0)
+        await expectEqual(hivemind("cluster", "transfer-leader", "--name", "beta", daemon: daemon).status, 0)
+        await expectEqual(hivemind("cluster", "transfer-leader", "beta", "--name", "x", daemon: daemon).status, 2)
+        expectEqual(
+            daemon.requests.map(\.body),
+            ["{}", #"{"to":"beta"}"#, #"{"to":"beta"}"#].map { .bytes(Array($0.utf8)) })
     }
 
     @Test(arguments: [
@@ -49,7 +50,7 @@ struct ClusterTests {
     func `a transfer that fails ends with the code of its reason`(code: Problem.Code, status: Int32) async {
         let daemon = FakeDaemon().on("POST /v1/cluster/transfer-leader", .problem(Problem(code, "it cannot be")))
         let result = await hivemind("cluster", "transfer-leader", "beta", daemon: daemon)
-        #expect(result.status == status)
+        expectEqual(result.status, status)
         #expect(result.err.contains("error: it cannot be") && result.err.contains("hint: "))
     }
 
@@ -58,10 +59,10 @@ struct ClusterTests {
         let daemon = FakeDaemon().on("GET /v1/configs/c?consistency=\(level)", .ok(Sample.config))
             .on("GET /v1/apps?consistency=\(level)", .ok(Sample.list(Sample.app())))
             .on("GET /v1/nodes?consistency=\(level)", .ok(Sample.list(Sample.node)))
-        #expect(await hivemind("config", "get", "c", "--consistency", level, daemon: daemon).status == 0)
-        #expect(await hivemind("app", "ls", "--consistency", level, daemon: daemon).status == 0)
-        #expect(await hivemind("node", "ls", "--consistency", level, daemon: daemon).status == 0)
-        #expect(await hivemind("app", "ls", "--consistency", "maybe", daemon: daemon).status == 2)
+        await expectEqual(hivemind("config", "get", "c", "--consistency", level, daemon: daemon).status, 0)
+        await expectEqual(hivemind("app", "ls", "--consistency", level, daemon: daemon).status, 0)
+        await expectEqual(hivemind("node", "ls", "--consistency", level, daemon: daemon).status, 0)
+        await expectEqual(hivemind("app", "ls", "--consistency", "maybe", daemon: daemon).status, 2)
     }
 }
 
@@ -110,11 +111,12 @@ struct EventsTests {
             .on("GET /v1/events?after=46.0&kind=config", .problem(Problem(.noLeader, "no leader")))
             .on("GET /v1/events?after=46.0&kind=config", .problem(Self.gone))
         let result = await hivemind("events", "--after", "40", "--kind", "config", "-o", "name", daemon: daemon)
-        #expect(result.out == "config/a\nconfig/b\n")
-        #expect(result.status == 1)
+        expectEqual(result.out, "config/a\nconfig/b\n")
+        expectEqual(result.status, 1)
         #expect(result.err.contains("events after 43 are no longer kept"))
-        #expect(
-            daemon.log.map { $0.split(separator: "=")[1] } == [
+        expectEqual(
+            daemon.log.map { $0.split(separator: "=")[1] },
+            [
                 "40&kind", "45&kind", "45&kind", "46.0&kind", "46.0&kind",
             ])
         #expect(daemon.requests.allSatisfy { $0.timeout == nil && $0.silence == Client.eventSilence })
@@ -129,16 +131,16 @@ struct EventsTests {
         let daemon = FakeDaemon().on("GET /v1/events?after=40", APIReply(status: 200, body: past + live))
             .on("GET /v1/events?after=41", APIReply(status: 200, body: live), .problem(Self.gone))
         let result = await hivemind("events", "--after", "40", daemon: daemon)
-        #expect(result.out == "41        cancelled  job    m.install\n", "\(result)")
+        expectEqual(result.out, "41        cancelled  job    m.install\n", "\(result)")
         let marks: [Substring] = result.err.split(separator: "\n").filter { $0.hasSuffix("live events follow") }
-        #expect(marks.count == 1, "\(result)")
+        expectEqual(marks.count, 1, "\(result)")
     }
 
     @Test func `a daemon that cannot be reached at first is an error at once`() async {
         let daemon = FakeDaemon().fail(
             "GET /v1/events", CLIError(.connection, "the daemon does not run", hint: "start"))
-        #expect(await hivemind("events", daemon: daemon).status == 3)
-        #expect(daemon.log.count == 1)
+        await expectEqual(hivemind("events", daemon: daemon).status, 3)
+        expectEqual(daemon.log.count, 1)
     }
 
     @Test func `events lost in the middle of a stream end it with what to do`() async {
@@ -147,7 +149,8 @@ struct EventsTests {
         text += "event: compacted\ndata: \(data)\n\n"
         let daemon = FakeDaemon().on("GET /v1/events", APIReply(status: 200, body: Array(text.utf8)))
         let result = await hivemind("events", "-o", "name", daemon: daemon)
-        #expect(result.status == 1 && result.out == "config/a\n")
+        expectEqual(result.status, 1)
+        expectEqual(result.out, "config/a\n")
         #expect(result.err.contains("hint: list the objects again"))
     }
 
@@ -155,19 +158,19 @@ struct EventsTests {
         // The stream may end and be taken up again before Ctrl-C is seen.
         let daemon = FakeDaemon().on("GET /v1/events", Self.stream()).on("GET /v1/events?after=40", Self.stream())
         let result = await hivemind("events", daemon: daemon, options: .init(isInterrupted: true))
-        #expect(result.status == 0)
+        expectEqual(result.status, 0)
         #expect(result.err.isEmpty)
     }
 
     @Test func `frames are read as the standard says`() {
         var reader = EventFrame.Reader()
         func take(_ text: String) -> EventFrame? { reader.take(Array(text.utf8)) }
-        #expect(take("") == nil)
-        #expect(take(": comment") == nil)
-        #expect(take("") == nil)
-        for line in ["retry: 10", "id:7\r", "event: x", "data: a", "data:  b", "data"] { #expect(take(line) == nil) }
-        #expect(take("\r") == EventFrame(id: "7", event: "x", data: Array("a\n b\n".utf8)))
-        #expect(take("data: c") == nil)
-        #expect(take("") == EventFrame(id: nil, event: nil, data: Array("c".utf8)))
+        expectEqual(take(""), nil)
+        expectEqual(take(": comment"), nil)
+        expectEqual(take(""), nil)
+        for line in ["retry: 10", "id:7\r", "event: x", "data: a", "data:  b", "data"] { expectEqual(take(line), nil) }
+        expectEqual(take("\r"), EventFrame(id: "7", event: "x", data: Array("a\n b\n".utf8)))
+        expectEqual(take("data: c"), nil)
+        expectEqual(take(""), EventFrame(id: nil, event: nil, data: Array("c".utf8)))
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import ArgumentParser
+import Expectations
 import Model
 import Synchronization
 import Testing
@@ -41,7 +42,7 @@ struct DaemonProgramTests {
     @Test func `hivemindd implements every daemon verb under the same words`() {
         let declared = Self.verbs(of: Hivemind.self).filter { $0.value is any DaemonVerb.Type }
         let offered = Self.verbs(of: Hivemindd.self)
-        #expect(declared.mapValues { ObjectIdentifier($0) } == offered.mapValues { ObjectIdentifier($0) })
+        expectEqual(declared.mapValues { ObjectIdentifier($0) }, offered.mapValues { ObjectIdentifier($0) })
         for (words, verb) in offered {
             let isImplemented = verb is any DaemonTool.Type
             #expect(isImplemented, "\(words)")
@@ -49,20 +50,23 @@ struct DaemonProgramTests {
     }
 
     @Test func `arguments are passed on in the form that hivemindd parses`() async {
-        #expect(await passedOn("daemon", "--ipv6").arguments == ["daemon", "--ipv6"])
-        #expect(await passedOn("--socket", "/s", "daemon").arguments == ["daemon", "--socket", "/s"])
-        #expect(await passedOn("cluster", "recover", "--json").arguments == ["cluster", "recover", "--output", "json"])
+        await expectEqual(passedOn("daemon", "--ipv6").arguments, ["daemon", "--ipv6"])
+        await expectEqual(passedOn("--socket", "/s", "daemon").arguments, ["daemon", "--socket", "/s"])
+        await expectEqual(
+            passedOn("cluster", "recover", "--json").arguments, ["cluster", "recover", "--output", "json"])
     }
 
     @Test func `help and usage errors do not need hivemindd`() async {
         let help = await passedOn("daemon", "--help")
-        #expect(help.arguments == nil && help.status == 0)
+        expectEqual(help.arguments, nil)
+        expectEqual(help.status, 0)
         let wrong = await passedOn("admin", "log", "inspect", "--records", "many")
-        #expect(wrong.arguments == nil && wrong.status == 2)
+        expectEqual(wrong.arguments, nil)
+        expectEqual(wrong.status, 2)
     }
 
     @Test func `hivemindd prints its version and help and rejects client verbs`() async {
-        #expect(await hivemindd("--version").out == "hivemindd \(BuildInfo.version)\n")
+        await expectEqual(hivemindd("--version").out, "hivemindd \(BuildInfo.version)\n")
         for result in [await hivemindd(), await hivemindd("--help")] {
             #expect(result.status == 0 && result.out.contains("USAGE: hivemindd"), "\(result)")
         }
@@ -71,6 +75,6 @@ struct DaemonProgramTests {
     }
 
     @Test func `the client and the daemon have the same default socket`() {
-        #expect(Target.defaultSocket == DaemonConfiguration.standardSocketPath)
+        expectEqual(Target.defaultSocket, DaemonConfiguration.standardSocketPath)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -86,7 +87,7 @@ import Testing
         let alerts: [AlertView] = []
         let quiet = FakeDaemon().on("GET /v1/alerts?namespace=team", .ok(ItemList(items: alerts, index: 7)))
         let result = await hivemind("alert", "ls", "--namespace", "team", daemon: quiet)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
     }
 
     @Test func `what cannot be looked at is said`() async {
@@ -114,6 +115,6 @@ import Testing
         let daemon = FakeDaemon().on("DELETE /v1/notify/ops", APIReply(status: 204, body: []))
             .on("DELETE /v1/log-targets/ops", APIReply(status: 204, body: []))
         let result = await hivemind(noun, "rm", "ops", "--yes", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import APIClient
@@ -7,7 +8,7 @@ import Testing
     @Test func `a file the kernel makes up is read beyond its first page`() throws {
         let maps = try #require(KernelFile.text("/proc/self/maps"))
         #expect(maps.utf8.count > 8192 && maps.hasSuffix("\n"), "\(maps.utf8.count) bytes")
-        #expect(KernelFile.text("/proc/self/nothing") == nil)
+        expectEqual(KernelFile.text("/proc/self/nothing"), nil)
     }
 
     @Test func `mounts below a directory are found, whatever its name and however many there are`() {
@@ -18,8 +19,8 @@ import Testing
             proc /var/my\040nodes/2/a\134b proc rw 0 0
 
             """#
-        #expect(
-            KernelFile.mountPoints(others + ours, below: "/var/my nodes")
-                == ["/var/my nodes/1/root", #"/var/my nodes/2/a\b"#])
+        expectEqual(
+            KernelFile.mountPoints(others + ours, below: "/var/my nodes"),
+            ["/var/my nodes/1/root", #"/var/my nodes/2/a\b"#])
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -25,13 +26,13 @@ import Testing
         let create = ["security", "network-policy", "create", "out"]
         let result = await hivemind(
             create + ["--egress", "--from", "shop/api", "--to", "db:5432", "--to", "dbb"], daemon: daemon)
-        #expect(
-            result.out == "`shop/api` can connect only to db:5432, dbb, unless other policies allow more\n", "\(result)"
+        expectEqual(
+            result.out, "`shop/api` can connect only to db:5432, dbb, unless other policies allow more\n", "\(result)"
         )
         #expect(result.err.contains("`dbb` does not exist yet\n"), "\(result)")
         guard case .bytes(let body)? = daemon.requests.first?.body else { throw CLIError(.general, "no body was sent") }
         let sent = try JSON.decode(EgressPolicyRequest.self, from: Data(body))
-        #expect(sent == EgressPolicyRequest(from: "shop/api", to: ["db:5432", "dbb"]))
+        expectEqual(sent, EgressPolicyRequest(from: "shop/api", to: ["db:5432", "dbb"]))
         for words in [["--egress", "--from", "a", "b", "--to", "c"], ["--from", "a", "--to", "b", "--to", "c"]] {
             let refused = await hivemind(create + words, daemon: daemon)
             #expect(refused.status == 2 && refused.err.contains("exactly one app"), "\(refused)")
@@ -66,11 +67,11 @@ import Testing
         #expect(made.out.hasPrefix("`pay` points to pay.example.org:443"), "\(made)")
         let all = await hivemind("service", "ls", daemon: daemon).out
         #expect(all.contains("nginx:1.27") && all.contains("pay.default.hive.internal"), "\(all)")
-        #expect(await hivemind("service", "ls", "-o", "name", daemon: daemon).out == "web\n")
-        #expect(await hivemind("service", "ls", "--external", "-o", "name", daemon: daemon).out == "pay\n")
+        await expectEqual(hivemind("service", "ls", "-o", "name", daemon: daemon).out, "web\n")
+        await expectEqual(hivemind("service", "ls", "--external", "-o", "name", daemon: daemon).out, "pay\n")
         for verb in ["rm", "remove"] {
             let gone = await hivemind("service", verb, "pay", "--yes", daemon: daemon)
-            #expect(gone.out == "external service `pay` deleted\n", "\(gone)")
+            expectEqual(gone.out, "external service `pay` deleted\n", "\(gone)")
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -38,7 +39,7 @@ import Testing
             "quota", "set", "team", "--reset", "--configs", "5", "--secret-size", "1Mi", "--header-routes", "0",
             daemon: daemon)
         guard case .bytes(let bytes)? = daemon.requests.last?.body else { throw CLIError(.general, "\(set)") }
-        #expect(try JSON.decode(NamespaceQuota.self, from: Data(bytes)) == limits)
+        try expectEqual(JSON.decode(NamespaceQuota.self, from: Data(bytes)), limits)
         let list = await hivemind("quota", "ls", daemon: daemon)
         for text in ["CONFIGS", "HEADER-ROUTES", "2/5", "1/200"] { #expect(list.out.contains(text), "\(list)") }
     }
@@ -52,11 +53,11 @@ import Testing
             }
             return try JSON.decode(NamespaceQuota.self, from: Data(bytes))
         }
-        #expect(await hivemind("quota", "set", "team", "--memory", "16Gi", daemon: daemon).status == 0)
-        #expect(try sent() == NamespaceQuota(memoryBytes: 16 << 30, tasks: 5))
+        await expectEqual(hivemind("quota", "set", "team", "--memory", "16Gi", daemon: daemon).status, 0)
+        try expectEqual(sent(), NamespaceQuota(memoryBytes: 16 << 30, tasks: 5))
         let anew = await hivemind("quota", "set", "team", "--cpus", "500m", "--reset", daemon: daemon)
         #expect(try anew.status == 0 && sent() == NamespaceQuota(cpuMillis: 500), "\(anew)")
-        #expect(await hivemind("quota", "set", "team", daemon: daemon).status == 2)
+        await expectEqual(hivemind("quota", "set", "team", daemon: daemon).status, 2)
     }
 
     @Test func `a wide list of routes has what came to all nodes`() async {
@@ -72,7 +73,8 @@ import Testing
                 series("response_milliseconds", "b", 60),
             ], step: 10)
         let traffic = RouteTraffic.all(view)["a.example"]
-        #expect(traffic?.requestsPerSecond == 40 && traffic?.errorsPerSecond == 2)
-        #expect(traffic?.responseMilliseconds == 30, "whoever answers more counts more")
+        expectEqual(traffic?.requestsPerSecond, 40)
+        expectEqual(traffic?.errorsPerSecond, 2)
+        expectEqual(traffic?.responseMilliseconds, 30, "whoever answers more counts more")
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import FeatureAPI
 import Testing
 
@@ -23,14 +24,15 @@ struct ReleaseListTests {
 
     @Test func `each kind of node gets its newest package`() throws {
         let view = cluster(("0.9.0", "amd64", true), ("0.10.0", "amd64", true), ("0.4.0", "arm64", false))
-        #expect(try list.packages(for: view) == ["hivemind-0.10.0-linux-aarch64.tar.gz", "hivemind_0.10.0_amd64.deb"])
-        #expect(try list.packages(for: cluster(("0.4.0", "amd64", false))) == ["hivemind-0.10.0-linux-x86_64.tar.gz"])
+        try expectEqual(
+            list.packages(for: view), ["hivemind-0.10.0-linux-aarch64.tar.gz", "hivemind_0.10.0_amd64.deb"])
+        try expectEqual(list.packages(for: cluster(("0.4.0", "amd64", false))), ["hivemind-0.10.0-linux-x86_64.tar.gz"])
     }
 
     @Test func `a release that is older than one node or lacks its package is rejected`() {
         for view in [cluster(("0.4.0", "amd64", true), ("0.10.1", "amd64", true)), cluster(("0.4.0", "arm64", true))] {
             let error = #expect(throws: CLIError.self) { try list.packages(for: view) }
-            #expect(error?.exit == .conflict)
+            expectEqual(error?.exit, .conflict)
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -14,7 +15,7 @@ struct RouteAuthorityTests {
         let result = await hivemind(
             ["route", "authority"] + words.split(separator: " ").map(String.init), daemon: daemon)
         guard let request = daemon.requests.first(where: { $0.method == "PUT" }) else {
-            #expect(result.status == 2, "\(words): \(result)")
+            expectEqual(result.status, 2, "\(words): \(result)")
             return nil
         }
         guard case .bytes(let bytes) = request.body else { throw CLIError(.general, "no body was sent") }
@@ -27,35 +28,35 @@ struct RouteAuthorityTests {
         current.dnsWaitMilliseconds = 3_000
         var wanted = current
         wanted.email = "b@example.com"
-        #expect(try await named("--email b@example.com", over: current) == wanted)
+        try await expectEqual(named("--email b@example.com", over: current), wanted)
         wanted = current
         wanted.dnsWaitMilliseconds = 60_000
-        #expect(try await named("--dns-wait 1m", over: current) == wanted)
+        try await expectEqual(named("--dns-wait 1m", over: current), wanted)
         wanted = current
         (wanted.dnsHook, wanted.dnsSecret) = ("https://other.example.com", nil)
-        #expect(
-            try await named("--dns-hook https://other.example.com", over: current) == wanted,
+        try await expectEqual(
+            named("--dns-hook https://other.example.com", over: current), wanted,
             "a password is for one hook alone")
         wanted = ACMESettings(email: "a@example.com", directory: "https://ca.example/dir", authority: "PEM")
-        #expect(try await named("--no-dns-hook", over: current) == wanted)
+        try await expectEqual(named("--no-dns-hook", over: current), wanted)
         (wanted.directory, wanted.authority) = (ACMESettings.letsEncrypt, nil)
-        #expect(try await named("--no-dns-hook --directory \(ACMESettings.letsEncrypt)", over: current) == wanted)
+        try await expectEqual(named("--no-dns-hook --directory \(ACMESettings.letsEncrypt)", over: current), wanted)
     }
 
     @Test(arguments: ["--dns-hook https://dns.example.com", "--email a@example.com --dns-wait 1s", "--no-dns-hook"])
     func `options for what is not there are refused`(words: String) async throws {
-        #expect(try await named(words, over: nil) == nil)
+        try await expectEqual(named(words, over: nil), nil)
     }
 
     @Test func `external account binding needs both options, and belongs to one authority`() async throws {
         let plain = ACMESettings(email: "a@example.com", directory: "https://ca.example/dir")
         var bound = plain
         (bound.eabKeyId, bound.eabSecret) = ("team", "eab")
-        #expect(try await named("--eab-kid team --eab-secret eab", over: plain) == bound)
-        #expect(try await named("--eab-kid team", over: plain) == nil)
-        #expect(try await named("--no-eab --eab-kid other", over: bound) == nil)
-        #expect(try await named("--email a@example.com", over: bound) == bound)
-        #expect(try await named("--no-eab", over: bound) == plain)
-        #expect(try await named("--directory https://other.example/dir", over: bound)?.eabKeyId == nil)
+        try await expectEqual(named("--eab-kid team --eab-secret eab", over: plain), bound)
+        try await expectEqual(named("--eab-kid team", over: plain), nil)
+        try await expectEqual(named("--no-eab --eab-kid other", over: bound), nil)
+        try await expectEqual(named("--email a@example.com", over: bound), bound)
+        try await expectEqual(named("--no-eab", over: bound), plain)
+        try await expectEqual(named("--directory https://other.example/dir", over: bound)?.eabKeyId, nil)
     }
 }

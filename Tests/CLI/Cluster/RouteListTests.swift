@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -37,10 +38,10 @@ struct RouteListTests {
             .on("PUT /v1/routes/a.example", .ok(view)).on("PUT /v1/routes/a.example%23x-canary%3Dalways", .ok(view))
         let result = await hivemind(["route", "add", "a.example"] + words, daemon: daemon)
         guard let request = daemon.requests.first(where: { $0.method == "PUT" }) else {
-            #expect(result.status == 2, "\(words): \(result)")
+            expectEqual(result.status, 2, "\(words): \(result)")
             return nil
         }
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         guard case .bytes(let bytes) = request.body else { throw CLIError(.general, "no body was sent") }
         return (request.path, try JSON.decode(WebRouteSpec.self, from: Data(bytes)))
     }
@@ -50,9 +51,11 @@ struct RouteListTests {
         known.sticky = true
         let shared = try #require(
             try await added(["--app", "web", "--weight", "web=80", "--weight", "next/api:8080=20"], to: known)?.spec)
-        #expect(shared.weight == 80 && shared.shares == [WebShare(app: "next", service: "api", port: 8080, weight: 20)])
-        #expect(shared.sticky == true && shared.port == 80)
-        #expect(try await added(["--app", "web", "--weight", "web=1"], to: shared)?.spec == known)
+        expectEqual(shared.weight, 80)
+        expectEqual(shared.shares, [WebShare(app: "next", service: "api", port: 8080, weight: 20)])
+        expectEqual(shared.sticky, true)
+        expectEqual(shared.port, 80)
+        try await expectEqual(added(["--app", "web", "--weight", "web=1"], to: shared)?.spec, known)
         for words in ["next=20", "web", "web=many", "web=1=2", "a/b/c=1"] {
             #expect(try await added(["--app", "web", "--weight", words], to: known) == nil, "\(words)")
         }
@@ -62,7 +65,8 @@ struct RouteListTests {
         let known = WebRouteSpec(app: "web", port: 80)
         let words = ["--match-header", "X-Canary: always", "--app", "next"]
         let canary = try #require(try await added(words, to: known))
-        #expect(canary.path.hasSuffix("/a.example%23x-canary%3Dalways") && canary.spec == WebRouteSpec(app: "next"))
+        #expect(canary.path.hasSuffix("/a.example%23x-canary%3Dalways"))
+        expectEqual(canary.spec, WebRouteSpec(app: "next"))
         #expect(try await added(["--match-header", "X Canary: a", "--app", "next"], to: known) == nil)
     }
 
@@ -75,13 +79,13 @@ struct RouteListTests {
             url: "https://a.example", state: .ready, reason: nil, certificateSource: nil, certificateEndsAt: nil,
             createdAt: FakeTerminal.now, version: 1)
         let canary = try WebAddress("a.example/admin#x=1")
-        #expect(RouteWarnings.all(canary, open, among: [view]).count == 1)
+        expectEqual(RouteWarnings.all(canary, open, among: [view]).count, 1)
         #expect(RouteWarnings.all(canary, guarded, among: [view]).isEmpty)
-        #expect(RouteWarnings.all(try WebAddress("a.example/api"), open, among: [view]).count == 1)
+        expectEqual(RouteWarnings.all(try WebAddress("a.example/api"), open, among: [view]).count, 1)
         #expect(RouteWarnings.all(view.address, open, among: [view]).isEmpty)
         var moved = open
         moved.redirect = "https://a.example"
-        #expect(RouteWarnings.all(view.address, moved, among: []).count == 1)
+        expectEqual(RouteWarnings.all(view.address, moved, among: []).count, 1)
         #expect(try await added(["--app", "web", "--redirect", "https://b.example/?a=1"], to: open) == nil)
     }
 
@@ -93,10 +97,10 @@ struct RouteListTests {
         let request = try #require(daemon.requests.first { $0.method == "PUT" })
         guard case .bytes(let bytes) = request.body else { throw CLIError(.general, "no body was sent") }
         let sent = try JSON.decode(WebFronts.self, from: Data(bytes))
-        #expect(sent.trustedIps == current.trustedIps)
-        #expect(sent.proxyProtocol?.map(\.description) == ["10.0.6.7/32", "2001:db8::/32"])
-        #expect(await hivemind("route", "fronts", "--off", "--trusted-ips", "10.0.0.1", daemon: daemon).status == 2)
-        #expect(await hivemind("route", "fronts", "--trusted-ips", "lb.example", daemon: daemon).status == 2)
+        expectEqual(sent.trustedIps, current.trustedIps)
+        expectEqual(sent.proxyProtocol?.map(\.description), ["10.0.6.7/32", "2001:db8::/32"])
+        await expectEqual(hivemind("route", "fronts", "--off", "--trusted-ips", "10.0.0.1", daemon: daemon).status, 2)
+        await expectEqual(hivemind("route", "fronts", "--trusted-ips", "lb.example", daemon: daemon).status, 2)
     }
 
     @Test func `routes of one file are warned of once, and redirects that end somewhere are not`() throws {
@@ -112,12 +116,12 @@ struct RouteListTests {
             DeclaredRoute(address: root.description, spec: guarded),
             DeclaredRoute(address: shop.description, spec: open),
         ]
-        #expect(RouteWarnings.all(of: leaking, among: []).count == 1)
+        expectEqual(RouteWarnings.all(of: leaking, among: []).count, 1)
         let leading: [DeclaredRoute] = [
             DeclaredRoute(address: root.description, spec: moved), DeclaredRoute(address: shop.description, spec: open),
         ]
         #expect(RouteWarnings.all(of: leading, among: []).isEmpty)
-        #expect(RouteWarnings.all(root, moved, among: []).count == 1)
+        expectEqual(RouteWarnings.all(root, moved, among: []).count, 1)
         let renamed: [DeclaredRoute] = [
             DeclaredRoute(address: root.description, spec: guarded),
             DeclaredRoute(address: old.description, spec: moved),
@@ -129,7 +133,7 @@ struct RouteListTests {
         let known = WebRouteSpec(app: "web", port: 80)
         var closed = known
         closed.maintenance = true
-        #expect(try await added(["--maintenance"], to: known)?.spec == closed)
+        try await expectEqual(added(["--maintenance"], to: known)?.spec, closed)
         #expect(try await added(["--reset"], to: known) == nil)
         #expect(try await added(["--match-header", "X-Canary: always"], to: known) == nil)
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Testing
 
 @testable import DaemonTools
@@ -12,13 +13,13 @@ import Testing
     }
 
     @Test func `the data directory is the one that the caller's variables name`() throws {
-        #expect(try directory(["HIVEMIND_DATA_DIR": "/mine"]) == "/mine")
+        try expectEqual(directory(["HIVEMIND_DATA_DIR": "/mine"]), "/mine")
     }
 
     @Test func `containers are found to be stopped though another setting of the daemon is wrong`() throws {
         let environment = ["HIVEMIND_DATA_DIR": "/mine", "HIVEMIND_LISTEN": "nowhere at all"]
         let terminal = FakeTerminal().terminal(FakeDaemon(), FakeTerminal.Options(environment: environment))
-        #expect(try AdminStopContainers.directory(nil, terminal) == "/mine")
+        try expectEqual(AdminStopContainers.directory(nil, terminal), "/mine")
     }
 
     @Test func `no data directory is guessed where the script names none`() {

@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -68,7 +69,7 @@ struct FamiliarWordTests {
             let result = await run("ps --format", template)
             #expect(result.status == 2 && result.err.contains(named), "\(result)")
         }
-        #expect(await run("ps --format", "pretty").status == 2)
+        await expectEqual(run("ps --format", "pretty").status, 2)
     }
 
     @Test func `inspect takes the templates that scripts have`() async {
@@ -94,7 +95,7 @@ struct FamiliarWordTests {
         let view = TaskStatsView(usage, app: ObjectKey(name: "web"), service: "web", replica: 1, node: "alpha")
         let daemon = FakeDaemon().on("GET /v1/stats", .ok(NodesList(items: [view], index: 7)))
         let result = await run("stats --no-stream --format", "{{.Name}} {{.CPUPerc}} {{.MemUsage}}", daemon)
-        #expect(result.out == "web.1 12.3% 60 MiB / 64 MiB\n", "\(result)")
+        expectEqual(result.out, "web.1 12.3% 60 MiB / 64 MiB\n", "\(result)")
     }
 
     // MARK: - Namespaces and ends
@@ -115,7 +116,7 @@ struct FamiliarWordTests {
     ])
     func `flags are put into our words where they mean something`(words: String, meaning: String?) {
         let translated = DockerFlags.translated(words.split(separator: " ").map { String($0) })
-        #expect(translated?.joined(separator: " ") == meaning)
+        expectEqual(translated?.joined(separator: " "), meaning)
     }
 
     @Test func `exec takes the namespace before and behind the target`() {
@@ -123,10 +124,11 @@ struct FamiliarWordTests {
             let arguments = line.split(separator: " ").map(String.init)
             return CommandWords.inOrder(Array(arguments.dropFirst()), arguments)?.joined(separator: " ")
         }
-        #expect(order("exec -n shop web -- ls") == "--namespace shop web -- ls")
-        #expect(order("exec web -n shop -- ls") == "-n shop web -- ls")
-        #expect(order("exec web -- head -n 5") == nil)
-        #expect(order("exec web head -n 5") == nil && order("exec -- -x") == nil)
+        expectEqual(order("exec -n shop web -- ls"), "--namespace shop web -- ls")
+        expectEqual(order("exec web -n shop -- ls"), "-n shop web -- ls")
+        expectEqual(order("exec web -- head -n 5"), nil)
+        expectEqual(order("exec web head -n 5"), nil)
+        expectEqual(order("exec -- -x"), nil)
     }
 
     @Test(arguments: ["stop", "restart"])
@@ -135,7 +137,7 @@ struct FamiliarWordTests {
             let daemon = FakeDaemon().on("POST /v1/apps/web/\(verb)", .ok(Sample.app(), status: 202))
             let result = await hivemind([verb] + flag + ["web", "--no-wait"], daemon: daemon)
             #expect(result.status == 0 && result.err.contains("--stop-timeout 5s"), "\(result)")
-            #expect(daemon.log.last == "POST /v1/apps/web/\(verb)")
+            expectEqual(daemon.log.last, "POST /v1/apps/web/\(verb)")
         }
     }
 
@@ -148,11 +150,11 @@ struct FamiliarWordTests {
             .on("DELETE /v1/secrets/d", .empty).on("DELETE /v1/configs/a", .empty).on("DELETE /v1/configs/b", .empty)
         let result = await hivemind("secret", "rm", "-f", "a", "b", "c", "d", daemon: daemon)
         #expect(result.status == 7 && result.err.contains("`b` is used") && result.err.contains("`c`"), "\(result)")
-        #expect(result.out == "secret `a` deleted\nsecret `d` deleted\n")
-        #expect(await hivemind("config", "remove", "a", "b", "--yes", daemon: daemon).status == 0)
+        expectEqual(result.out, "secret `a` deleted\nsecret `d` deleted\n")
+        await expectEqual(hivemind("config", "remove", "a", "b", "--yes", daemon: daemon).status, 0)
         let none = FakeDaemon().fail("DELETE /v1/secrets/a", CLIError(.connection, "the daemon does not run"))
-        #expect(await hivemind("secret", "rm", "--yes", "a", "b", daemon: none).status == 3)
-        #expect(none.log.count == 1)
+        await expectEqual(hivemind("secret", "rm", "--yes", "a", "b", daemon: none).status, 3)
+        expectEqual(none.log.count, 1)
     }
 
     @Test func `several things are looked at, also behind one that is not there`() async {
@@ -167,8 +169,8 @@ struct FamiliarWordTests {
         let daemon = FakeDaemon().on("PATCH /v1/nodes/a", .ok(Sample.node)).on("PATCH /v1/nodes/b", .ok(Sample.node))
             .on("GET /v1/tasks", .ok(ItemList<TaskView>(items: [], index: 1)))
         let result = await hivemind("node", "drain", "a", "b", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
-        #expect(daemon.log.prefix(2) == ["PATCH /v1/nodes/a", "PATCH /v1/nodes/b"])
+        expectEqual(result.status, 0, "\(result)")
+        expectEqual(daemon.log.prefix(2), ["PATCH /v1/nodes/a", "PATCH /v1/nodes/b"])
     }
 
     @Test(arguments: [
@@ -177,7 +179,7 @@ struct FamiliarWordTests {
     ])
     func `other words for verbs are understood`(words: String, meaning: String?) {
         let renamed = UsageError.renamed(words.split(separator: " ").map(String.init), root: Hivemind.self)
-        #expect(renamed?.joined(separator: " ") == meaning)
+        expectEqual(renamed?.joined(separator: " "), meaning)
     }
 
     @Test func `every list can be watched`() {
@@ -217,16 +219,16 @@ struct FamiliarWordTests {
             .on("GET /v1/events?after=59", .problem(EventsTests.gone))
         let result = await hivemind("events", "--since", "10m", "--filter", "app=web", daemon: daemon)
         let lines = result.out.split(separator: "\n")
-        #expect(lines.count == 3, "\(result)")
-        #expect(lines.first == "2026-03-01T12:25:05.000Z  scale  app web by anna")
-        #expect(lines.last?.hasPrefix("59") == true)
+        expectEqual(lines.count, 3, "\(result)")
+        expectEqual(lines.first, "2026-03-01T12:25:05.000Z  scale  app web by anna")
+        expectEqual(lines.last?.hasPrefix("59"), true)
 
         let ended = FakeDaemon().on("GET /v1/timeline?", .ok(past))
         let words = ["events", "--since", "10m", "--until", "1m", "--filter", "type=container", "-o", "name"]
         let short = await hivemind(words, daemon: ended)
         #expect(short.status == 0 && short.out == "task/k1\n" && ended.log.count == 1, "\(short)")
-        #expect(await hivemind("events", "--since", "10m", "--after", "5").status == 2)
-        #expect(await hivemind("events", "--filter", "image=nginx").status == 2)
+        await expectEqual(hivemind("events", "--since", "10m", "--after", "5").status, 2)
+        await expectEqual(hivemind("events", "--filter", "image=nginx").status, 2)
     }
 
     @Test func `volume usage shows sizes, of one that is named alone`() async {
@@ -239,7 +241,7 @@ struct FamiliarWordTests {
         #expect(all.out.contains("1.5 GiB") && all.out.split(separator: "\n").count == 3, "\(all)")
         let one = await hivemind("volume", "usage", "logs", daemon: daemon)
         #expect(one.out.contains("1.5 GiB") && !one.out.contains("data"), "\(one)")
-        #expect(await hivemind("volume", "usage", "none", daemon: daemon).status == 6)
+        await expectEqual(hivemind("volume", "usage", "none", daemon: daemon).status, 6)
     }
 
     // MARK: - Completion
@@ -269,10 +271,10 @@ struct FamiliarWordTests {
         await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {
             for (line, name) in lines {
                 let words = ["hivemind"] + line.split(separator: " ").map(String.init)
-                #expect(await completeNames(words: words, index: words.count, prefix: "") == [name], "\(line)")
+                await expectEqual(completeNames(words: words, index: words.count, prefix: ""), [name], "\(line)")
             }
             let all = await completeAnything(words: ["hivemind", "inspect"], index: 2, prefix: "")
-            #expect(all == ["web", "nginx:1"])
+            expectEqual(all, ["web", "nginx:1"])
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -21,7 +22,7 @@ import Testing
     ])
     func `a template takes what it names`(template: String, expected: String) throws {
         let value = try JSONText.value(Array(Self.json.utf8))
-        #expect(try FieldTemplate(template).filled(with: value) == expected)
+        try expectEqual(FieldTemplate(template).filled(with: value), expected)
     }
 
     @Test(arguments: [
@@ -31,7 +32,7 @@ import Testing
     func `what is not a template is refused`(template: String) async {
         #expect(throws: FieldTemplate.Flaw.self) { try FieldTemplate(template) }
         let result = await hivemind("app", "ls", "-o", "jsonpath=\(template)")
-        #expect(result.status == 2, "\(result)")
+        expectEqual(result.status, 2, "\(result)")
         // Not only which formats there are.
         #expect(result.err.contains(OutputFormat.flaw(in: "jsonpath=\(template)") ?? "nothing"), "\(result)")
     }

@@ -2,6 +2,7 @@
 import APIClient
 import ArgumentParser
 import DaemonVerbs
+import Expectations
 import Testing
 
 @testable import RootCommand
@@ -82,7 +83,7 @@ struct HabitTests {
         for command in Self.commands {
             for (flag, line) in command.flags where !exceptions.contains(flag) {
                 let better = flag.split(separator: "-").last.flatMap { usual[String($0)] }
-                #expect(better == nil, "\(command.path) \(flag): use \(better ?? "")")
+                expectEqual(better, nil, "\(command.path) \(flag): use \(better ?? "")")
                 let isTime = line.contains("<time>") || line.contains("<duration>")
                 #expect(flag != "--limit" || !isTime, "\(command.path): use --timeout")
                 #expect(flag != "--every" || isTime, "\(command.path): --every takes a duration")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import ArgumentParser
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -44,7 +45,7 @@ struct HelpTests {
     @Test(arguments: [["hivemind"], ["hivemind", "app"], ["hivemind", "--help"], ["hivemind", "help", "ps"]])
     func `help goes to standard output and ends with 0`(words: [String]) async {
         let result = await hivemind(Array(words.dropFirst()))
-        #expect(result.status == 0)
+        expectEqual(result.status, 0)
         #expect(result.out.contains("USAGE: hivemind"))
         #expect(result.err.isEmpty)
     }
@@ -89,14 +90,14 @@ struct HelpTests {
 
     @Test func `version is asked with a flag without a daemon`() async {
         let result = await hivemind("--version")
-        #expect(result.status == 0)
-        #expect(result.out == "hivemind \(BuildInfo.version)\n")
+        expectEqual(result.status, 0)
+        expectEqual(result.out, "hivemind \(BuildInfo.version)\n")
     }
 
     @Test(arguments: ["bash", "zsh", "fish"])
     func `completion scripts name the verbs`(shell: String) async {
         let result = await hivemind("completion", shell)
-        #expect(result.status == 0)
+        expectEqual(result.status, 0)
         #expect(result.out.contains("deploy"))
         // Names of volumes are asked for, as those of apps are.
         #expect(result.out.contains("---completion volume info"))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -12,7 +13,7 @@ struct LeadingOptionsTests {
     func `the socket stands before the verb or behind it`(line: String) async {
         let fake = FakeTerminal()
         _ = await hivemind(line.split(separator: " ").map { String($0) }, fake: fake)
-        #expect(Set(fake.sockets) == ["/s"], "\(line)")
+        expectEqual(Set(fake.sockets), ["/s"], "\(line)")
     }
 
     @Test func `a context before the verb is looked for, not taken for a command`() async throws {
@@ -32,7 +33,7 @@ struct LeadingOptionsTests {
     func `they go behind the words of the verb, and of no program that it runs`(line: String, meaning: String) {
         let leading = LeadingOptions(line.split(separator: " ").map { String($0) })
         let count = UsageError.verbName(leading.rest, root: Hivemind.self)?.count
-        #expect(leading.moved(into: leading.rest, verbWords: count).joined(separator: " ") == meaning)
+        expectEqual(leading.moved(into: leading.rest, verbWords: count).joined(separator: " "), meaning)
     }
 
     @Test func `without a command behind them they say so`() async {

@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -68,7 +69,7 @@ import Testing
             ("model activate chat", "model activate chat"),
         ] as [(String, String)])
     func `words of model managers are verbs of ours`(theirs: String, ours: String) {
-        #expect(ManagerName.read(words(theirs)) == .command(words(ours)))
+        expectEqual(ManagerName.read(words(theirs)), .command(words(ours)))
     }
 
     @Test func `a backup is restored as one, whatever it is called`() throws {
@@ -79,7 +80,7 @@ import Testing
             ("hivemind-backup\n{}", "admin restore"), ("SQLite format 3\0", "cluster backup snapshot restore"),
         ] {
             try directory.write(head, to: "a.sqlite")
-            #expect(ManagerName.read(["backup", "restore", path]) == .command(words(ours) + [path]))
+            expectEqual(ManagerName.read(["backup", "restore", path]), .command(words(ours) + [path]))
         }
     }
 
@@ -98,9 +99,9 @@ import Testing
 
     @Test func `without words it says what it knows`() {
         for words in [[], ["--help"], ["help"], ["help", "help"]] {
-            #expect(ManagerName.read(words) == .text(ManagerName.help), "\(words)")
+            expectEqual(ManagerName.read(words), .text(ManagerName.help), "\(words)")
         }
-        #expect(ManagerName.read(["--version"]) == .command(["--version"]))
+        expectEqual(ManagerName.read(["--version"]), .command(["--version"]))
     }
 
     @Test(arguments: ["delete", "info", "record"])
@@ -140,7 +141,7 @@ import Testing
         #expect(info.out.contains("42 % fetching on alpha") && info.out.contains("weights install a/M"), "\(info)")
         let watched = await mllm("jobs get m.install --watch", daemon)
         #expect(watched.status == 0 && watched.err.contains("`m.install` completed"), "\(watched)")
-        #expect(await mllm("jobs cancel m.install", daemon).status == 0)
+        await expectEqual(mllm("jobs cancel m.install", daemon).status, 0)
         daemon.on("GET /v1/weights/m", .ok(Self.model(.fetching)))
         let logs = await mllm("jobs logs m.install", daemon)
         #expect(logs.status == 0 && logs.out.hasPrefix("model-m on alpha: fetching"), "\(logs)")
@@ -192,7 +193,7 @@ import Testing
             ("POST", "/v1/weights", "/weights/install"), ("GET", "/v1/weights", "/v1/weights"),
             ("GET", "/version", "/version"),
         ] {
-            #expect(ManagerTransport.path(method, path) == other)
+            expectEqual(ManagerTransport.path(method, path), other)
         }
     }
 
@@ -204,6 +205,6 @@ import Testing
 
     @Test func `what comes after two dashes is nobody's to change`() {
         let read = ManagerName.read(["models", "apply", "--watch", "--", "--watch"])
-        #expect(read == .command(["model", "apply", "--", "--watch"]))
+        expectEqual(read, .command(["model", "apply", "--", "--watch"]))
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import Expectations
 import Model
 import Synchronization
 import Testing
@@ -39,9 +40,11 @@ struct PagerTests {
     @Test func `what is longer than the window goes to the pager that is asked for`() async {
         let (result, pages) = await Self.run("app ls", environment: ["PAGER": "more", "HIVEMIND_PAGER": "most"])
         #expect(result.status == 0 && result.out.isEmpty, "\(result)")
-        #expect(pages.map(\.command) == ["most"] && pages.first?.text.contains("three") == true)
+        expectEqual(pages.map(\.command), ["most"])
+        expectEqual(pages.first?.text.contains("three"), true)
         let help = await Self.run("app --help")
-        #expect(help.pages.map(\.command) == ["more"] && help.result.out.isEmpty)
+        expectEqual(help.pages.map(\.command), ["more"])
+        #expect(help.result.out.isEmpty)
     }
 
     @Test func `what fits, goes on, or is for programs is not paged`() async {

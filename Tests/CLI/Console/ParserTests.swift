@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Model
 import Testing
 
@@ -7,7 +8,7 @@ import Testing
 
 struct ParserTests {
     @Test func `the port flags of one service share one limit`() throws {
-        #expect(try PortParser.ports(of: ["1-100", "101-4096"]).count == 4096)
+        try expectEqual(PortParser.ports(of: ["1-100", "101-4096"]).count, 4096)
         #expect(throws: CLIError.self) { try PortParser.ports(of: ["1-100", "101-4097"]) }
     }
 
@@ -41,7 +42,7 @@ struct ParserTests {
             ),
         ] as [(String, PortSpec)])
     func `ports are read`(text: String, port: PortSpec) throws {
-        #expect(try PortParser.port(text) == port)
+        try expectEqual(PortParser.port(text), port)
     }
 
     @Test(
@@ -69,23 +70,25 @@ struct ParserTests {
     }
 
     @Test func `a range publishes each of its ports`() throws {
-        #expect(try PortParser.ports("8080:80/udp") == [PortSpec(hostPort: 8080, containerPort: 80, protocol: .udp)])
-        #expect(try PortParser.ports("target=80").map(\.containerPort) == [80])
-        #expect(
-            try PortParser.ports("9000-9001:80-81/udp") == [
+        try expectEqual(PortParser.ports("8080:80/udp"), [PortSpec(hostPort: 8080, containerPort: 80, protocol: .udp)])
+        try expectEqual(PortParser.ports("target=80").map(\.containerPort), [80])
+        try expectEqual(
+            PortParser.ports("9000-9001:80-81/udp"),
+            [
                 PortSpec(hostPort: 9000, containerPort: 80, protocol: .udp),
                 PortSpec(hostPort: 9001, containerPort: 81, protocol: .udp),
             ])
-        #expect(try PortParser.ports("80-82") == (80...82).map { PortSpec(hostPort: nil, containerPort: $0) })
+        try expectEqual(PortParser.ports("80-82"), (80...82).map { PortSpec(hostPort: nil, containerPort: $0) })
         for address in ["127.0.0.1", "[::1]", "::1"] {
             let own = IPAddress(address.filter { !"[]".contains($0) })
-            #expect(
-                try PortParser.ports("\(address):90-91:80-81") == [
+            try expectEqual(
+                PortParser.ports("\(address):90-91:80-81"),
+                [
                     PortSpec(hostPort: 90, containerPort: 80, hostAddress: own),
                     PortSpec(hostPort: 91, containerPort: 81, hostAddress: own),
                 ])
         }
-        #expect(try PortParser.ports("10.0.0.7::80-81").map(\.hostPort) == [nil, nil])
+        try expectEqual(PortParser.ports("10.0.0.7::80-81").map(\.hostPort), [nil, nil])
     }
 
     @Test(arguments: [
@@ -103,7 +106,7 @@ struct ParserTests {
 
     @Test func `a port for this machine alone gets told how to write it`() {
         let error = #expect(throws: CLIError.self) { try PortParser.port("localhost:8080:80") }
-        #expect(error?.hint == "use 127.0.0.1:8080:80")
+        expectEqual(error?.hint, "use 127.0.0.1:8080:80")
     }
 
     @Test(
@@ -113,7 +116,7 @@ struct ParserTests {
             ("1.5G", 3 << 29), ("2t", 2 << 40),
         ] as [(String, Int64)])
     func `sizes are read`(text: String, bytes: Int64) throws {
-        #expect(try SizeParser.bytes(text, flag: "--memory") == bytes)
+        try expectEqual(SizeParser.bytes(text, flag: "--memory"), bytes)
     }
 
     @Test(arguments: [
@@ -128,7 +131,7 @@ struct ParserTests {
 
     @Test(arguments: [("0.5", 500), ("2", 2000), ("250m", 250), ("1.001", 1001), ("0.001", 1)])
     func `cores are read`(text: String, millis: Int) throws {
-        #expect(try SizeParser.cpuMillis(text, flag: "--cpu") == millis)
+        try expectEqual(SizeParser.cpuMillis(text, flag: "--cpu"), millis)
     }
 
     @Test(arguments: [
@@ -147,7 +150,7 @@ struct ParserTests {
             ("0s", 0),
         ] as [(String, Int64)])
     func `durations are read`(text: String, milliseconds: Int64) throws {
-        #expect(try DurationParser.milliseconds(text, flag: "--timeout") == milliseconds)
+        try expectEqual(DurationParser.milliseconds(text, flag: "--timeout"), milliseconds)
     }
 
     @Test(arguments: [
@@ -161,30 +164,32 @@ struct ParserTests {
 
     @Test func `since is a time or a duration back from now`() throws {
         let now = FakeTerminal.now
-        #expect(try DurationParser.since("10m", now: now) == now + -600_000)
-        #expect(try DurationParser.since("2026-03-01T12:30:00Z", now: now).description == "2026-03-01T12:30:00.000Z")
+        try expectEqual(DurationParser.since("10m", now: now), now + -600_000)
+        try expectEqual(DurationParser.since("2026-03-01T12:30:00Z", now: now).description, "2026-03-01T12:30:00.000Z")
         expectRefusal("is not a duration") { try DurationParser.since("noon", now: now) }
     }
 
     @Test func `mounts are read`() throws {
         func mount(_ text: String) throws -> MountSpec { try MountParser.volume(text, directory: "/home/me/app") }
-        #expect(try mount("data:/data") == MountSpec(source: .volume("data"), target: "/data"))
-        #expect(try mount("data:/data:ro") == MountSpec(source: .volume("data"), target: "/data", readOnly: true))
-        #expect(try mount("data:/data:rw") == MountSpec(source: .volume("data"), target: "/data"))
-        #expect(try mount("data:/data:ro,z") == MountSpec(source: .volume("data"), target: "/data", readOnly: true))
-        for option in ["z", "Z", "rw,Z", "cached"] { #expect(try mount("data:/data:\(option)") == mount("data:/data")) }
-        #expect(try mount("data-{replica}:/data").source == .volume("data-{replica}"))
-        #expect(try mount("/etc/x:/x:ro") == MountSpec(source: .bind("/etc/x"), target: "/x", readOnly: true))
-        #expect(try mount("./www:/x").source == .bind("/home/me/app/www"))
-        #expect(try mount("../www:/x").source == .bind("/home/me/www"))
-        #expect(try mount(".:/x").source == .bind("/home/me/app"))
-        #expect(try mount("a/b:/x").source == .bind("/home/me/app/a/b"))
-        #expect(try MountParser.tmpfs("/t") == MountSpec(source: .tmpfs(sizeBytes: nil), target: "/t"))
-        #expect(try MountParser.tmpfs("/t:size=64m") == MountSpec(source: .tmpfs(sizeBytes: 64 << 20), target: "/t"))
-        #expect(
-            try MountParser.tmpfs("/run:rw,noexec,nosuid,size=64k,mode=0700")
-                == MountSpec(source: .tmpfs(sizeBytes: 64 << 10), target: "/run", mode: "700"))
-        #expect(try MountParser.tmpfs("/t:mode=1777").mode == nil)
+        try expectEqual(mount("data:/data"), MountSpec(source: .volume("data"), target: "/data"))
+        try expectEqual(mount("data:/data:ro"), MountSpec(source: .volume("data"), target: "/data", readOnly: true))
+        try expectEqual(mount("data:/data:rw"), MountSpec(source: .volume("data"), target: "/data"))
+        try expectEqual(mount("data:/data:ro,z"), MountSpec(source: .volume("data"), target: "/data", readOnly: true))
+        for option in ["z", "Z", "rw,Z", "cached"] {
+            try expectEqual(mount("data:/data:\(option)"), mount("data:/data"))
+        }
+        try expectEqual(mount("data-{replica}:/data").source, .volume("data-{replica}"))
+        try expectEqual(mount("/etc/x:/x:ro"), MountSpec(source: .bind("/etc/x"), target: "/x", readOnly: true))
+        try expectEqual(mount("./www:/x").source, .bind("/home/me/app/www"))
+        try expectEqual(mount("../www:/x").source, .bind("/home/me/www"))
+        try expectEqual(mount(".:/x").source, .bind("/home/me/app"))
+        try expectEqual(mount("a/b:/x").source, .bind("/home/me/app/a/b"))
+        try expectEqual(MountParser.tmpfs("/t"), MountSpec(source: .tmpfs(sizeBytes: nil), target: "/t"))
+        try expectEqual(MountParser.tmpfs("/t:size=64m"), MountSpec(source: .tmpfs(sizeBytes: 64 << 20), target: "/t"))
+        try expectEqual(
+            MountParser.tmpfs("/run:rw,noexec,nosuid,size=64k,mode=0700"),
+            MountSpec(source: .tmpfs(sizeBytes: 64 << 10), target: "/run", mode: "700"))
+        try expectEqual(MountParser.tmpfs("/t:mode=1777").mode, nil)
     }
 
     @Test(arguments: [
@@ -193,10 +198,10 @@ struct ParserTests {
         ("type=bind,source=www,target=/x", "./www:/x"),
     ])
     func `a mount as Docker has it is that volume`(text: String, volume: String) throws {
-        #expect(try MountParser.mount(text, directory: "/srv") == MountParser.volume(volume, directory: "/srv"))
-        #expect(
-            try MountParser.mount("type=tmpfs,target=/t,tmpfs-size=1m,tmpfs-mode=700", directory: "/")
-                == MountParser.tmpfs("/t:size=1m,mode=700"))
+        try expectEqual(MountParser.mount(text, directory: "/srv"), MountParser.volume(volume, directory: "/srv"))
+        try expectEqual(
+            MountParser.mount("type=tmpfs,target=/t,tmpfs-size=1m,tmpfs-mode=700", directory: "/"),
+            MountParser.tmpfs("/t:size=1m,mode=700"))
     }
 
     @Test(arguments: [
@@ -234,7 +239,7 @@ struct ParserTests {
         #expect(try EnvironmentParser.variable("A=", flag: "--env") { own[$0] } == ("A", ""))
         #expect(try EnvironmentParser.variable("TOKEN", flag: "--env") { own[$0] } == ("TOKEN", "t=1"))
         let read = try EnvironmentFile.variables("# c\n\nA=1\r\n  B=\"x\"\nTOKEN\n", name: "f") { own[$0] }
-        #expect(read.map { "\($0.0)=\($0.1)" } == ["A=1", "B=x", "TOKEN=t=1"])
+        expectEqual(read.map { "\($0.0)=\($0.1)" }, ["A=1", "B=x", "TOKEN=t=1"])
     }
 
     @Test func `bad variables are refused`() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -47,10 +48,11 @@ import Testing
             client: Client(transport: PoliteDaemon(daemon: daemon), namespace: nil),
             terminal: fake.terminal(daemon, .init(signals: ["SIGTERM"])), isInteractive: false, wantsTerminal: false)
         let code = try await run.run(.run(ProgramSpec(command: ["backup"])), in: "t1")
-        #expect(code == 3 && fake.result(0).out == "bye\n")
+        expectEqual(code, 3)
+        expectEqual(fake.result(0).out, "bye\n")
         let body = try #require(daemon.requests.first { $0.path == PoliteDaemon.path }?.body)
         guard case .bytes(let bytes) = body else { throw CLIError(.general, "no body was sent") }
-        #expect(try JSON.decode(SessionSignalRequest.self, from: Data(bytes)).signal == "SIGTERM")
+        try expectEqual(JSON.decode(SessionSignalRequest.self, from: Data(bytes)).signal, "SIGTERM")
     }
 
     @Test(arguments: [["SIGUSR1", "SIGINT", "SIGTERM", "SIGINT"], ["SIGUSR1", "SIGINT", "SIGTERM", "SIGHUP"]])
@@ -61,13 +63,13 @@ import Testing
             try await Task.sleep(for: .seconds(600))
             return 0
         }
-        #expect(ended == nil)
+        expectEqual(ended, nil)
         var passed: [String] = []
         for await name in signals.passedOn {
             passed.append(name)
             if passed.count == names.count - 1 { break }
         }
-        #expect(passed == Array(names.dropLast()))
+        expectEqual(passed, Array(names.dropLast()))
     }
 
     @Test func `what is given up before it began does not begin later`() async {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
 import DaemonVerbs
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -38,13 +39,13 @@ import Testing
             }
             let verb = try #require(Self.command(spellings[0]), "\(path) is gone")
             for words in spellings.dropFirst() {
-                #expect(Self.command(words)?.name == verb.name, "\(words)")
-                #expect(Self.command(words)?.flags == verb.flags, "\(words)")
+                expectEqual(Self.command(words)?.name, verb.name, "\(words)")
+                expectEqual(Self.command(words)?.flags, verb.flags, "\(words)")
             }
             let flags = VerbFlags(verb.type)
             for old in line.dropFirst(path.count) {
                 let flag = OldSpellings.renamingFlags([old.replacing("=", with: "")], of: verb.name)[0]
-                #expect(flags.takesValue[flag] == old.hasSuffix("="), "\(path) \(old)")
+                expectEqual(flags.takesValue[flag], old.hasSuffix("="), "\(path) \(old)")
             }
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -101,7 +102,7 @@ struct RenderTests {
         let plain = await hivemind("ps", daemon: daemon, options: .init(isTTY: true, environment: ["NO_COLOR": "1"]))
         #expect(!plain.out.contains("\u{1B}"))
         #expect(plain.out.split(separator: "\n").allSatisfy { $0.count <= 100 })
-        #expect(plain.out.split(separator: "long").count == 13, "nothing is cut: \(plain.out)")
+        expectEqual(plain.out.split(separator: "long").count, 13, "nothing is cut: \(plain.out)")
         let piped = await hivemind("ps", daemon: daemon)
         #expect(!piped.out.contains("\u{1B}") && !piped.out.contains("…") && piped.err.isEmpty)
     }
@@ -110,27 +111,28 @@ struct RenderTests {
         var block = Block()
         let silent = RuntimeInfo(kind: "containerd", version: "", address: "/c.sock", isReady: false, conditions: [])
         StatusCommand.add(silent, to: &block)
-        #expect(block.rendered(.plain) == "runtime:   containerd, not ready\nendpoint:  /c.sock\n")
+        expectEqual(block.rendered(.plain), "runtime:   containerd, not ready\nendpoint:  /c.sock\n")
     }
 
     @Test func `JSON is the answer byte for byte but for white space`() {
         let text = #"{"b":[1.50,1e3,{},[ ]],"a":"x { \" \\ é \u00e9","n":null,"t":true}"#
         let pretty = String(decoding: JSONText.pretty(Array(text.utf8)), as: UTF8.self)
-        #expect(
-            pretty == """
-                {
-                  "b": [
-                    1.50,
-                    1e3,
-                    {},
-                    []
-                  ],
-                  "a": "x { \\" \\\\ é \\u00e9",
-                  "n": null,
-                  "t": true
-                }
+        expectEqual(
+            pretty,
+            """
+            {
+              "b": [
+                1.50,
+                1e3,
+                {},
+                []
+              ],
+              "a": "x { \\" \\\\ é \\u00e9",
+              "n": null,
+              "t": true
+            }
 
-                """)
+            """)
     }
 
     @Test func `YAML keeps text apart from numbers and null`() throws {
@@ -143,7 +145,7 @@ struct RenderTests {
 
     @Test(arguments: [("abc", 3), ("größe", 5), ("e\u{301}", 1), ("漢字", 4), ("🐝", 2), ("❤️", 2), ("ｗ", 2), ("", 0)])
     func `width counts terminal columns`(text: String, width: Int) {
-        #expect(text.displayWidth == width)
+        expectEqual(text.displayWidth, width)
     }
 
     @Test(
@@ -152,7 +154,7 @@ struct RenderTests {
             (Int64.max, "8191.9 PiB"),
         ] as [(Int64, String)])
     func `sizes are written for people`(bytes: Int64, text: String) {
-        #expect(Format.bytes(bytes) == text)
+        expectEqual(Format.bytes(bytes), text)
     }
 
     @Test(
@@ -161,19 +163,19 @@ struct RenderTests {
             (1 << 19, 3 << 20, "0.5 of 3 MiB"), (1 << 30, 3 << 29, "1 of 1.5 GiB"),
         ] as [(Int64, Int64, String)])
     func `shares are written in the unit of the whole`(part: Int64, whole: Int64, text: String) {
-        #expect(Format.share(part, of: whole) == text)
+        expectEqual(Format.share(part, of: whole), text)
     }
 
     @Test(
         arguments: [(0, "0s"), (119, "119s"), (120, "2m"), (7199, "119m"), (7200, "2h"), (172_800, "2d")]
             as [(Int64, String)])
     func `ages are written for people`(seconds: Int64, text: String) {
-        #expect(Format.duration(seconds: seconds) == text)
+        expectEqual(Format.duration(seconds: seconds), text)
     }
 
     @Test(arguments: [(0, "0"), (500, "0.5"), (1001, "1.001"), (2000, "2"), (50, "0.05")])
     func `cores are written for people`(millis: Int, text: String) {
-        #expect(Format.cpu(millis: millis) == text)
+        expectEqual(Format.cpu(millis: millis), text)
     }
 
     @Test(
@@ -184,6 +186,6 @@ struct RenderTests {
     func `a node that takes no new tasks says so`(state: String, availability: String?, text: String) {
         var node = Sample.node
         (node.state, node.availability) = (state, availability)
-        #expect(node.stateCell.text == text)
+        expectEqual(node.stateCell.text, text)
     }
 }

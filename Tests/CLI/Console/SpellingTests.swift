@@ -4,6 +4,7 @@ import APIModel
 import ArgumentParser
 import CommandSupport
 import DaemonVerbs
+import Expectations
 import Model
 import Parse
 import Testing
@@ -55,14 +56,15 @@ struct SpellingTests {
     func `an old spelling does the same as the new one`(old: String, new: String, request: String) async {
         let (before, after) = (await run(old), await run(new))
         #expect(before.requests == after.requests && before.requests.contains { $0.contains(request) }, "\(before)")
-        #expect(before.result.status == after.result.status && before.result.out == after.result.out)
+        expectEqual(before.result.status, after.result.status)
+        expectEqual(before.result.out, after.result.out)
     }
 
     @Test func `only the verb's own flags are renamed`() {
         let words = ["--ca", "a", "--git-ca=b", "--", "--git-ca"]
-        #expect(
-            OldSpellings.renamingFlags(words, of: "app source set") == ["--ca", "a", "--ca-file=b", "--", "--git-ca"])
-        #expect(LeadingOptions(["--ca-file", "a", "secret", "link"]).words == ["--ca", "a"])
+        expectEqual(
+            OldSpellings.renamingFlags(words, of: "app source set"), ["--ca", "a", "--ca-file=b", "--", "--git-ca"])
+        expectEqual(LeadingOptions(["--ca-file", "a", "secret", "link"]).words, ["--ca", "a"])
     }
 
     @Test(arguments: [
@@ -103,6 +105,6 @@ struct SpellingTests {
             ("30s", nil),
         ] as [(String, String?)])
     func `a period becomes a schedule if one can express it`(every: String, schedule: String?) {
-        #expect((try? BackupPeriod.parse(["--every", every]).expression()) == schedule)
+        expectEqual((try? BackupPeriod.parse(["--every", every]).expression()), schedule)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import ArgumentParser
+import Expectations
 import Model
 import Testing
 
@@ -28,7 +29,7 @@ struct UsageTests {
         var all = ""
         for words in lines {
             let result = await hivemind(words)
-            #expect(result.status == 2, "\(words)")
+            expectEqual(result.status, 2, "\(words)")
             #expect(result.out.isEmpty, "\(words)")
             #expect(result.err.hasPrefix("error: ") && result.err.contains("\nhint: "), "\(words)")
             all += "$ hivemind \(words.joined(separator: " "))\n\(result.err)\n"
@@ -68,7 +69,7 @@ struct UsageTests {
         ] as [(String, String?)])
     func `commands of Docker and kubectl are put into our words`(words: String, meaning: String?) {
         let translated = DockerVerbs.translated(words.split(separator: " ").map(String.init))
-        #expect(translated?.joined(separator: " ") == meaning)
+        expectEqual(translated?.joined(separator: " "), meaning)
     }
 
     @Test func `what they are put into is there, and what is there is never put otherwise`() async {
@@ -96,20 +97,20 @@ struct UsageTests {
 
     @Test func `a problem's own hint wins, and an unknown code falls back to the status`() async {
         let own = FakeDaemon().on("GET /v1/status", .problem(Problem(.conflict, "no", hint: "do this")))
-        #expect(await hivemind("status", daemon: own).err == "error: no\nhint: do this\n")
+        await expectEqual(hivemind("status", daemon: own).err, "error: no\nhint: do this\n")
         let body = #"{"status":409,"code":"quota_exceeded","title":"t","detail":"too much"}"#
         let unknown = FakeDaemon().on("GET /v1/status", APIReply(status: 409, body: Array(body.utf8)))
         let result = await hivemind("status", daemon: unknown)
-        #expect(result.status == 7)
+        expectEqual(result.status, 7)
         #expect(result.err.hasPrefix("error: too much\n"))
         let foreign = FakeDaemon().on("GET /v1/status", APIReply(status: 404, body: Array("<html>".utf8)))
-        #expect(await hivemind("status", daemon: foreign).status == 6)
+        await expectEqual(hivemind("status", daemon: foreign).status, 6)
     }
 
     @Test func `an answer that is not the API's is an error, not a crash`() async {
         let daemon = FakeDaemon().on("GET /v1/apps", APIReply(status: 200, body: Array("[]".utf8)))
         let result = await hivemind("app", "ls", daemon: daemon)
-        #expect(result.status == 1)
+        expectEqual(result.status, 1)
         #expect(result.err.contains("cannot parse the daemon's response"))
     }
 
@@ -126,14 +127,14 @@ struct UsageTests {
         let fake = FakeTerminal()
         let fromEnvironment = await hivemind(
             "app", "ls", daemon: daemon, options: .init(environment: environment), fake: fake)
-        #expect(fromEnvironment.out == "web\n")
+        expectEqual(fromEnvironment.out, "web\n")
         _ = await hivemind(
             "app", "ls", "--socket", "/flag", "--namespace", "red", "-o", "json", daemon: daemon,
             options: .init(environment: environment), fake: fake)
         _ = await hivemind("app", "ls", daemon: daemon, fake: fake)
-        #expect(fake.sockets == ["/env", "/flag", "/run/hivemind/hivemind.sock"])
-        #expect(
-            daemon.log == ["GET /v1/apps?namespace=blue", "GET /v1/apps?namespace=red", "GET /v1/apps"])
+        expectEqual(fake.sockets, ["/env", "/flag", "/run/hivemind/hivemind.sock"])
+        expectEqual(
+            daemon.log, ["GET /v1/apps?namespace=blue", "GET /v1/apps?namespace=red", "GET /v1/apps"])
     }
 
     @Test func `the daemon takes flags before the environment before defaults`() throws {
@@ -147,12 +148,12 @@ struct UsageTests {
         var expected = DaemonConfiguration(
             dataDirectory: "/srv/data", runtime: .simulated, nodeName: "env", logLevel: "debug")
         expected.containerSubnet = IPv4Subnet(IPv4Address(value: 10 << 24 | 220 << 16), prefix: 16)
-        #expect(configuration == expected)
+        expectEqual(configuration, expected)
         for (value, isForbidden) in [("true", true), ("0", false), ("", false)] {
             let terminal = FakeTerminal().terminal(
                 FakeDaemon(),
                 .init(environment: ["HIVEMIND_NO_NEW_PRIVILEGES": value, "HIVEMIND_RUNTIME": "simulated"]))
-            #expect(try DaemonCommand.parse([]).daemonConfiguration(terminal).forbidsNewPrivileges == isForbidden)
+            try expectEqual(DaemonCommand.parse([]).daemonConfiguration(terminal).forbidsNewPrivileges, isForbidden)
             #expect(try DaemonCommand.parse(["--no-new-privileges"]).daemonConfiguration(terminal).forbidsNewPrivileges)
         }
         let terminal = FakeTerminal().terminal(FakeDaemon(), options)
@@ -164,8 +165,8 @@ struct UsageTests {
         func listen(_ words: String...) throws -> String? {
             try DaemonCommand.parse(words).daemonConfiguration(terminal).listen?.description
         }
-        #expect(try listen() == "127.0.0.1:4483")
-        #expect(try listen("--listen", ":9000") == "0.0.0.0:9000")
+        try expectEqual(listen(), "127.0.0.1:4483")
+        try expectEqual(listen("--listen", ":9000"), "0.0.0.0:9000")
         for wrong in ["4483", "localhost:4483", "127.0.0.1:0", "127.0.0.1:70000", "127.0.0.1:", "::1"] {
             #expect(throws: CLIError.self) { try listen("--listen", wrong) }
         }
@@ -173,7 +174,7 @@ struct UsageTests {
 
     @Test func `a wrong HIVEMIND_OUTPUT is named`() async {
         let result = await hivemind("app", "ls", options: .init(environment: ["HIVEMIND_OUTPUT": "xml"]))
-        #expect(result.status == 2)
+        expectEqual(result.status, 2)
         #expect(result.err.contains("HIVEMIND_OUTPUT"))
     }
 }

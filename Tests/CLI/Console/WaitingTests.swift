@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Testing
 
 @testable import Console
@@ -12,13 +13,13 @@ struct WaitingTests {
         await #expect(throws: CLIError(.timeout, "too late", hint: "retry")) {
             try await terminal.pause(.seconds(2), until: .seconds(2), timeout: "too late", hint: "retry")
         }
-        #expect(fake.elapsed == .seconds(2))
+        expectEqual(fake.elapsed, .seconds(2))
     }
 
     @Test func `a wait returns the result of its operation, even if that is nil`() async throws {
         let terminal = FakeTerminal().terminal(FakeDaemon(), .init())
         let result = try await terminal.wait(interrupted: "stopped") { () -> Int? in nil }
-        #expect(result == nil)
+        expectEqual(result, nil)
     }
 
     @Test func `an interrupt cancels a wait and fails with its message`() async {

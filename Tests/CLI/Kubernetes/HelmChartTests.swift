@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
+import Expectations
 import FoundationEssentials
 import HelmCommands
 import Testing
@@ -21,15 +22,15 @@ struct HelmChartTests {
         ("prod-%", "prod-%"), ("user=bob\npassword=%\nagain=%", "user=alice\npassword=%"),
     ])
     func `a setting changes, and the password beside it stays`(template: String, previous: String) {
-        #expect(Self.merge(template, was: previous) == template.replacing("%", with: Self.old))
+        expectEqual(Self.merge(template, was: previous), template.replacing("%", with: Self.old))
     }
 
     @Test func `a password that cannot be found again stops the upgrade, and a new one does not`() {
-        #expect(Self.merge("token=% b=2", was: "password=% a=1") == nil)
-        #expect(Self.merge("test-%", was: "prod-%") == nil)
-        #expect(Self.merge("token=%", was: "token=my word!") == nil)
-        #expect(Self.merge("%==", was: "my word!") == "my word!")
-        #expect(Self.merge("a=1 token=%", was: "a=1") == "a=1 token=\(Self.new)")
+        expectEqual(Self.merge("token=% b=2", was: "password=% a=1"), nil)
+        expectEqual(Self.merge("test-%", was: "prod-%"), nil)
+        expectEqual(Self.merge("token=%", was: "token=my word!"), nil)
+        expectEqual(Self.merge("%==", was: "my word!"), "my word!")
+        expectEqual(Self.merge("a=1 token=%", was: "a=1"), "a=1 token=\(Self.new)")
     }
 
     @Test func `a new key gets the kept password too`() throws {
@@ -43,12 +44,12 @@ struct HelmChartTests {
         let random = HelmRandomValues(
             try HelmYAML.read(secret(Self.new, keys)), try HelmYAML.read(secret(Self.twin, keys)),
             previous: try HelmYAML.read(secret(Self.old, ["password": "%"])), namespace: "default", keeps: true)
-        #expect(random.restore(in: secret(Self.new, keys)) == secret(Self.old, keys))
+        expectEqual(random.restore(in: secret(Self.new, keys)), secret(Self.old, keys))
     }
 
     @Test func `of two equal keys the last one counts`() throws {
         let text = "list:\n  - env:\n    - name: A\n    image: a\n    env: []\nx: 1\ny: 2\nx: 3\n"
-        #expect(try HelmYAML.read(text) == HelmYAML.read("list: [{image: a, env: []}]\ny: 2\nx: 3\n"))
+        try expectEqual(HelmYAML.read(text), HelmYAML.read("list: [{image: a, env: []}]\ny: 2\nx: 3\n"))
     }
 
     @Test func `large integers are set again, unless the upgrade overrides them`() throws {
@@ -58,6 +59,6 @@ struct HelmChartTests {
             ---
             {"a.b": [{c: 1000000}], small: 5, other: 1, text: "3000000"}
             """)
-        #expect(HelmValues.integers(of: both[0], in: both[1]) == [#"a\.b[0].c=1000000"#])
+        expectEqual(HelmValues.integers(of: both[0], in: both[1]), [#"a\.b[0].c=1000000"#])
     }
 }

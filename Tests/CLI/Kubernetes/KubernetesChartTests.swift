@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -72,16 +73,16 @@ import Testing
             line.contains("runs as job") || line.hasPrefix("app ")
                 ? line.split(separator: "`").dropFirst().first.map(String.init) : nil
         }
-        #expect(daemon.log.count { $0 == "POST /v1/jobs" || $0 == "PUT /v1/apps/web" } == made.count, "\(result)")
+        expectEqual(daemon.log.count { $0 == "POST /v1/jobs" || $0 == "PUT /v1/apps/web" }, made.count, "\(result)")
         return (made, result)
     }
 
     @Test func `install hooks run at the first import and upgrade hooks at later ones`() async throws {
-        #expect(try await Self.imported(isNew: true).made == ["before", "web", "after"])
-        #expect(try await Self.imported(isNew: false).made == ["before", "web", "later"])
-        #expect(try await Self.imported(isNew: false, "--hooks", "install").made == ["before", "web", "after"])
-        #expect(try await Self.imported(isNew: false, wasInterrupted: true).made == ["before", "web", "after"])
-        #expect(try await Self.imported(isNew: true, "--hooks", "none").made == ["web"])
+        try await expectEqual(Self.imported(isNew: true).made, ["before", "web", "after"])
+        try await expectEqual(Self.imported(isNew: false).made, ["before", "web", "later"])
+        try await expectEqual(Self.imported(isNew: false, "--hooks", "install").made, ["before", "web", "after"])
+        try await expectEqual(Self.imported(isNew: false, wasInterrupted: true).made, ["before", "web", "after"])
+        try await expectEqual(Self.imported(isNew: true, "--hooks", "none").made, ["web"])
     }
 
     @Test func `a failing pre hook stops the import before any app changes`() async throws {
@@ -109,9 +110,9 @@ import Testing
                     .command(["ping", "6379"]), initialDelayMilliseconds: 300_000, intervalMilliseconds: 60_000,
                     timeoutMilliseconds: 7000),
                 startup: RestartProbe(.grpc(port: 9, service: "cart"), timeoutMilliseconds: 1000, retries: 30)))
-        #expect(plan.apps.first?.services.first?.health == expected)
+        expectEqual(plan.apps.first?.services.first?.health, expected)
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.ranked.prefix(3))")
-        #expect(try KubernetesSample.app().apps.first?.services.first?.health == HealthCheck(.disabled))
+        try expectEqual(KubernetesSample.app().apps.first?.services.first?.health, HealthCheck(.disabled))
     }
 
     // MARK: - Names
@@ -133,10 +134,13 @@ import Testing
             spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: db}}
             """)
         let db = try #require(plan.apps.first?.services.first)
-        #expect(db.replica(2).hostname == "db-6" && db.replica(2).environment["N"] == "6")
-        #expect(db.options?.domainName == "peers.default.svc.cluster.local" && db.update?.order == .stopFirst)
-        #expect(db.endpointMode == .vip && db.discovery?.unready?.first == "peers")
-        #expect(db.discovery?.forwarded == [.init(port: 80, containerPort: 5432)])
+        expectEqual(db.replica(2).hostname, "db-6")
+        expectEqual(db.replica(2).environment["N"], "6")
+        expectEqual(db.options?.domainName, "peers.default.svc.cluster.local")
+        expectEqual(db.update?.order, .stopFirst)
+        expectEqual(db.endpointMode, .vip)
+        expectEqual(db.discovery?.unready?.first, "peers")
+        expectEqual(db.discovery?.forwarded, [.init(port: 80, containerPort: 5432)])
     }
 
     @Test(arguments: [80, 8080])
@@ -149,18 +153,20 @@ import Testing
                 metadata: {name: front}
                 spec: {selector: {app: a}, publishNotReadyAddresses: true, ports: [{port: 80, targetPort: \(target)}]}
                 """)
-        #expect(plan.apps.first?.services.first?.discovery?.unready?.first == (target == 80 ? "front" : nil))
-        #expect(plan.ranked.first.map(plan.impact) == (target == 80 ? .routine : .breaking))
+        expectEqual(plan.apps.first?.services.first?.discovery?.unready?.first, (target == 80 ? "front" : nil))
+        expectEqual(plan.ranked.first.map(plan.impact), (target == 80 ? .routine : .breaking))
     }
 
     // MARK: - Numbers
 
     @Test func `every amount of millicores is exact`() throws {
         let wrong = (1...4000).filter { KubeQuantity.roundedUp((KubeQuantity.value("\($0)m") ?? 0) * 1000) != $0 }
-        #expect(wrong == [] && KubeQuantity.roundedUp(0.1) == 1)
+        expectEqual(wrong, [])
+        expectEqual(KubeQuantity.roundedUp(0.1), 1)
         let plan = try KubernetesSample.app("resources: {limits: {cpu: 700m, memory: 1.1G}}")
         let resources = plan.apps.first?.services.first?.resources
-        #expect(resources?.cpuMillis == 700 && resources?.memoryBytes == 1_100_000_000)
+        expectEqual(resources?.cpuMillis, 700)
+        expectEqual(resources?.memoryBytes, 1_100_000_000)
     }
 
     @Test(
@@ -176,7 +182,8 @@ import Testing
             metadata: {name: a}
             spec: {schedule: "\(given)", jobTemplate: {spec: {template: {spec: {containers: [{name: a, image: a}]}}}}}
             """)
-        #expect(plan.crons.first?.request.schedule == expected && plan.refused.isEmpty == (expected != nil))
+        expectEqual(plan.crons.first?.request.schedule, expected)
+        expectEqual(plan.refused.isEmpty, (expected != nil))
     }
 
     // MARK: - Findings
@@ -203,7 +210,7 @@ import Testing
         }
         let lines = await run().split(separator: "\n").drop { !$0.hasPrefix("OBJECT") }.dropFirst()
         #expect(lines.count == 3 && lines.first?.contains("Kubernetes API") == true, "\(lines)")
-        #expect(lines.last == "32 routine differences need no action; --all lists them")
+        expectEqual(lines.last, "32 routine differences need no action; --all lists them")
         #expect(await run("--all").contains("ServiceAccount/a30"))
         #expect(await run("-o", "json").contains("ServiceAccount/a30"))
     }

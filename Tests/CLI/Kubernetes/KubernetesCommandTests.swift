@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -41,8 +42,8 @@ import Testing
             let result = await hivemind(arguments, daemon: daemon, options: Self.options(Self.web))
             #expect(result.status == 0 && result.out.contains("app `web` is running"), "\(result)")
             #expect(result.err.contains("containers[web].stdin: the container has no standard input"), "\(result)")
-            #expect(daemon.log.filter { $0.hasPrefix("PUT") } == ["PUT /v1/configs/site.motd", "PUT /v1/apps/web"])
-            #expect(try daemon.written.first?.services.first?.labels[OriginLabel.kubernetes] == "kube")
+            expectEqual(daemon.log.filter { $0.hasPrefix("PUT") }, ["PUT /v1/configs/site.motd", "PUT /v1/apps/web"])
+            try expectEqual(daemon.written.first?.services.first?.labels[OriginLabel.kubernetes], "kube")
         }
     }
 
@@ -68,7 +69,7 @@ import Testing
         #expect(json.out.contains(#""verdict": "changed""#) && json.out.contains(#""image": "nginx:1.27""#), "\(json)")
         let names = await hivemind(
             "import", "kube", "-", "--dry-run", "-o", "name", daemon: daemon, options: Self.options(Self.web))
-        #expect(names.out == "config/site.motd\napp/web\n")
+        expectEqual(names.out, "config/site.motd\napp/web\n")
         #expect(daemon.log.allSatisfy { $0.hasPrefix("GET ") || $0.hasSuffix("/plan") }, "\(daemon.log)")
     }
 
@@ -79,7 +80,7 @@ import Testing
         #expect(refused.status == 2 && refused.err.contains("replace `web`"), "\(refused)")
         #expect(!daemon.log.contains { $0.hasPrefix("PUT") })
         let yes = await hivemind("import", "kube", "web.yaml", "-y", daemon: daemon, options: Self.options(text))
-        #expect(yes.status == 0, "\(yes)")
+        expectEqual(yes.status, 0, "\(yes)")
     }
 
     @Test func `directories are read, and what holds no manifest is said`() async throws {
@@ -110,7 +111,7 @@ import Testing
             let result = await hivemind(["app", "export"] + arguments, daemon: daemon)
             #expect(result.status == 0 && result.out.contains("services:"), "\(arguments): \(result)")
         }
-        #expect(await hivemind("app", "export", "web", "db", daemon: daemon).status == 2)
+        await expectEqual(hivemind("app", "export", "web", "db", daemon: daemon).status, 2)
     }
 
     @Test func `the schema is the daemon's`() async {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
+import Expectations
 import Model
 import Testing
 
@@ -38,9 +39,10 @@ import Testing
             """)
         let service = try #require(plan.apps.first?.services.first, "\(plan.refused)")
         #expect(plan.refused.isEmpty && plan.files.isEmpty && plan.needs.isEmpty)
-        #expect(service.environment == ["EMPTY": "", "X_MODE": "strict", "URL": "db://$(A)"])
-        #expect(
-            service[.secret].map { "\($0.variable ?? "")=\($0.name)" } == [
+        expectEqual(service.environment, ["EMPTY": "", "X_MODE": "strict", "URL": "db://$(A)"])
+        expectEqual(
+            service[.secret].map { "\($0.variable ?? "")=\($0.name)" },
+            [
                 "A=login.PASSWORD", "PASSWORD=login.PASSWORD",
             ])
     }
@@ -50,18 +52,18 @@ import Testing
             "volumeMounts: [{name: v, mountPath: /v}]",
             pod: "volumes: [{name: v, projected: {sources: [{secret: {name: login}}, {configMap: {name: settings}}]}}]")
         let service = try #require(plan.apps.first?.services.first, "\(plan.refused)")
-        #expect(service[.secret].map(\.target) == ["/v/PASSWORD"])
-        #expect(service[.config].map(\.target) == ["/v/EMPTY", "/v/MODE"])
+        expectEqual(service[.secret].map(\.target), ["/v/PASSWORD"])
+        expectEqual(service[.config].map(\.target), ["/v/EMPTY", "/v/MODE"])
     }
 
     @Test func `a key with a shortened name is found by a reference, and is never left out in silence`() throws {
         let key = String(repeating: "k", count: 70), name = KubeData.name(.secret, "login", key)
         let one = try Self.plan(
             "env: [{name: A, valueFrom: {secretKeyRef: {name: login, key: \(key), optional: true}}}]", secrets: [name])
-        #expect(one.apps.first?.services.first?[.secret].map(\.name) == [name])
+        expectEqual(one.apps.first?.services.first?[.secret].map(\.name), [name])
         let all = try Self.plan("envFrom: [{secretRef: {name: login}}]", secrets: [name])
-        #expect(all.refused.first?.message.contains("shortened") == true)
-        #expect(try Self.plan("envFrom: [{configMapRef: {name: absent}}]").refused.count == 1)
+        expectEqual(all.refused.first?.message.contains("shortened"), true)
+        try expectEqual(Self.plan("envFrom: [{configMapRef: {name: absent}}]").refused.count, 1)
     }
 
     @Test func `an Ingress uses the certificate of an earlier import`() throws {
@@ -104,8 +106,8 @@ import Testing
         let documents = try PlainDocuments.read(Array(text.utf8), file: "a.yaml")
         let chart = KubePlan(documents, namespace: "default", isRelease: true)
         #expect(chart.refused.isEmpty && chart.routes.map(\.address.description) == ["a.example"], "\(chart.refused)")
-        #expect(chart.findings.count { chart.impact(of: $0) == .breaking } == 2)
-        #expect(KubePlan(documents, namespace: "default").refused.count == 2)
+        expectEqual(chart.findings.count { chart.impact(of: $0) == .breaking }, 2)
+        expectEqual(KubePlan(documents, namespace: "default").refused.count, 2)
     }
 
     @Test func `mounts are propagated from feature level 7 on`() throws {
@@ -115,7 +117,7 @@ import Testing
             let plan = try Self.plan(
                 "volumeMounts: [{name: v, mountPath: /v, mountPropagation: HostToContainer}]",
                 pod: "volumes: [{name: v, hostPath: {path: /srv}}]", level: level)
-            #expect(plan.apps.first?.services.first?.mounts.map(\.propagation) == [mode], "\(plan.refused)")
+            expectEqual(plan.apps.first?.services.first?.mounts.map(\.propagation), [mode], "\(plan.refused)")
         }
     }
 }

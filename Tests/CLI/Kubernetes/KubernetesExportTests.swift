@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
+import Expectations
 import Model
 import Testing
 
@@ -67,7 +68,7 @@ import Testing
         #expect(apart.refused.isEmpty && apart.needs.map(\.name) == ["key.pem", "key.word"], "\(apart.refused)")
         let plan = try KubernetesSample.plan(text + secret + config)
         #expect(plan.refused.isEmpty, "\(plan.refused)\n\(text)")
-        #expect(export.losses.count { $0.contains("kubectl create") } == 2, "\(export.losses)")
+        expectEqual(export.losses.count { $0.contains("kubectl create") }, 2, "\(export.losses)")
         let app = try #require(plan.apps.first)
         var after = try #require(
             try Validation.app(AppSpec(key: ObjectKey(name: app.name), services: app.services)).services.first)
@@ -84,7 +85,7 @@ import Testing
         before.secrets?.sort { $0.name < $1.name }
         after.secrets?.sort { $0.name < $1.name }
         let changes = try SpecChange.between([before], [after])
-        #expect(changes == [], "\(changes)\n\(text)")
+        expectEqual(changes, [], "\(changes)\n\(text)")
     }
 
     @Test func `each kind of service has its workload, and what is lost is said`() throws {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Compose
+import Expectations
 import Model
 import Testing
 
@@ -15,43 +16,62 @@ import Testing
         // What the shop speaks of comes before it.
         #expect(plan.apps.map(\.name) == ["postgres", "cache", "web"] && plan.apps[2].after == [0, 1])
         let web = try #require(plan.apps[2].services.first), db = try #require(plan.apps[0].services.first)
-        #expect(web.name == "web" && web.image == "shop/web:1.4" && web.replicas == 3)
-        #expect(web.command == ["--level", "info"] && web.entrypoint == nil)
-        #expect(web.environment["CACHE"] == "redis://cache:6379" && web.environment["DATABASE_URL"] == nil)
-        #expect(
-            web.secrets == [
+        expectEqual(web.name, "web")
+        expectEqual(web.image, "shop/web:1.4")
+        expectEqual(web.replicas, 3)
+        expectEqual(web.command, ["--level", "info"])
+        expectEqual(web.entrypoint, nil)
+        expectEqual(web.environment["CACHE"], "redis://cache:6379")
+        expectEqual(web.environment["DATABASE_URL"], nil)
+        expectEqual(
+            web.secrets,
+            [
                 FileSpec(name: "web.DATABASE_URL", variable: "DATABASE_URL"),
                 FileSpec(name: "db.password", variable: "DB_PASSWORD"),
             ])
-        #expect(web.configs?.map { [$0.name, $0.target] } == [["web-config.nginx.conf", "/etc/nginx/nginx.conf"]])
-        #expect(web.mounts.map(\.target) == ["/tmp"] && web.mounts.first?.emptyDirectory?.isInMemory == false)
-        #expect(web.resources.cpuMillis == 500 && web.resources.reservedCpuMillis == 100)
-        #expect(web.resources.memoryBytes == 128 << 20 && web.resources.reservedMemoryBytes == 64 << 20)
-        #expect(web.health?.probe == .http(path: "/healthz", port: 8080) && web.health?.intervalMilliseconds == 5000)
-        #expect(web.user == "1000:1000" && web.noNewPrivileges == true && web.stopTimeoutMilliseconds == 45_000)
-        #expect(web.ports.isEmpty && plan.routes.map(\.address.description) == ["shop.example"])
-        #expect(plan.routes.first?.spec == WebRouteSpec(app: "web", service: "web", port: 8080))
-        #expect(web.aliases?.contains("web.default.svc.cluster.local") == true)
-        #expect(
-            db.mounts == [MountSpec(source: .volume("data-postgres-{replica}"), target: "/var/lib/postgresql/data")])
-        #expect(db.endpointMode == .dnsrr && db.aliases?.contains("db") == true && db.ports.isEmpty)
-        #expect(
-            db.health?.separate?.liveness
-                == RestartProbe(.command(["pg_isready"]), timeoutMilliseconds: 1000, retries: 6))
+        expectEqual(web.configs?.map { [$0.name, $0.target] }, [["web-config.nginx.conf", "/etc/nginx/nginx.conf"]])
+        expectEqual(web.mounts.map(\.target), ["/tmp"])
+        expectEqual(web.mounts.first?.emptyDirectory?.isInMemory, false)
+        expectEqual(web.resources.cpuMillis, 500)
+        expectEqual(web.resources.reservedCpuMillis, 100)
+        expectEqual(web.resources.memoryBytes, 128 << 20)
+        expectEqual(web.resources.reservedMemoryBytes, 64 << 20)
+        expectEqual(web.health?.probe, .http(path: "/healthz", port: 8080))
+        expectEqual(web.health?.intervalMilliseconds, 5000)
+        expectEqual(web.user, "1000:1000")
+        expectEqual(web.noNewPrivileges, true)
+        expectEqual(web.stopTimeoutMilliseconds, 45_000)
+        #expect(web.ports.isEmpty)
+        expectEqual(plan.routes.map(\.address.description), ["shop.example"])
+        expectEqual(plan.routes.first?.spec, WebRouteSpec(app: "web", service: "web", port: 8080))
+        expectEqual(web.aliases?.contains("web.default.svc.cluster.local"), true)
+        expectEqual(
+            db.mounts, [MountSpec(source: .volume("data-postgres-{replica}"), target: "/var/lib/postgresql/data")])
+        expectEqual(db.endpointMode, .dnsrr)
+        expectEqual(db.aliases?.contains("db"), true)
+        #expect(db.ports.isEmpty)
+        expectEqual(
+            db.health?.separate?.liveness,
+            RestartProbe(.command(["pg_isready"]), timeoutMilliseconds: 1000, retries: 6))
 
         let job = try #require(plan.jobs.first)
-        #expect(plan.jobs.count == 1 && job.name == "migrate" && job.spec.retries == 2)
-        #expect(job.spec.service.entrypoint == ["./migrate"])
+        expectEqual(plan.jobs.count, 1)
+        expectEqual(job.name, "migrate")
+        expectEqual(job.spec.retries, 2)
+        expectEqual(job.spec.service.entrypoint, ["./migrate"])
         let cron = try #require(plan.crons.first)
-        #expect(cron.request.schedule == "0 3 * * *" && cron.request.zone == "Europe/Berlin")
-        #expect(cron.request.overlap == .skip && !cron.isPaused)
-        #expect(cron.request.spec.service.mounts == [MountSpec(source: .volume("backups"), target: "/out")])
+        expectEqual(cron.request.schedule, "0 3 * * *")
+        expectEqual(cron.request.zone, "Europe/Berlin")
+        expectEqual(cron.request.overlap, .skip)
+        #expect(!cron.isPaused)
+        expectEqual(cron.request.spec.service.mounts, [MountSpec(source: .volume("backups"), target: "/out")])
 
         let contents = Dictionary(uniqueKeysWithValues: plan.files.map { ($0.file.name, $0.file) })
-        #expect(contents["db.user"]?.content.bytes == Array("shop".utf8) && contents["db.user"]?.kind == .secret)
-        #expect(
-            contents["web.DATABASE_URL"]?.content.bytes == Array("postgres://shop:open sesame@db:5432/shop".utf8))
-        #expect(contents["web-config.LEVEL"]?.kind == .config)
+        expectEqual(contents["db.user"]?.content.bytes, Array("shop".utf8))
+        expectEqual(contents["db.user"]?.kind, .secret)
+        expectEqual(
+            contents["web.DATABASE_URL"]?.content.bytes, Array("postgres://shop:open sesame@db:5432/shop".utf8))
+        expectEqual(contents["web-config.LEVEL"]?.kind, .config)
     }
 
     @Test func `every key has a word with its object and line`() throws {
@@ -59,12 +79,12 @@ import Testing
         func finding(_ object: String, _ key: String) -> KeyFinding? {
             plan.findings.first { $0.service == object && $0.key == key }
         }
-        #expect(finding("Deployment/web", "spec.replicas")?.verdict == .honoured)
-        #expect(finding("Deployment/web", "spec.template.spec.containers[nginx].image")?.line == 32)
-        #expect(finding("Service/web", "spec.ports[0].port")?.verdict == .honoured)
-        #expect(finding("StatefulSet/postgres", "spec.serviceName")?.verdict == .honoured)
-        #expect(finding("PersistentVolumeClaim/backups", "spec.resources")?.verdict == .ignored)
-        #expect(finding("Namespace/default", "kind")?.verdict == .honoured)
+        expectEqual(finding("Deployment/web", "spec.replicas")?.verdict, .honoured)
+        expectEqual(finding("Deployment/web", "spec.template.spec.containers[nginx].image")?.line, 32)
+        expectEqual(finding("Service/web", "spec.ports[0].port")?.verdict, .honoured)
+        expectEqual(finding("StatefulSet/postgres", "spec.serviceName")?.verdict, .honoured)
+        expectEqual(finding("PersistentVolumeClaim/backups", "spec.resources")?.verdict, .ignored)
+        expectEqual(finding("Namespace/default", "kind")?.verdict, .honoured)
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured || !$0.message.isEmpty })
     }
 
@@ -95,7 +115,7 @@ import Testing
         ] as [(String, String)])
     func `what cannot be done is refused by name`(line: String, key: String) throws {
         let plan = try KubernetesSample.app(line)
-        #expect(plan.refused.map(\.key) == [key], "\(plan.refused)")
+        expectEqual(plan.refused.map(\.key), [key], "\(plan.refused)")
         #expect(plan.refused.allSatisfy { !$0.message.isEmpty && $0.service == "Deployment/a" && $0.line == 4 })
     }
 
@@ -110,12 +130,13 @@ import Testing
             {name: L, valueFrom: {fieldRef: {fieldPath: "metadata.labels['app']"}}}]
             """)
         let service = try #require(plan.apps.first?.services.first)
-        #expect(service.command == ["one", "$(A)", "$(NO)", "a$b"])
-        #expect(
-            service.environment == [
+        expectEqual(service.command, ["one", "$(A)", "$(NO)", "a$b"])
+        expectEqual(
+            service.environment,
+            [
                 "A": "one", "B": "one-$(LATER)", "LATER": "", "M": "64", "C": "2", "N": "default", "L": "a",
             ])
-        #expect(service.resources.reservedCpuMillis == 1500)
+        expectEqual(service.resources.reservedCpuMillis, 1500)
     }
 
     @Test func `a container is told its name, address and node, also inside commands and variables`() throws {
@@ -126,21 +147,23 @@ import Testing
             """
         let plan = try KubernetesSample.app(facts)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(plan.apps.first?.services.first?.options?.facts == ["N": .hostname, "A": .address, "H": .node])
+        expectEqual(plan.apps.first?.services.first?.options?.facts, ["N": .hostname, "A": .address, "H": .node])
         let more = facts.dropLast() + #", {name: URL, value: "$(N).peers"}], args: ["$(A):80", "$(URL)"]"#
         let service = try #require(try KubernetesSample.app(String(more)).apps.first?.services.first)
-        #expect(service.command == ["$(A):80", "$(N).peers"] && service.environment == ["URL": "$(N).peers"])
-        #expect(service.options?.expand == ["A", "N"])
+        expectEqual(service.command, ["$(A):80", "$(N).peers"])
+        expectEqual(service.environment, ["URL": "$(N).peers"])
+        expectEqual(service.options?.expand, ["A", "N"])
     }
 
     @Test func `a secret that is elsewhere must be there, and one in a command is not shown`() throws {
         let reference = "env: [{name: P, valueFrom: {secretKeyRef: {name: db, key: pass}}}]"
         let plan = try KubernetesSample.app(reference)
-        #expect(plan.refused.isEmpty && plan.needs.map(\.name) == ["db.pass"])
-        #expect(plan.apps.first?.services.first?.secrets == [FileSpec(name: "db.pass", variable: "P")])
+        #expect(plan.refused.isEmpty)
+        expectEqual(plan.needs.map(\.name), ["db.pass"])
+        expectEqual(plan.apps.first?.services.first?.secrets, [FileSpec(name: "db.pass", variable: "P")])
         let shown = try KubernetesSample.app("\(reference), args: [\"$(P)\"]")
-        #expect(shown.apps.first?.services.first?.command == ["$(P)"])
-        #expect(shown.apps.first?.services.first?.options?.expand == ["P"])
+        expectEqual(shown.apps.first?.services.first?.command, ["$(P)"])
+        expectEqual(shown.apps.first?.services.first?.options?.expand, ["P"])
         let optional = try KubernetesSample.app(
             "env: [{name: P, valueFrom: {secretKeyRef: {name: db, key: pass, optional: true}}}]")
         #expect(optional.refused.isEmpty && optional.needs.isEmpty)
@@ -177,14 +200,17 @@ import Testing
             """)
         let agent = try #require(plan.apps.first?.services.first)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(agent.mode == .global && agent.options?.network == .host && agent.options?.hostProcesses == true)
-        #expect(agent.configs?.compactMap(\.target) == ["/site/a.txt", "/site/run.sh", "/all/sub/b"])
-        #expect(agent.configs?.map(\.mode) == ["755", "755", "644"], "\(agent.configs ?? [])")
-        #expect(agent.secrets?.map { [$0.name, $0.target, $0.mode] } == [["site.logo", "/site/logo", "755"]])
+        expectEqual(agent.mode, .global)
+        expectEqual(agent.options?.network, .host)
+        expectEqual(agent.options?.hostProcesses, true)
+        expectEqual(agent.configs?.compactMap(\.target), ["/site/a.txt", "/site/run.sh", "/all/sub/b"])
+        expectEqual(agent.configs?.map(\.mode), ["755", "755", "644"], "\(agent.configs ?? [])")
+        expectEqual(agent.secrets?.map { [$0.name, $0.target, $0.mode] }, [["site.logo", "/site/logo", "755"]])
         var logs = MountSpec(source: .bind("/var/log"), target: "/logs", readOnly: true)
         logs.subPath = "pods"
-        #expect(
-            agent.mounts == [
+        expectEqual(
+            agent.mounts,
+            [
                 MountSpec(source: .tmpfs(sizeBytes: nil), target: "/site", readOnly: true, mode: "755"),
                 MountSpec(source: .tmpfs(sizeBytes: nil), target: "/all/", readOnly: true, mode: "755"), logs,
                 MountSpec(source: .emptyDirectory(EmptyDirectory(name: "data", isInMemory: true)), target: "/data"),
@@ -203,11 +229,14 @@ import Testing
                 """)
         let placement = try #require(plan.apps.first?.services.first?.placement)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(
-            placement.constraints == [
+        expectEqual(
+            placement.constraints,
+            [
                 "node.labels.disk == ssd", "node.labels.zone == a", "node.labels.arch != arm",
             ])
-        #expect(placement.tolerations == ["gpu"] && placement.spread == ["rack"] && placement.maxReplicasPerNode == 1)
+        expectEqual(placement.tolerations, ["gpu"])
+        expectEqual(placement.spread, ["rack"])
+        expectEqual(placement.maxReplicasPerNode, 1)
     }
 
     // MARK: - Ways in
@@ -232,7 +261,7 @@ import Testing
                 + service("c", "type: NodePort, ports: [{port: 53, protocol: UDP, nodePort: 30053}, {port: 53}]"))
         let ports = Dictionary(
             uniqueKeysWithValues: plan.apps.map { ($0.name, $0.services[0].ports.map(\.description)) })
-        #expect(ports == ["a": ["443:8443/tcp"], "b": ["8443/tcp"], "c": ["30053:53/udp", "53/tcp"]])
+        expectEqual(ports, ["a": ["443:8443/tcp"], "b": ["8443/tcp"], "c": ["30053:53/udp", "53/tcp"]])
         #expect(plan.refused.isEmpty && plan.findings.contains { $0.message.contains("used by another app") })
     }
 
@@ -246,7 +275,7 @@ import Testing
     ])
     func `a way in that would open more than it says is refused`(spec: String, key: String) throws {
         let plan = try KubernetesSample.plan("kind: Ingress\nmetadata: {name: a}\n\(spec)\n")
-        #expect(plan.refused.map(\.key) == [key], "\(plan.refused)")
+        expectEqual(plan.refused.map(\.key), [key], "\(plan.refused)")
     }
 
     @Test func `a Service port that the container uses itself is rewritten in its clients`() throws {
@@ -268,14 +297,15 @@ import Testing
                 stringData: {word: open}
                 """)
         let service = try #require(plan.apps.first?.services.first)
-        #expect(service.command == ["--api=a-api:3000,my-a-api:80"])
-        #expect(
-            service.environment == [
+        expectEqual(service.command, ["--api=a-api:3000,my-a-api:80"])
+        expectEqual(
+            service.environment,
+            [
                 "A": "http://a-api:3000/v1 a-api:8080 a-api:3000",
                 "B": "http://a-api.default.svc.cluster.local:3000/", "C": "https://a-api/",
             ])
         let made = plan.files.first { $0.file.name == "a.S" }
-        #expect(made?.file.content.bytes == Array("http://u:open@a-api:3000".utf8))
+        expectEqual(made?.file.content.bytes, Array("http://u:open@a-api:3000".utf8))
         #expect(plan.findings.contains { $0.message.hasPrefix("`a-api:80` is rewritten to `a-api:3000`") })
     }
 
@@ -304,15 +334,19 @@ import Testing
             metadata: {name: never}
             spec: {schedule: "every day", jobTemplate: {spec: {template: {spec: {containers: [{name: a, image: a}]}}}}}
             """)
-        #expect(plan.jobs.map(\.name) == ["import"])
+        expectEqual(plan.jobs.map(\.name), ["import"])
         let load = try #require(plan.jobs.first).spec
-        #expect(load.service.replicas == 20 && load.parallel == 4 && load.retries == 6)
-        #expect(load.deadlineMilliseconds == 7_200_000 && load.service.containerNames == ["load", "fetch"])
+        expectEqual(load.service.replicas, 20)
+        expectEqual(load.parallel, 4)
+        expectEqual(load.retries, 6)
+        expectEqual(load.deadlineMilliseconds, 7_200_000)
+        expectEqual(load.service.containerNames, ["load", "fetch"])
         let cron = try #require(plan.crons.first)
         #expect(plan.crons.count == 1 && cron.isPaused && cron.name.count <= Validation.jobNameMax)
         // Side by side is what Kubernetes does where nothing is said.
-        #expect(cron.request.overlap == .wait && plan.findings.contains { $0.message.contains("the next job waits") })
-        #expect(plan.refused.map(\.key) == ["spec.schedule"])
+        expectEqual(cron.request.overlap, .wait)
+        #expect(plan.findings.contains { $0.message.contains("the next job waits") })
+        expectEqual(plan.refused.map(\.key), ["spec.schedule"])
     }
 
     // MARK: - Namespaces and kinds
@@ -322,7 +356,7 @@ import Testing
             "kind: ConfigMap\nmetadata: {name: a, namespace: \(namespace)}\ndata: {k: \(namespace)}\n---\n"
         }
         let plan = try KubernetesSample.plan(config("shop") + config("Other_Space"), namespace: "shop")
-        #expect(plan.files.map(\.namespace) == [nil, "other-space"])
+        expectEqual(plan.files.map(\.namespace), [nil, "other-space"])
         #expect(plan.findings.contains { $0.key == "metadata.namespace" && $0.verdict == .changed })
     }
 
@@ -335,9 +369,9 @@ import Testing
             \t{"kind": "Certificate", "metadata": {"name": "a"}},
             \t{"kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": "v"}}]}
             """)
-        #expect(plan.files.map(\.file.name) == ["a.k"])
+        expectEqual(plan.files.map(\.file.name), ["a.k"])
         let words = plan.findings.filter { $0.key == "kind" && $0.service != "ConfigMap/a" }.map(\.verdict)
-        #expect(words == [.ignored, .changed, .refused])
+        expectEqual(words, [.ignored, .changed, .refused])
     }
 
     // MARK: - Bad input
@@ -365,10 +399,10 @@ import Testing
     @Test func `tabs and what is not YAML are faults with their line, Windows line ends are none`() throws {
         for (text, line) in [("kind: Pod\nspec:\n\tcontainers: []\n", 3), ("a: b: c\n", 1)] {
             let error = #expect(throws: ComposeError.self) { try KubernetesSample.plan(text) }
-            #expect(error?.faults.first?.place?.line == line, "\(text): \(error as Any)")
+            expectEqual(error?.faults.first?.place?.line, line, "\(text): \(error as Any)")
         }
         let text = KubernetesSample.shop.replacing("\n", with: "\r\n")
-        #expect(try KubernetesSample.plan(text).apps == KubernetesSample.plan(KubernetesSample.shop).apps)
+        try expectEqual(KubernetesSample.plan(text).apps, KubernetesSample.plan(KubernetesSample.shop).apps)
     }
 
     @Test func `a file that multiplies itself is refused at once`() {
@@ -378,7 +412,7 @@ import Testing
         let clock = ContinuousClock(), begun = clock.now
         for text in [bomb, many] {
             let error = #expect(throws: ComposeError.self) { try KubernetesSample.plan(text) }
-            #expect(error?.faults.first?.code == .tooLarge)
+            expectEqual(error?.faults.first?.code, .tooLarge)
         }
         #expect(clock.now - begun < .seconds(60))
     }
@@ -389,9 +423,9 @@ import Testing
             ("100k", 100_000), (".5", 0.5),
         ] as [(String, Double)])
     func `amounts are those of Kubernetes`(text: String, value: Double) {
-        #expect(KubeQuantity.value(text) == value)
+        expectEqual(KubeQuantity.value(text), value)
     }
 
     @Test(arguments: ["", "much", "0x10", "-1", "inf", "1 Gi", "1gi", "Gi", "99E"])
-    func `other texts are no amounts`(text: String) { #expect(KubeQuantity.value(text) == nil) }
+    func `other texts are no amounts`(text: String) { expectEqual(KubeQuantity.value(text), nil) }
 }

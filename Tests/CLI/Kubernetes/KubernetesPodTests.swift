@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Compose
+import Expectations
 import Model
 import Testing
 
@@ -33,7 +34,7 @@ import Testing
         let plan = try KubernetesSample.plan(data + text)
         #expect(plan.refused.isEmpty, "\(plan.refused)\n\(text)")
         let all = plan.apps.flatMap(\.services) + plan.jobs.map(\.spec.service) + plan.crons.map(\.request.spec.service)
-        #expect(all.count == 1)
+        expectEqual(all.count, 1)
         return try Validation.app(AppSpec(key: ObjectKey(name: "a"), services: all)).services[0]
     }
 
@@ -42,13 +43,14 @@ import Testing
         let template = "{template: {spec: \(Self.pod)}}"
         let spec = ["Pod": Self.pod, "CronJob": "{schedule: '@daily', jobTemplate: {spec: \(template)}}"][kind]
         let service = try Self.service("{kind: \(kind), metadata: {name: a}, spec: \(spec ?? template)}")
-        #expect(service.name == "a" && service.containerNames == ["web", "fetch", "proxy", "logs"])
-        #expect(
-            service.otherContainers.map(\.role) == [.initial, .sidecar, .regular] && service.pod?.fileGroup == 2000)
+        expectEqual(service.name, "a")
+        expectEqual(service.containerNames, ["web", "fetch", "proxy", "logs"])
+        expectEqual(service.otherContainers.map(\.role), [.initial, .sidecar, .regular])
+        expectEqual(service.pod?.fileGroup, 2000)
         let html = service.mounts.filter { $0.emptyDirectory == EmptyDirectory(name: "html") }
-        #expect(html.map { $0.subPath ?? $0.subPathExpression } == [nil, "site", "logs/$(POD)"])
-        #expect(service.mounts.filter { $0.target == "/dev/shm" }.map(\.container) == [nil, "proxy", "logs"])
-        #expect(service[.config].map(\.target) == ["/conf/a", "/conf/b", "/b"])
+        expectEqual(html.map { $0.subPath ?? $0.subPathExpression }, [nil, "site", "logs/$(POD)"])
+        expectEqual(service.mounts.filter { $0.target == "/dev/shm" }.map(\.container), [nil, "proxy", "logs"])
+        expectEqual(service[.config].map(\.target), ["/conf/a", "/conf/b", "/b"])
         #expect(service[.config].allSatisfy { $0.mode == "440" && $0.owner == "0:2000" })
         #expect(service.containers.allSatisfy { $0.user == ":3000" && $0.options?.groupAdd == ["2000"] })
     }
@@ -73,7 +75,7 @@ import Testing
         let plan = try KubernetesSample.app(
             "volumeMounts: [{name: v, mountPath: /v}]", pod: "volumes: [{name: v, emptyDir: {\(medium)sizeLimit: 1Mi}}]"
         )
-        #expect(plan.findings.first { $0.key.hasSuffix("sizeLimit") }?.verdict == verdict)
+        expectEqual(plan.findings.first { $0.key.hasSuffix("sizeLimit") }?.verdict, verdict)
     }
 
     @Test func `a subpath that names no key is an empty directory, with a warning`() throws {
@@ -83,7 +85,8 @@ import Testing
                   containers: [{name: a, image: a, volumeMounts: [{name: v, mountPath: /v, subPath: c}]}]}}
                 """)
         let service = try #require(plan.apps.first?.services.first)
-        #expect(service.configs == nil && service.mounts.map(\.target) == ["/v"])
+        expectEqual(service.configs, nil)
+        expectEqual(service.mounts.map(\.target), ["/v"])
         #expect(plan.findings.contains { $0.verdict == .changed && $0.message.contains("no `c`") })
     }
 
@@ -93,8 +96,8 @@ import Testing
                 "volumeMounts: [{name: v, mountPath: /v}]",
                 pod: "volumes: [{name: v, downwardAPI: {items: [{path: f, fieldRef: {fieldPath: \(field)}}]}}]")
         }
-        #expect(try plan("metadata.labels").files.map(\.file.content.bytes) == [Array("app=\"a\"".utf8)])
-        #expect(try plan("metadata.namespace").apps.first?.services.first?.configs?.first?.target == "/v/f")
-        #expect(try plan("metadata.name").refused.count == 1)
+        try expectEqual(plan("metadata.labels").files.map(\.file.content.bytes), [Array("app=\"a\"".utf8)])
+        try expectEqual(plan("metadata.namespace").apps.first?.services.first?.configs?.first?.target, "/v/f")
+        try expectEqual(plan("metadata.name").refused.count, 1)
     }
 }

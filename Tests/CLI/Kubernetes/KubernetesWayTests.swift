@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -58,17 +59,16 @@ import Testing
                     {host: www.example.org, http: {paths: [\(Self.path("/", "api"))]}}]
                     """))
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(
-            plan.routes.map(\.address.description) == ["shop.example.com", "shop.example.com/api", "www.example.org"])
-        #expect(
-            plan.routes.map(\.spec.app) == ["web", "api", "api"] && plan.routes.allSatisfy { $0.spec.port == 8080 })
-        #expect(plan.routes.map(\.spec.certificate) == ["shop-tls.pem", "shop-tls.pem", nil])
+        expectEqual(
+            plan.routes.map(\.address.description), ["shop.example.com", "shop.example.com/api", "www.example.org"])
+        expectEqual(plan.routes.map(\.spec.app), ["web", "api", "api"])
+        #expect(plan.routes.allSatisfy { $0.spec.port == 8080 })
+        expectEqual(plan.routes.map(\.spec.certificate), ["shop-tls.pem", "shop-tls.pem", nil])
         let pair = try #require(plan.files.first { $0.file.name == "shop-tls.pem" }?.file)
-        #expect(
-            pair.kind == .secret
-                && String(decoding: pair.content.bytes, as: UTF8.self)
-                    == "-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----"
-        )
+        expectEqual(pair.kind, .secret)
+        expectEqual(
+            String(decoding: pair.content.bytes, as: UTF8.self),
+            "-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----")
         // The nodes need their port 80 for the domains.
         #expect(plan.apps.flatMap(\.services).allSatisfy { $0.ports.isEmpty })
     }
@@ -99,7 +99,8 @@ import Testing
         )
         #expect(plan.refused.isEmpty && plan.routes.count == 1 && plan.routes[0].spec.certificate == nil)
         let said = plan.findings.first { $0.key == "spec.tls[0].secretName" }
-        #expect(said?.verdict == .changed && said?.message.contains("secret set made-by-somebody.pem") == true)
+        expectEqual(said?.verdict, .changed)
+        expectEqual(said?.message.contains("secret set made-by-somebody.pem"), true)
     }
 
     @Test func `an exact path is a route where it makes no difference`() throws {
@@ -107,12 +108,13 @@ import Testing
             try Self.plan(Self.ingress("rules: [{host: a.example, http: {paths: [\(paths)]}}]"))
         }
         let same = try plan("\(Self.path("/login", type: "Exact")), \(Self.path("/"))")
-        #expect(same.refused.isEmpty && same.routes.map(\.address.path) == ["/"])
+        #expect(same.refused.isEmpty)
+        expectEqual(same.routes.map(\.address.path), ["/"])
         for paths in [
             Self.path("/login", type: "Exact"), "\(Self.path("/login", "api", type: "Exact")), \(Self.path("/"))",
         ] {
             let other = try plan(paths)
-            #expect(other.refused.map(\.key) == ["spec.rules[0].http.paths[0].pathType"], "\(other.refused)")
+            expectEqual(other.refused.map(\.key), ["spec.rules[0].http.paths[0].pathType"], "\(other.refused)")
         }
     }
 
@@ -129,7 +131,7 @@ import Testing
         (spec.stripPath, spec.bodyBytesMax, spec.timeoutMilliseconds) = (true, 20 << 20, 300_000)
         spec.allow = [IPSubnet("10.0.0.0/8"), IPSubnet("192.0.2.7")].compactMap(\.self)
         #expect(plan.refused.isEmpty && plan.routes.map(\.address.path) == ["/api"], "\(plan.refused)")
-        #expect(plan.routes.first?.spec == spec)
+        expectEqual(plan.routes.first?.spec, spec)
         #expect(plan.findings.contains { $0.key.hasSuffix("enable-cors") && $0.verdict == .changed })
     }
 
@@ -137,23 +139,24 @@ import Testing
     func `who is kept out does not come in by a route that knows nothing of it`(note: String) throws {
         let plan = try Self.plan(
             Self.ingress("rules: [{host: a.example, http: {paths: [\(Self.path("/"))]}}]", notes: "\(note): x"))
-        #expect(plan.refused.map(\.key) == ["metadata.annotations.\(note)"] && plan.routes.isEmpty)
+        expectEqual(plan.refused.map(\.key), ["metadata.annotations.\(note)"])
+        #expect(plan.routes.isEmpty)
     }
 
     @Test func `without a domain an app has a port of the nodes, or is to get one`() throws {
         let open = try Self.plan(Self.ingress("rules: [{http: {paths: [\(Self.path("/"))]}}]"))
         #expect(open.refused.isEmpty && open.routes.isEmpty)
-        #expect(
-            open.apps.first { $0.name == "web" }?.services[0].ports == [PortSpec(hostPort: 80, containerPort: 8080)])
+        expectEqual(
+            open.apps.first { $0.name == "web" }?.services[0].ports, [PortSpec(hostPort: 80, containerPort: 8080)])
         let part = try Self.plan(Self.ingress("rules: [{http: {paths: [\(Self.path("/api"))]}}]"))
-        #expect(part.refused.map(\.key) == ["spec.rules[0].http.paths[0]"])
+        expectEqual(part.refused.map(\.key), ["spec.rules[0].http.paths[0]"])
         let rest = try Self.plan(
             Self.ingress(
                 """
                 defaultBackend: {service: {name: web, port: {number: 80}}},
                 rules: [{host: a.example, http: {paths: [\(Self.path("/api", "api"))]}}]
                 """))
-        #expect(rest.routes.map { "\($0.address) \($0.spec.app)" } == ["a.example/api api", "a.example web"])
+        expectEqual(rest.routes.map { "\($0.address) \($0.spec.app)" }, ["a.example/api api", "a.example web"])
     }
 
     // MARK: - Replicas
@@ -171,9 +174,10 @@ import Testing
             spec: {scaleTargetRef: {kind: Deployment, name: web}, minReplicas: 2, maxReplicas: 6, \(line)}
             """, container: ", resources: {requests: {cpu: 100m}, limits: {cpu: 400m}}")
         let scaler = try #require(plan.autoscalers.first)
-        #expect(plan.refused.isEmpty && scaler.app == "web")
-        #expect(scaler.rule == AutoscaleRequest(service: "web", min: 2, max: 6, cpuPercent: percent))
-        #expect(plan.apps.first { $0.name == "web" }?.services[0].replicas == 2)
+        #expect(plan.refused.isEmpty)
+        expectEqual(scaler.app, "web")
+        expectEqual(scaler.rule, AutoscaleRequest(service: "web", min: 2, max: 6, cpuPercent: percent))
+        expectEqual(plan.apps.first { $0.name == "web" }?.services[0].replicas, 2)
     }
 
     @Test func `an autoscaler of something else is said with its command`() throws {
@@ -190,7 +194,7 @@ import Testing
         #expect(plan.autoscalers.isEmpty && plan.refused.isEmpty)
         for (object, key) in [("a", "spec.metrics[0]"), ("b", "spec.scaleTargetRef")] {
             let said = plan.findings.first { $0.service == "HorizontalPodAutoscaler/\(object)" && $0.key == key }
-            #expect(said?.message.contains("hivemind app autoscale") == true, "\(object): \(plan.findings)")
+            expectEqual(said?.message.contains("hivemind app autoscale"), true, "\(object): \(plan.findings)")
         }
     }
 
@@ -214,14 +218,15 @@ import Testing
         let plan = try Self.plan(Self.policy("guard", "\(Self.api), ingress: [{\(rule)}]"))
         #expect(plan.refused.isEmpty)
         let found = plan.policies.map { "\($0.spec.to) \($0.spec.from.map(\.description).joined(separator: " "))" }
-        #expect(found == policies, "\(plan.findings)")
-        #expect(Set(plan.policies.map(\.name)).count == policies.count)
+        expectEqual(found, policies, "\(plan.findings)")
+        expectEqual(Set(plan.policies.map(\.name)).count, policies.count)
     }
 
     @Test func `nobody is called by default, and an app that nobody may call hears itself`() throws {
         let plan = try Self.plan(
             Self.policy("deny", "podSelector: {}, policyTypes: [Ingress]") + Self.policy("alone", Self.api))
-        #expect(plan.closed == [nil] && plan.policies.map(\.spec.from) == [[.app("api", service: nil)]])
+        expectEqual(plan.closed, [nil])
+        expectEqual(plan.policies.map(\.spec.from), [[.app("api", service: nil)]])
     }
 
     @Test func `the peers and port ranges of policies are counted before they are expanded`() throws {
@@ -247,7 +252,8 @@ import Testing
         let plan = try Self.plan(
             Self.policy("deny", "podSelector: {}") + Self.policy("allow", "\(Self.api), ingress: [{\(rule)}]"))
         let found = plan.policies.map { "\($0.spec.to) \($0.spec.from.map(\.description).joined(separator: " "))" }
-        #expect(found == policies && plan.closed == [nil])
+        expectEqual(found, policies)
+        expectEqual(plan.closed, [nil])
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.ranked.prefix(3))")
     }
 
@@ -260,9 +266,11 @@ import Testing
     {
         let plan = try Self.plan(
             Self.policy("odd", "\(Self.api), ingress: [{from: [{\(peer)}, {podSelector: {matchLabels: {app: web}}}]}]"))
-        #expect(plan.policies.map(\.spec.from) == [[.app("web", service: nil)]] && plan.refused.isEmpty)
+        expectEqual(plan.policies.map(\.spec.from), [[.app("web", service: nil)]])
+        #expect(plan.refused.isEmpty)
         let first = try #require(plan.ranked.first)
-        #expect(first.key == "spec.ingress[0].\(key)" && plan.impact(of: first) == .breaking)
+        expectEqual(first.key, "spec.ingress[0].\(key)")
+        expectEqual(plan.impact(of: first), .breaking)
         #expect(first.message.contains("network policy create"))
     }
 
@@ -279,7 +287,7 @@ import Testing
         let plan = try Self.plan(Self.policy("guard", "\(Self.api), policyTypes: [Egress], egress: \(rules)"))
         #expect(plan.refused.isEmpty && plan.policies.isEmpty && plan.closed.isEmpty, "\(plan.findings)")
         let found = plan.limits.map { "\($0.spec.from) \($0.spec.to.map(\.description).joined(separator: " "))" }
-        #expect(found == policies, "\(plan.findings)")
+        expectEqual(found, policies, "\(plan.findings)")
         #expect(plan.limits.allSatisfy { $0.name == "guard-egress" })
     }
 
@@ -288,8 +296,10 @@ import Testing
         let deny = Self.policy("deny", "podSelector: {}, policyTypes: [Ingress, Egress]")
         let allow = Self.policy("allow", "podSelector: {}, policyTypes: [Egress], egress: [{}]")
         let plan = try Self.plan(isAllowFirst ? allow + deny : deny + allow)
-        #expect(plan.closed == [nil] && plan.egressClosed.isEmpty && plan.egressOpened == [nil])
-        #expect(plan.limits.map(\.spec.from.app) == ["web", "api"])
+        expectEqual(plan.closed, [nil])
+        #expect(plan.egressClosed.isEmpty)
+        expectEqual(plan.egressOpened, [nil])
+        expectEqual(plan.limits.map(\.spec.from.app), ["web", "api"])
     }
 
     @Test func `a Service that is a name for something outside leads there`() throws {
@@ -303,8 +313,8 @@ import Testing
             metadata: {name: own}
             spec: {type: ExternalName, externalName: localhost}
             """)
-        #expect(plan.externals.map { "\($0.name) \($0.place)" } == ["db db.example.org:5432"])
-        #expect(plan.refused.map(\.key) == ["spec.externalName"])
+        expectEqual(plan.externals.map { "\($0.name) \($0.place)" }, ["db db.example.org:5432"])
+        expectEqual(plan.refused.map(\.key), ["spec.externalName"])
     }
 
     // MARK: - As a command
@@ -365,14 +375,14 @@ import Testing
 
     @Test func `a policy comes before its app and not again, and a route is part of the app`() async throws {
         let first = try await Self.run([], [])
-        #expect(first.result.status == 0, "\(first.result)")
-        #expect(first.log == ["PUT /v1/network-policies/guard", "PUT /v1/apps/web"], "\(first.result)")
-        #expect(first.routes == [DeclaredRoute(address: "a.example", spec: WebRouteSpec(app: "web", port: 80))])
+        expectEqual(first.result.status, 0, "\(first.result)")
+        expectEqual(first.log, ["PUT /v1/network-policies/guard", "PUT /v1/apps/web"], "\(first.result)")
+        expectEqual(first.routes, [DeclaredRoute(address: "a.example", spec: WebRouteSpec(app: "web", port: 80))])
         var spec = WebRouteSpec(app: "web", service: "web", port: 80)
         spec.certificate = "given-by-hand"
         let again = try await Self.run([try Self.route(spec)], [Self.policy(to: "web")])
         #expect(again.result.status == 0 && again.log == ["PUT /v1/apps/web"], "\(again)")
-        #expect(again.routes?.first?.spec.certificate == "given-by-hand")
+        expectEqual(again.routes?.first?.spec.certificate, "given-by-hand")
     }
 
     @Test func `a route of another imported app moves when its new app is ready`() async throws {
@@ -386,8 +396,9 @@ import Testing
         let refused = try await Self.run([], [Self.policy(to: "web:80")])
         #expect(refused.result.status == 2 && refused.log.isEmpty, "\(refused)")
         let yes = try await Self.run([], [Self.policy(to: "web:80")], "--yes")
-        #expect(
-            yes.log.prefix(4) == [
+        expectEqual(
+            yes.log.prefix(4),
+            [
                 "PUT /v1/network-policies/guard-next", "DELETE /v1/network-policies/guard",
                 "PUT /v1/network-policies/guard", "DELETE /v1/network-policies/guard-next",
             ], "\(yes)")
@@ -395,6 +406,7 @@ import Testing
 
     @Test func `a dry run shows domains and policies`() async throws {
         let shown = try await Self.run([], [], "--dry-run", "-o", "name")
-        #expect(shown.result.out == "network-policy/guard\napp/web\nroute/a.example\n" && shown.log.isEmpty)
+        expectEqual(shown.result.out, "network-policy/guard\napp/web\nroute/a.example\n")
+        #expect(shown.log.isEmpty)
     }
 }

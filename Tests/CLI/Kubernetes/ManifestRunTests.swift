@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import FeatureAPI
 import FoundationEssentials
 import Model
@@ -22,11 +23,11 @@ import Testing
     @Test func `an import is one request, and the client prints its events`() async throws {
         let (result, daemon) = try await run([.note(text: "a note"), .output(text: "a line"), .succeeded])
         #expect(result.status == 0 && result.out == "a line\n" && result.err.contains("a note"), "\(result)")
-        #expect(daemon.log.filter { !$0.hasPrefix("GET ") } == ["POST /v1/manifest-runs"])
+        expectEqual(daemon.log.filter { !$0.hasPrefix("GET ") }, ["POST /v1/manifest-runs"])
         guard case .bytes(let body) = daemon.requests.last?.body,
             case .import(let plan, .auto) = try JSON.decode(ManifestRun.self, from: Data(body)).work
         else { throw CLIError(.general, "no import was sent") }
-        #expect(plan.apps.map(\.name) == ["web"])
+        expectEqual(plan.apps.map(\.name), ["web"])
     }
 
     @Test func `a failure keeps its exit code, and a reply that breaks off is an error`() async throws {

@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -60,7 +61,7 @@ struct ComposeWordTests {
     ])
     func `flags of docker compose are put into our words`(words: String, meaning: String) {
         let translated = DockerVerbs.translated(words.split(separator: " ").map(String.init))
-        #expect(translated?.joined(separator: " ") == meaning)
+        expectEqual(translated?.joined(separator: " "), meaning)
     }
 
     @Test func `images are those of the project's services`() async throws {
@@ -73,11 +74,11 @@ struct ComposeWordTests {
             index: 1)
         try await inProject { options in
             let up = daemon().on("GET /v1/images?", .ok(all))
-            #expect(await run("compose images -q", up, options).out == "\(nginx)\n\(postgres)\n")
-            #expect(await run("compose images db -q", up, options).out == "\(postgres)\n")
+            await expectEqual(run("compose images -q", up, options).out, "\(nginx)\n\(postgres)\n")
+            await expectEqual(run("compose images db -q", up, options).out, "\(postgres)\n")
             #expect(await run("images -q", up, options).out.contains("ghcr.io"))
-            #expect(await run("compose images mail", up, options).status == 2)
-            #expect(await run("images db", up, options).status == 2)
+            await expectEqual(run("compose images mail", up, options).status, 2)
+            await expectEqual(run("images db", up, options).status, 2)
             let down = FakeDaemon().on("GET /v1/images?", .ok(all))
             let result = await run("compose images -q", down, options)
             #expect(result.status == 0 && result.out.isEmpty, "\(result)")
@@ -93,12 +94,12 @@ struct ComposeWordTests {
         let all = ItemList(items: [volume("data"), volume("web-media"), volume("web-media", "blue")], index: 1)
         try await inProject { options in
             let up = daemon().on("GET /v1/volumes", .ok(all))
-            #expect(await run("compose volumes -q", up, options).out == "web-media\n")
-            #expect(await run("compose volumes front -q", up, options).out == "web-media\n")
+            await expectEqual(run("compose volumes -q", up, options).out, "web-media\n")
+            await expectEqual(run("compose volumes front -q", up, options).out, "web-media\n")
             #expect(await run("compose volumes db -q", up, options).out.isEmpty)
-            #expect(await run("volumes -q", up, options).out == "data\nweb-media\nweb-media\n")
+            await expectEqual(run("volumes -q", up, options).out, "data\nweb-media\nweb-media\n")
             let down = FakeDaemon().on("GET /v1/volumes", .ok(all))
-            #expect(await run("compose volumes -q", down, options).out == "web-media\n")
+            await expectEqual(run("compose volumes -q", down, options).out, "web-media\n")
         }
     }
 
@@ -120,7 +121,7 @@ struct ComposeWordTests {
                 }
             }
             let one = await run("compose top db args", daemon, options)
-            #expect(one.out == "COMMAND\npostgres -D\n", "\(one)")
+            expectEqual(one.out, "COMMAND\npostgres -D\n", "\(one)")
             let json = await run("compose top -o json", daemon, options)
             #expect(json.out.contains("\"processes\""), "\(json)")
         }
@@ -128,8 +129,8 @@ struct ComposeWordTests {
 
     @Test func `ps prints names of services, and JSON as docker compose is asked for it`() async throws {
         try await inProject { options in
-            #expect(await run("compose ps --services", daemon(), options).out == "db\nfront\n")
-            #expect(await run("compose ps --services db", daemon(), options).out == "db\n")
+            await expectEqual(run("compose ps --services", daemon(), options).out, "db\nfront\n")
+            await expectEqual(run("compose ps --services db", daemon(), options).out, "db\n")
             let json = await run("compose ps --format json", daemon(), options)
             #expect(json.status == 0 && json.out.hasPrefix("{") && json.out.contains("kbbbbbbbbbbb"), "\(json)")
         }
@@ -145,7 +146,7 @@ struct ComposeWordTests {
             #expect(result.status == 2 && daemon.log.isEmpty, "\(verb): \(result)")
         }
         // Its name is enough.
-        #expect(await run("compose -p web ps -q", daemon(), options).out == "kaaaaaaaaaaa\nkbbbbbbbbbbb\n")
+        await expectEqual(run("compose -p web ps -q", daemon(), options).out, "kaaaaaaaaaaa\nkbbbbbbbbbbb\n")
     }
 
     @Test func `a service that the project lacks is no app of somebody else`() async throws {
@@ -163,7 +164,7 @@ struct ComposeWordTests {
             let daemon = FakeDaemon().on("POST /v1/apps/web/\(verb)?service=db", .ok(Sample.app(), status: 202))
             let result = await run("compose \(verb) -t 5 db --no-wait", daemon, options)
             #expect(result.status == 0 && result.err.contains("`stop_grace_period`"), "\(result)")
-            #expect(daemon.log.last == "POST /v1/apps/web/\(verb)?service=db")
+            expectEqual(daemon.log.last, "POST /v1/apps/web/\(verb)?service=db")
         }
     }
 
@@ -195,16 +196,16 @@ struct ComposeWordTests {
                     .on("PUT /v1/apps/job", .problem(Problem(.conflict, "not now")))
                 if isThere { daemon.on("GET /v1/configs/web.motd", .ok(config)) }
                 let result = await run("compose run --rm --name job front ls", daemon, options)
-                #expect(result.status == 7, "\(result)")
-                #expect(daemon.log.contains("PUT /v1/configs/web.motd") == !isThere)
-                #expect(daemon.log.contains("DELETE /v1/configs/web.motd") == !isThere)
+                expectEqual(result.status, 7, "\(result)")
+                expectEqual(daemon.log.contains("PUT /v1/configs/web.motd"), !isThere)
+                expectEqual(daemon.log.contains("DELETE /v1/configs/web.motd"), !isThere)
             }
         }
     }
 
     @Test func `a container can be no admin, and help does not say so`() async {
         let refused = await hivemind("deploy", "web", "--image", "x", "--identity", "admin")
-        #expect(refused.status == 2, "\(refused)")
+        expectEqual(refused.status, 2, "\(refused)")
         let help = Hivemind.helpMessage(for: AppDeploy.self, columns: 200)
         #expect(help.contains("(values: viewer, operator)"))
     }

@@ -3,6 +3,8 @@ import APIClient
 import APIModel
 import BaseText
 import Compose
+import Deploys
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -60,7 +62,7 @@ import Testing
         var after = try Validation.app(AppSpec(key: before.key, services: plan.services))
         // Names it gets as every service of a file does.
         for index in after.services.indices { after.services[index].aliases = nil }
-        #expect(try SpecChange.between(before.services, after.services) == [], "\(text)")
+        try expectEqual(SpecChange.between(before.services, after.services), [], "\(text)")
     }
 
     @Test(arguments: ["${KEY}", "$KEY", "$$KEY", "${KEY:-x}", "$\u{301}{KEY}$"])
@@ -88,7 +90,7 @@ import Testing
         var after = try Validation.app(AppSpec(key: before.key, services: plan.services))
         after.services[0].aliases = nil
         let changes = try SpecChange.between(before.services, after.services)
-        #expect(changes == [])
+        expectEqual(changes, [])
 
         // The escape does not depend on the characters that validation allows in a field.
         (web.user, web.hostname, web.stopSignal, web.aliases) = (text, text, text, [text])
@@ -121,13 +123,14 @@ import Testing
         let again = try plan()
         #expect(again.refused.isEmpty, "\(again.refused)\n\(text)")
         let service = try #require(again.services.first)
-        #expect(service.mounts == web.mounts && service.secrets == web.secrets)
-        #expect(Set(service.configs ?? []) == Set(web.configs ?? []))
+        expectEqual(service.mounts, web.mounts)
+        expectEqual(service.secrets, web.secrets)
+        expectEqual(Set(service.configs ?? []), Set(web.configs ?? []))
         var given: [String: String] = [:]
         for file in again.files { given[file.name] = String(decoding: file.content.bytes, as: UTF8.self) }
-        #expect(given == texts)
+        expectEqual(given, texts)
         // What others have made of a shared config since stays; a cluster without it gets what it said.
-        #expect(again.files.filter(\.isShared).map(\.name) == ["site"])
+        expectEqual(again.files.filter(\.isShared).map(\.name), ["site"])
         let site = try #require(again.files.first { $0.name == "site" })
         for isThere in [true, false] {
             let daemon = FakeDaemon()
@@ -162,7 +165,7 @@ import Testing
             """)
         let text = try JSONText.yaml(ComposeExport(app: "my-shop", before).file)
         #expect(text.contains("name: my_shop\n") && text.contains("  core_api:\n"), "\(text)")
-        #expect(try SpecChange.between(before, services(text)) == [], "\(text)")
+        try expectEqual(SpecChange.between(before, services(text)), [], "\(text)")
     }
 
     @Test func `a database that everybody reaches is named, one of the nodes alone is not`() async {
@@ -252,7 +255,7 @@ import Testing
                 .load(LocalFiles.real.access)
             let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: true, files: .real))
             #expect(plan.refused.isEmpty, "\(plan.refused)\n\(text)")
-            #expect(plan.services.first?.health == web.health, "\(text)")
+            expectEqual(plan.services.first?.health, web.health, "\(text)")
         }
     }
 }

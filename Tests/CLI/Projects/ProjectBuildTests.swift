@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FeatureAPI
 import Foundation
 import Glibc
@@ -43,7 +44,7 @@ struct ProjectBuildTests {
         let all = try await run("compose", "build", "--no-cache")
         #expect(all.result.status == 0 && all.asked.count == 2, "\(all)")
         #expect(all.asked.allSatisfy { $0.contains(" --no-cache ") && $0.hasSuffix(" \(directory.path)") }, "\(all)")
-        #expect(all.sent == ["shop:1", "shop-worker:1"].map { "POST /v1/images/import?name=\(percentEncoded($0))" })
+        expectEqual(all.sent, ["shop:1", "shop-worker:1"].map { "POST /v1/images/import?name=\(percentEncoded($0))" })
 
         let one = try await run("app", "build", "worker", "--build-arg", "LEVEL=2")
         #expect(one.asked.count == 1 && one.asked[0].contains("--target worker --build-arg LEVEL=2"), "\(one)")
@@ -69,15 +70,16 @@ struct ProjectBuildTests {
         #expect(result.status == 0 && result.out == "shop:1\nshop:latest\n", "\(result)")
         let request = try #require(daemon.requests.last?.body)
         guard case .bytes(let bytes) = request else { throw CLIError(.general, "no body was sent") }
-        #expect(
-            try JSON.decode(TagImageRequest.self, from: Data(bytes))
-                == TagImageRequest(image: "shop:1", target: "shop:latest"))
+        try expectEqual(
+            JSON.decode(TagImageRequest.self, from: Data(bytes)),
+            TagImageRequest(image: "shop:1", target: "shop:latest"))
 
         let unnamed = FakeDaemon().on("POST /v1/images/import?", .ok(Sample.list(summary("my-shop:latest"))))
         let named = await hivemind("build", "./My _Shop/", daemon: unnamed, options: options)
         #expect(named.status == 0 && named.err.contains("`my-shop:latest`"), "\(named)")
-        #expect(
-            unnamed.log == [
+        expectEqual(
+            unnamed.log,
+            [
                 "GET /v1/images/builder", "POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))",
             ])
         let nameless = await hivemind("build", "https://example.com/shop.git", daemon: unnamed, options: options)
@@ -92,13 +94,13 @@ struct ProjectBuildTests {
         let environment = ["PWD": directory.path, "PATH": directory.path, "HIVEMIND_BUILDER": builder]
         _ = await hivemind("build", "-t", "shop:1", ".", daemon: FakeDaemon(), options: .init(environment: environment))
         let build = try #require(try directory.read("asked").split(separator: "\n").first)
-        #expect(build.contains(" --format docker ") == (builder != "docker"), "\(build)")
+        expectEqual(build.contains(" --format docker "), (builder != "docker"), "\(build)")
     }
 
     @Test func `a docker without its daemon gives way to another builder`() {
-        #expect(ImageBuild.Builder.choose(among: [.docker, .buildah], hasDocker: false) == .buildah)
-        #expect(ImageBuild.Builder.choose(among: [.docker, .buildah], hasDocker: true) == .docker)
-        #expect(ImageBuild.Builder.choose(among: [.docker], hasDocker: false) == .docker, "it says what it lacks")
-        #expect(ImageBuild.Builder.choose(among: [], hasDocker: true) == nil)
+        expectEqual(ImageBuild.Builder.choose(among: [.docker, .buildah], hasDocker: false), .buildah)
+        expectEqual(ImageBuild.Builder.choose(among: [.docker, .buildah], hasDocker: true), .docker)
+        expectEqual(ImageBuild.Builder.choose(among: [.docker], hasDocker: false), .docker, "it says what it lacks")
+        expectEqual(ImageBuild.Builder.choose(among: [], hasDocker: true), nil)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Compose
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -36,7 +37,7 @@ import Testing
     ])
     func `a key that would change what a program does is named`(keys: String, key: String) throws {
         let plan = try Self.plan(keys)
-        #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == [key], "\(plan.findings)")
+        expectEqual(plan.findings.filter { $0.verdict == .changed }.map(\.key), [key], "\(plan.findings)")
         #expect(plan.refused.isEmpty)
     }
 
@@ -57,28 +58,28 @@ import Testing
         "network_mode: lan", "use_api_socket: true", "volumes: [{type: tmpfs, target: /t, tmpfs: {size: 0}}]",
     ])
     func `a spelling that Docker runs is not refused`(keys: String) throws {
-        #expect(try Self.plan(keys).refused == [])
+        try expectEqual(Self.plan(keys).refused, [])
     }
 
     @Test func `zero stands for what is usual, as in Docker`() throws {
         let zero = try Self.plan("shm_size: 0, healthcheck: {test: ok, retries: 0, interval: 0s, timeout: 0s}")
         let usual = try Self.plan("healthcheck: {test: ok, retries: 3, interval: 30s, timeout: 30s}")
-        #expect(zero.services == usual.services)
+        expectEqual(zero.services, usual.services)
         #expect(zero.refused.isEmpty, "\(zero.refused)")
     }
 
     @Test func `keys within keys that have no effect are named`() throws {
         let plan = try Self.plan("healthcheck: {test: ok, start_interval: 2s}, networks: {default: {priority: 5}}")
         let ignored = plan.findings.filter { $0.verdict == .ignored }.map(\.key)
-        #expect(ignored == ["healthcheck.start_interval", "networks.default.priority"], "\(plan.findings)")
+        expectEqual(ignored, ["healthcheck.start_interval", "networks.default.priority"], "\(plan.findings)")
     }
 
     @Test func `a platform chooses among several nodes`() throws {
         let plan = try Self.plan("platform: linux/arm64/v8", isAlone: false)
-        #expect(plan.services.first?.placement?.constraints == ["node.platform.arch == arm64"])
+        expectEqual(plan.services.first?.placement?.constraints, ["node.platform.arch == arm64"])
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
-        #expect(try Self.plan("platform: linux/arm64").services.first?.placement == nil)
-        #expect(try Self.plan("platform: linux/s390x", isAlone: false).services.first?.placement == nil)
+        try expectEqual(Self.plan("platform: linux/arm64").services.first?.placement, nil)
+        try expectEqual(Self.plan("platform: linux/s390x", isAlone: false).services.first?.placement, nil)
     }
 
     @Test func `keys that went into others have a word, too`() throws {
@@ -93,13 +94,13 @@ import Testing
         let plan = try Self.plan(
             "dns: 192.0.2.53, dns_search: lan, dns_opt: [use-vc], logging: {options: {max-size: 1m, max-file: 3}}")
         let wanted = ContainerOptions(logSize: 3 << 20, dns: ["192.0.2.53"], dnsSearch: ["lan"], dnsOptions: ["use-vc"])
-        #expect(plan.services.first?.options == wanted)
+        expectEqual(plan.services.first?.options, wanted)
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
     }
 
     @Test func `profiles are switched off one by one, and one of a file is named`() throws {
         let plan = try Self.plan("security_opt: ['apparmor:unconfined', seccomp=unconfined]")
-        #expect(plan.services.first?.options?.unconfined == [.seccomp, .apparmor])
+        expectEqual(plan.services.first?.options?.unconfined, [.seccomp, .apparmor])
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
         let own = try Self.plan("security_opt: [seccomp=own.json]")
         #expect(own.findings.contains { $0.verdict == .changed && $0.message.contains("own.json") })
@@ -109,23 +110,24 @@ import Testing
         let plan = try Self.plan("volumes_from: ['b:ro']", "  b: {image: b, volumes: [/data]}\n")
         let mine = try #require(plan.services.first { $0.name == "a" })
         let theirs = try #require(plan.services.first { $0.name == "b" }?.mounts.first)
-        #expect(mine.mounts == [MountSpec(source: theirs.source, target: "/data", readOnly: true)])
-        #expect(mine.dependsOn?.map(\.service) == ["b"] && plan.refused.isEmpty)
-        #expect(try Self.plan("volumes_from: ['container:x']").refused.map(\.key) == ["volumes_from"])
+        expectEqual(mine.mounts, [MountSpec(source: theirs.source, target: "/data", readOnly: true)])
+        expectEqual(mine.dependsOn?.map(\.service), ["b"])
+        #expect(plan.refused.isEmpty)
+        try expectEqual(Self.plan("volumes_from: ['container:x']").refused.map(\.key), ["volumes_from"])
     }
 
     @Test func `the registry is asked for what is missing, unless the file says otherwise`() throws {
-        #expect(try Self.plan("init: true").pull == ["a": .missing])
+        try expectEqual(Self.plan("init: true").pull, ["a": .missing])
         let words: [String: PullPolicy] = [
             "if_not_present": .missing, "never": .never, "always": .always, "every_12h": .always, "build": .missing,
         ]
-        for (word, policy) in words { #expect(try Self.plan("pull_policy: \(word)").pull == ["a": policy]) }
-        #expect(try Self.plan("pull_policy: build, build: .").rebuilt == ["a"])
+        for (word, policy) in words { try expectEqual(Self.plan("pull_policy: \(word)").pull, ["a": policy]) }
+        try expectEqual(Self.plan("pull_policy: build, build: .").rebuilt, ["a"])
     }
 
     @Test func `a share of the processor is a limit, in either form`() throws {
-        #expect(try Self.plan("cpu_quota: 50000").services.first?.resources.cpuMillis == 500)
-        #expect(try Self.plan("cpu_quota: 50000, cpu_period: 25000").services.first?.resources.cpuMillis == 2000)
+        try expectEqual(Self.plan("cpu_quota: 50000").services.first?.resources.cpuMillis, 500)
+        try expectEqual(Self.plan("cpu_quota: 50000, cpu_period: 25000").services.first?.resources.cpuMillis, 2000)
     }
 
     @Test func `networks that are not as the file says are named`() throws {
@@ -137,8 +139,9 @@ import Testing
         let plan = try Self.plan("networks: [lan, back]", networks)
         var verdicts: [String: KeyFinding.Verdict] = [:]
         for finding in plan.findings where finding.service == nil { verdicts[finding.key] = finding.verdict }
-        #expect(
-            verdicts == [
+        expectEqual(
+            verdicts,
+            [
                 "networks.lan.driver": .changed, "networks.lan.driver_opts": .ignored, "networks.lan.ipam": .changed,
                 "networks.back.internal": .honoured,
             ])
@@ -182,7 +185,8 @@ import Testing
         let label = "traefik.http.routers.a.rule"
         let plan = try Self.plan("deploy: {labels: {\(label): 'Host(`a.example`)'}}")
         let finding = try #require(plan.findings.first { $0.key == "deploy.labels[\(label)]" })
-        #expect(finding.verdict == .changed && finding.message.contains("domain: a.example"))
+        expectEqual(finding.verdict, .changed)
+        #expect(finding.message.contains("domain: a.example"))
         #expect(plan.findings.contains { $0.key == "deploy.labels" && $0.verdict == .ignored })
     }
 }

@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import Compose
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -49,19 +50,20 @@ import Testing
                 x-hivemind: {routes: {domain: old.example.com, redirect: https://shop.example.com, sticky: false}}
             """)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(
-            plan.routes.map(\.address.description) == ["shop.example.com", "shop.example.com/api", "old.example.com"])
-        #expect(plan.routes[0].spec == WebRouteSpec(app: "shop", service: "web-server", port: 8080))
+        expectEqual(
+            plan.routes.map(\.address.description), ["shop.example.com", "shop.example.com/api", "old.example.com"])
+        expectEqual(plan.routes[0].spec, WebRouteSpec(app: "shop", service: "web-server", port: 8080))
         var api = WebRouteSpec(app: "shop", service: "web-server", port: 9000)
         (api.https, api.stripPath, api.timeoutMilliseconds) = (.off, true, 30_000)
         (api.bodyBytesMax, api.requestsPerSecond, api.headers) = (20 << 20, 5, ["X-Team": "shop"])
         api.allow = [IPSubnet("10.0.0.0/8"), IPSubnet("192.168.1.1"), IPSubnet("2001:db8::/32")].compactMap(\.self)
-        #expect(plan.routes[1].spec == api)
+        expectEqual(plan.routes[1].spec, api)
         var old = WebRouteSpec(app: "shop", service: "old")
         old.redirect = "https://shop.example.com"
-        #expect(plan.routes[2].spec == old)
+        expectEqual(plan.routes[2].spec, old)
         let told = plan.findings.filter { $0.key.hasPrefix("x-hivemind") }
-        #expect(told.count == 3 && told.allSatisfy { $0.verdict == .honoured })
+        expectEqual(told.count, 3)
+        #expect(told.allSatisfy { $0.verdict == .honoured })
     }
 
     @Test func `services of a file share a domain, and one has it for some requests`() throws {
@@ -80,18 +82,21 @@ import Testing
                   routes: {domain: shop.example.com, match_headers: {X-Canary: always}, port: 80}
             """)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(
-            plan.routes.map(\.address.description) == ["shop.example.com", "shop.example.com#x-canary=always"])
+        expectEqual(
+            plan.routes.map(\.address.description), ["shop.example.com", "shop.example.com#x-canary=always"])
         let spec = plan.routes[0].spec
-        #expect(spec.weight == 80 && spec.service == "web-server" && spec.port == 80)
-        #expect(
-            spec.shares == [
+        expectEqual(spec.weight, 80)
+        expectEqual(spec.service, "web-server")
+        expectEqual(spec.port, 80)
+        expectEqual(
+            spec.shares,
+            [
                 WebShare(app: "beta", service: "api", weight: 5),
                 WebShare(app: "shop", service: "next", port: 81, weight: 15),
             ])
         let text = try JSONText.yaml(ComposeExport(app: "shop", plan.services, routes: plan.routes).file)
         let again = try Self.plan(text)
-        #expect(Set(again.routes) == Set(plan.routes), "\(again.refused)\n\(text)")
+        expectEqual(Set(again.routes), Set(plan.routes), "\(again.refused)\n\(text)")
     }
 
     @Test(
@@ -112,14 +117,14 @@ import Testing
     func `an entry that cannot be is refused with the reason`(line: String, words: String) throws {
         let plan = try Self.plan("name: a\nservices:\n  a:\n    image: a\n    \(line)\n")
         #expect(plan.refused.count == 1 && plan.refused[0].message.contains(words), "\(plan.findings)")
-        #expect(plan.refused.first?.line == 5)
+        expectEqual(plan.refused.first?.line, 5)
     }
 
     @Test func `the routes of a file are in the specs of their services`() throws {
         let plan = try Self.plan(
             "name: a\nservices: {a: {image: a}, b: {image: b, x-hivemind: {routes: [b.example]}}}\n")
         let route = DeclaredRoute(address: "b.example", spec: WebRouteSpec(app: "a", service: "b"))
-        #expect(plan.services.map(\.routes) == [nil, [route]])
+        expectEqual(plan.services.map(\.routes), [nil, [route]])
     }
 
     @Test func `a mounted file that another one has replaced makes its service another one`() throws {
@@ -134,7 +139,7 @@ import Testing
         #expect(try first != nil && label() == first)
         // As editors do: the old file is there for as long as a container has it.
         try directory.write("two", to: "new")
-        #expect(rename(directory.file("new"), directory.file("conf")) == 0)
+        expectEqual(rename(directory.file("new"), directory.file("conf")), 0)
         #expect(try label() != first)
     }
 
@@ -158,15 +163,16 @@ import Testing
         #expect(plan.refused.isEmpty, "\(plan.refused)")
         let services = Dictionary(plan.services.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         let web = ReleaseCommand(command: ["python", "manage.py", "migrate"], timeoutMilliseconds: 1_200_000)
-        #expect(services["web"]?.beforeRelease == web)
-        #expect(services["api"]?.beforeRelease == ReleaseCommand(command: ["sh", "-c", "a && b"]))
-        #expect(services["api"]?.update == UpdateRules(mode: .blueGreen, keepOldMilliseconds: 60_000))
+        expectEqual(services["web"]?.beforeRelease, web)
+        expectEqual(services["api"]?.beforeRelease, ReleaseCommand(command: ["sh", "-c", "a && b"]))
+        expectEqual(services["api"]?.update, UpdateRules(mode: .blueGreen, keepOldMilliseconds: 60_000))
         let again = try Self.plan(try JSONText.yaml(ComposeExport(app: "shop", plan.services).file))
-        #expect(Set(again.services.map(\.beforeRelease)) == Set(plan.services.map(\.beforeRelease)))
-        #expect(Set(again.services.map(\.update)) == Set(plan.services.map(\.update)))
-        #expect(services["api"]?.reloadSignal == "SIGHUP" && again.services.contains { $0.reloadSignal == "SIGHUP" })
-        #expect(services["api"]?.balance == .source)
-        #expect(Set(again.services.map(\.balance)) == Set(plan.services.map(\.balance)))
+        expectEqual(Set(again.services.map(\.beforeRelease)), Set(plan.services.map(\.beforeRelease)))
+        expectEqual(Set(again.services.map(\.update)), Set(plan.services.map(\.update)))
+        expectEqual(services["api"]?.reloadSignal, "SIGHUP")
+        #expect(again.services.contains { $0.reloadSignal == "SIGHUP" })
+        expectEqual(services["api"]?.balance, .source)
+        expectEqual(Set(again.services.map(\.balance)), Set(plan.services.map(\.balance)))
     }
 
     @Test(arguments: [
@@ -187,9 +193,9 @@ import Testing
               a: {image: a, x-hivemind: {routes: [a.example]}}
               b: {image: b, x-hivemind: {routes: [a.example]}}
             """)
-        #expect(twice.refused.map(\.service) == ["b"], "\(twice.refused)")
+        expectEqual(twice.refused.map(\.service), ["b"], "\(twice.refused)")
         let top = try Self.plan("name: a\nx-hivemind: {routes: [a.example]}\nservices: {a: {image: a}}\n")
-        #expect(top.refused.map(\.key) == ["x-hivemind.routes"])
+        expectEqual(top.refused.map(\.key), ["x-hivemind.routes"])
     }
 
     @Test func `who asks an app for least connections is sent to its route`() async {
@@ -224,7 +230,7 @@ import Testing
                   - traefik.http.services.a.loadbalancer.server.port=8080
             """)
         let finding = try #require(plan.findings.first { $0.key.hasPrefix("labels[") })
-        #expect(finding.verdict == .changed)
+        expectEqual(finding.verdict, .changed)
         #expect(finding.message.contains("x-hivemind: {routes: [{domain: a.example.com, port: 8080}]}"))
         #expect(plan.routes.isEmpty, "whoever moves may have that proxy still")
     }
@@ -239,7 +245,7 @@ import Testing
     ])
     func `a simple rule of Traefik is read, any other is left alone`(rule: String, addresses: [String]) {
         let rules = TraefikLabels.rules(["traefik.http.routers.x.rule": rule])
-        #expect(rules.map(\.addresses) == [addresses])
+        expectEqual(rules.map(\.addresses), [addresses])
     }
 
     @Test func `the port is that of the service which the router names, or the only one`() {
@@ -247,11 +253,11 @@ import Testing
             "traefik.http.routers.x.rule": "Host(`a.example`)",
             "traefik.http.services.one.loadbalancer.server.port": "81",
         ]
-        #expect(TraefikLabels.rules(labels).first?.port == 81)
+        expectEqual(TraefikLabels.rules(labels).first?.port, 81)
         labels["traefik.http.services.two.loadbalancer.server.port"] = "82"
-        #expect(TraefikLabels.rules(labels).first?.port == nil)
+        expectEqual(TraefikLabels.rules(labels).first?.port, nil)
         labels["traefik.http.routers.x.service"] = "two"
-        #expect(TraefikLabels.rules(labels).first?.port == 82)
+        expectEqual(TraefikLabels.rules(labels).first?.port, 82)
         labels["traefik.enable"] = "false"
         #expect(TraefikLabels.rules(labels).isEmpty)
     }

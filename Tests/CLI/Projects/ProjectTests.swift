@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import Compose
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -69,31 +70,38 @@ import Testing
     @Test func `services have what the file says, by names of their own and those in it`() throws {
         let (plan, path) = try plan(Self.shop, files: ["password.txt": "hidden", "site/index.html": "hi"])
         #expect(plan.app == "my-shop" && plan.refused.isEmpty, "\(plan.refused)")
-        #expect(plan.services.map(\.name) == ["web-server", "db", "migrate"])
+        expectEqual(plan.services.map(\.name), ["web-server", "db", "migrate"])
         let web = plan.services[0], db = plan.services[1], migrate = plan.services[2]
-        #expect(web.aliases?.contains("web_server") == true && web.aliases?.contains("front.door") == true)
-        #expect(
-            web.dependsOn == [
+        expectEqual(web.aliases?.contains("web_server"), true)
+        expectEqual(web.aliases?.contains("front.door"), true)
+        expectEqual(
+            web.dependsOn,
+            [
                 ServiceDependency(service: "db", condition: .healthy),
                 ServiceDependency(service: "migrate", condition: .completed),
             ])
-        #expect(web.ports.map(\.description) == ["8080:80/tcp", "127.0.0.1:9000:9000/udp"])
-        #expect(
-            web.mounts == [
+        expectEqual(web.ports.map(\.description), ["8080:80/tcp", "127.0.0.1:9000:9000/udp"])
+        expectEqual(
+            web.mounts,
+            [
                 MountSpec(source: .bind("\(path)/site"), target: "/srv", readOnly: true),
                 MountSpec(source: .volume("my-shop-logs"), target: "/var/log"),
             ])
-        #expect(web.restart == .always && db.restart == .no)
-        #expect(web.resources.cpuMillis == 500 && web.resources.memoryBytes == 64 << 20)
-        #expect(web.configs == [FileSpec(name: "my-shop.motd", target: "/etc/motd")])
-        #expect(db.secrets == [FileSpec(name: "my-shop.password", target: "/run/secrets/password")])
-        #expect(db.health?.probe == .command(["/bin/sh", "-c", "pg_isready"]) && db.health?.retries == 5)
-        #expect(db.options?.extraHosts == [ExtraHost(name: "host.docker.internal", address: "host-gateway")])
-        #expect(db.options?.ulimits == ["nofile": ResourceLimit(soft: 1000, hard: 2000)])
-        #expect(db.options?.shmSize == 128 << 20 && db.options?.sysctls == ["net.core.somaxconn": "1024"])
-        #expect(migrate.aliases?.contains("mover") == true)
-        #expect(migrate.command == ["psql", "-c", "select 1"])
-        #expect(Set(plan.files.map(\.name)) == ["my-shop.motd", "my-shop.password"])
+        expectEqual(web.restart, .always)
+        expectEqual(db.restart, .no)
+        expectEqual(web.resources.cpuMillis, 500)
+        expectEqual(web.resources.memoryBytes, 64 << 20)
+        expectEqual(web.configs, [FileSpec(name: "my-shop.motd", target: "/etc/motd")])
+        expectEqual(db.secrets, [FileSpec(name: "my-shop.password", target: "/run/secrets/password")])
+        expectEqual(db.health?.probe, .command(["/bin/sh", "-c", "pg_isready"]))
+        expectEqual(db.health?.retries, 5)
+        expectEqual(db.options?.extraHosts, [ExtraHost(name: "host.docker.internal", address: "host-gateway")])
+        expectEqual(db.options?.ulimits, ["nofile": ResourceLimit(soft: 1000, hard: 2000)])
+        expectEqual(db.options?.shmSize, 128 << 20)
+        expectEqual(db.options?.sysctls, ["net.core.somaxconn": "1024"])
+        expectEqual(migrate.aliases?.contains("mover"), true)
+        expectEqual(migrate.command, ["psql", "-c", "select 1"])
+        expectEqual(Set(plan.files.map(\.name)), ["my-shop.motd", "my-shop.password"])
         _ = try Validation.app(AppSpec(key: ObjectKey(name: plan.app), services: plan.services))
     }
 
@@ -116,7 +124,7 @@ import Testing
         _ = try Validation.app(AppSpec(key: ObjectKey(name: plan.app), services: plan.services))
         try Validation.secretName(try #require(plan.files.first).name)
         #expect(plan.services[0].aliases == [long] && plan.services[0].ports.count == 1001)
-        #expect(Set(plan.services[1].mounts.map(\.source)).count == 2)
+        expectEqual(Set(plan.services[1].mounts.map(\.source)).count, 2)
     }
 
     @Test func `a global service has volumes on each node, unless it shares one with another kind of service`() throws {
@@ -129,10 +137,10 @@ import Testing
               web: {image: a, volumes: ["logs:/logs"], depends_on: {agent: {condition: service_started, required: false}}}
             volumes: {state: {}, logs: {}}
             """)
-        #expect(plan.services.map(\.isGlobal) == [true, false, false])
-        #expect(plan.services[0].volume(at: "/state") == "shop-state-{replica}")
+        expectEqual(plan.services.map(\.isGlobal), [true, false, false])
+        expectEqual(plan.services[0].volume(at: "/state"), "shop-state-{replica}")
         #expect(plan.volumes.contains("shop-state-{replica}") && plan.services[2].dependsOn?[0].required == false)
-        #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == ["deploy.mode"])
+        expectEqual(plan.findings.filter { $0.verdict == .changed }.map(\.key), ["deploy.mode"])
     }
 
     @Test func `each key has a verdict with its line`() throws {
@@ -140,10 +148,11 @@ import Testing
         func finding(_ service: String, _ key: String) -> KeyFinding? {
             plan.findings.first { $0.service == service && $0.key == key }
         }
-        #expect(finding("web_server", "init")?.verdict == .honoured && finding("web_server", "init")?.line == 15)
-        #expect(finding("web_server", "logging")?.verdict == .ignored)
-        #expect(finding("db", "sysctls")?.verdict == .honoured)
-        #expect(finding("web_server", "container_name")?.verdict == .honoured)
+        expectEqual(finding("web_server", "init")?.verdict, .honoured)
+        expectEqual(finding("web_server", "init")?.line, 15)
+        expectEqual(finding("web_server", "logging")?.verdict, .ignored)
+        expectEqual(finding("db", "sysctls")?.verdict, .honoured)
+        expectEqual(finding("web_server", "container_name")?.verdict, .honoured)
     }
 
     @Test func `a port is published once on all addresses, or on each single address`() throws {
@@ -154,8 +163,9 @@ import Testing
                 image: nginx:1.27
                 ports: ["0.0.0.0:8080:80", "[::]:8080:80", "127.0.0.1:81:81", "[::1]:81:81", "[::1]:82:82"]
             """)
-        #expect(
-            plan.services[0].ports == [
+        expectEqual(
+            plan.services[0].ports,
+            [
                 PortSpec(hostPort: 8080, containerPort: 80),
                 PortSpec(hostPort: 81, containerPort: 81, hostAddress: IPAddress("127.0.0.1")),
                 PortSpec(hostPort: 81, containerPort: 81, hostAddress: IPAddress("::1")),
@@ -172,8 +182,9 @@ import Testing
         keys: String, mode: AttachMode?, changed: [String]
     ) throws {
         let (plan, _) = try plan("name: a\nservices:\n  a: {image: a, \(keys)}\n")
-        #expect(plan.services[0].attach == mode && plan.refused.isEmpty)
-        #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == changed)
+        expectEqual(plan.services[0].attach, mode)
+        #expect(plan.refused.isEmpty)
+        expectEqual(plan.findings.filter { $0.verdict == .changed }.map(\.key), changed)
         _ = try Validation.service(plan.services[0])
     }
 
@@ -195,14 +206,14 @@ import Testing
         let (plan, _) = try plan(text)
         let web = try #require(plan.services.first { $0.name == "web" })
         let db = try #require(plan.services.first { $0.name == "db" })
-        #expect(
-            web.update
-                == UpdateRules(
-                    parallelism: 2, delayMilliseconds: 10_000, order: .startFirst, failureAction: .pause,
-                    maxFailurePermille: 100))
-        #expect(web.rollback == UpdateRules(parallelism: 0, order: .stopFirst))
-        #expect(db.update == UpdateRules(monitorMilliseconds: 5000), "two may not write one volume")
-        #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == ["deploy.update_config.order"])
+        expectEqual(
+            web.update,
+            UpdateRules(
+                parallelism: 2, delayMilliseconds: 10_000, order: .startFirst, failureAction: .pause,
+                maxFailurePermille: 100))
+        expectEqual(web.rollback, UpdateRules(parallelism: 0, order: .stopFirst))
+        expectEqual(db.update, UpdateRules(monitorMilliseconds: 5000), "two may not write one volume")
+        expectEqual(plan.findings.filter { $0.verdict == .changed }.map(\.key), ["deploy.update_config.order"])
     }
 
     @Test func `a key of the way back that is ignored is named itself`() throws {
@@ -215,7 +226,7 @@ import Testing
             """
         let (plan, _) = try plan(text)
         let keys: [String] = plan.findings.filter { $0.verdict == .ignored }.map(\.key)
-        #expect(keys == ["deploy.rollback_config.max_failure_ratio"])
+        expectEqual(keys, ["deploy.rollback_config.max_failure_ratio"])
     }
 
     @Test func `to other nodes small files travel, and what is not a file becomes a volume`() throws {
@@ -229,9 +240,9 @@ import Testing
         let files = ["site/a.html": "a", "site/sub/b.html": "b", "one.conf": "1"]
         let (plan, _) = try plan(text, isThisMachine: false, files: files)
         let web = try #require(plan.services.first)
-        #expect(web.configs?.compactMap(\.target).sorted() == ["/etc/one.conf", "/srv/a.html", "/srv/sub/b.html"])
-        #expect(web.mounts.map(\.source) == [.volume("site-site"), .volume("site-data")])
-        #expect(plan.findings.count { $0.verdict == .changed && $0.key.hasPrefix("volumes") } == 4)
+        expectEqual(web.configs?.compactMap(\.target).sorted(), ["/etc/one.conf", "/srv/a.html", "/srv/sub/b.html"])
+        expectEqual(web.mounts.map(\.source), [.volume("site-site"), .volume("site-data")])
+        expectEqual(plan.findings.count { $0.verdict == .changed && $0.key.hasPrefix("volumes") }, 4)
     }
 
     /// Scripts beside the file are mounted as entry points; configs and secrets say who may do what.
@@ -259,8 +270,9 @@ import Testing
         let web = try Validation.service(try #require(plan.services.first))
         let files = (web.configs ?? []) + (web.secrets ?? [])
         let modes = Dictionary(files.map { ($0.target ?? "", $0.mode) }, uniquingKeysWith: { $1 })
-        #expect(
-            modes == [
+        expectEqual(
+            modes,
+            [
                 "/start": "555", "/etc/one.conf": nil, "/run.sh": "755", "/other": nil, "/run/secrets/key": "400",
                 "/run/secrets/of": "400",
             ])
@@ -278,9 +290,9 @@ import Testing
                 depends_on: {b: {condition: service_started, restart: true}}
               b: {image: b, user: "a b"}
             """)
-        #expect(plan.services[0].hostname == nil)
-        #expect(plan.services[0].dependsOn == [ServiceDependency(service: "b", restart: true)])
-        #expect(plan.findings.first { $0.key == "hostname" }?.verdict == .changed)
+        expectEqual(plan.services[0].hostname, nil)
+        expectEqual(plan.services[0].dependsOn, [ServiceDependency(service: "b", restart: true)])
+        expectEqual(plan.findings.first { $0.key == "hostname" }?.verdict, .changed)
         #expect(plan.refused.map(\.key) == ["user"] && plan.refused.first?.line == 7, "\(plan.refused)")
     }
 
@@ -292,7 +304,7 @@ import Testing
     ])
     func `what cannot be done is refused by name`(line: String, key: String) throws {
         let (plan, _) = try plan("name: a\nservices:\n  a: {image: a, \(line)}\n  b: {image: b}\n")
-        #expect(plan.refused.map(\.key) == [key], "\(plan.findings)")
+        expectEqual(plan.refused.map(\.key), [key], "\(plan.findings)")
         #expect(plan.refused.allSatisfy { !$0.message.isEmpty && $0.line == 3 })
     }
 
@@ -306,8 +318,8 @@ import Testing
               b: {image: b, network_mode: 'container:vpn', container_name: b}
             """)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(plan.services.map(\.options?.networkOf) == [nil, "gluetun-vpn", "gluetun-vpn"])
-        #expect(plan.services[1].dependsOn == [ServiceDependency(service: "gluetun-vpn", restart: true)])
+        expectEqual(plan.services.map(\.options?.networkOf), [nil, "gluetun-vpn", "gluetun-vpn"])
+        expectEqual(plan.services[1].dependsOn, [ServiceDependency(service: "gluetun-vpn", restart: true)])
         _ = try Validation.app(AppSpec(key: ObjectKey(name: plan.app), services: plan.services))
     }
 
@@ -326,23 +338,23 @@ import Testing
                 (spec.networks?.joined(separator: " ") ?? "-") + (spec.confined == true ? " alone" : "")
             }
         }
-        #expect(try places("networks: {}", "", "") == ["-", "-"])
-        #expect(try places("networks: {}", ", networks: [default]", "") == ["-", "-"])
-        #expect(
-            try places("networks: {a: {}, b: {internal: true}}", ", networks: [a, b]", ", networks: [b]", "")
-                == ["p_a p_b", "p_b alone", "p_default"])
-        #expect(
-            try places("networks: {web: {external: true, name: proxy}}", ", networks: {web: {aliases: [x]}}", "")
-                == ["proxy", "p_default"])
-        #expect(try places("networks: {default: {name: shared}}", "", ", network_mode: host") == ["shared", "-"])
+        try expectEqual(places("networks: {}", "", ""), ["-", "-"])
+        try expectEqual(places("networks: {}", ", networks: [default]", ""), ["-", "-"])
+        try expectEqual(
+            places("networks: {a: {}, b: {internal: true}}", ", networks: [a, b]", ", networks: [b]", ""),
+            ["p_a p_b", "p_b alone", "p_default"])
+        try expectEqual(
+            places("networks: {web: {external: true, name: proxy}}", ", networks: {web: {aliases: [x]}}", ""),
+            ["proxy", "p_default"])
+        try expectEqual(places("networks: {default: {name: shared}}", "", ", network_mode: host"), ["shared", "-"])
     }
 
     @Test func `names that differ stay apart, and long ones are cut`() {
-        #expect(ObjectName.make("Web_Server.1") == "web-server-1")
+        expectEqual(ObjectName.make("Web_Server.1"), "web-server-1")
         let other = ObjectName.make("web.server", besides: ["web-server"])
         #expect(other.hasPrefix("web-server-") && other.count <= 40)
-        #expect(ObjectName.make(String(repeating: "long", count: 20)).count == 40)
-        #expect(ObjectName.make("___") == "x")
+        expectEqual(ObjectName.make(String(repeating: "long", count: 20)).count, 40)
+        expectEqual(ObjectName.make("___"), "x")
     }
 
     @Test(arguments: [["app", "deploy"], ["deploy"]])
@@ -355,8 +367,8 @@ import Testing
         let daemon = DeployTests.daemon(Sample.rollout(.succeeded), isNew: true)
             .on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
         let result = await hivemind(verb + ["-f", file, "web", "--profile", "all"], daemon: daemon)
-        #expect(result.status == 0, "\(result)")
-        #expect(try daemon.written.first?.services.map(\.name).sorted() == ["back", "front"])
+        expectEqual(result.status, 0, "\(result)")
+        try expectEqual(daemon.written.first?.services.map(\.name).sorted(), ["back", "front"])
 
         let untouched = FakeDaemon()
         let both = await hivemind(verb + ["-f", file, "--replicas", "3"], daemon: untouched)
@@ -376,7 +388,8 @@ import Testing
         let result = await hivemind("up", directory.path, daemon: daemon)
         #expect(result.status == 0 && result.err.contains("note: web: dns: "), "\(result)")
         let spec = try #require(try daemon.written.first?.services.first)
-        #expect(spec.labels[OriginLabel.compose] == "web" && spec.aliases?.contains("front") == true)
+        expectEqual(spec.labels[OriginLabel.compose], "web")
+        expectEqual(spec.aliases?.contains("front"), true)
         try write(", ipc: 'container:c'")
         let strict = FakeDaemon().on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
             .on("GET /v1/apps/web", .problem(Problem(.notFound, "no")))
@@ -414,10 +427,10 @@ import Testing
         let daemon = DeployTests.daemon(Sample.rollout(.succeeded))
             .on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
         try write(", volumes: [redis_data:/data]")
-        #expect(await hivemind("up", directory.path, daemon: daemon).status == 0)
+        await expectEqual(hivemind("up", directory.path, daemon: daemon).status, 0)
         // As the daemon writes it.
         let spec = try Validation.service(try #require(try daemon.written.first?.services.first))
-        #expect(spec.mounts.map(\.source) == [.volume("web-redis-data")])
+        expectEqual(spec.mounts.map(\.source), [.volume("web-redis-data")])
 
         func changes() async -> String {
             let there = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app(of: spec)))
@@ -433,7 +446,7 @@ import Testing
         (running.imageDigest, planned.imageDigest) = ("sha256:a", "sha256:a")
         #expect(try SpecChange.ofDeploy(from: [running], to: [planned]).isEmpty)
         planned.imageDigest = "sha256:b"
-        #expect(try SpecChange.ofDeploy(from: [running], to: [planned]).map(\.to) == ["sha256:b"])
+        try expectEqual(SpecChange.ofDeploy(from: [running], to: [planned]).map(\.to), ["sha256:b"])
     }
 
     @Test func `a stale plan starts nothing beside a stopped service, and passes no dry run`() async throws {
@@ -448,7 +461,7 @@ import Testing
         let words = ["up", directory.path, "--plan", "old"]
         for line in [words, words + ["--dry-run"]] {
             let result = await hivemind(line, daemon: daemon)
-            #expect(result.status == CLIExitStatus.conflict.rawValue, "\(result)")
+            expectEqual(result.status, CLIExitStatus.conflict.rawValue, "\(result)")
             #expect(result.err.contains("the app was changed"), "\(result)")
         }
         let forced = await hivemind(words + ["--force-recreate"], daemon: daemon)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Compose
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -43,7 +44,7 @@ import Testing
         let db = ServiceSpec(
             name: "db", image: "db", mounts: [MountSpec(source: .volume("site-data"), target: "/data")])
         let plan = try Self.plan(text, present: [db], existing: ["site-data", "site-log"], formerly: ["site"])
-        #expect(Self.sources(plan) == [.volume("site-data"), .volume("shop-log")])
+        expectEqual(Self.sources(plan), [.volume("site-data"), .volume("shop-log")])
     }
 
     @Test func `a volume can opt out of cluster backups, unless a managed database has it`() throws {
@@ -56,7 +57,7 @@ import Testing
               cache: {x-hivemind: {cluster_backup: off}}
               rows: {x-hivemind: {cluster_backup: false}}
             """)
-        #expect(plan.services.compactMap { $0.automation?.noClusterBackup } == [["/cache"]])
+        expectEqual(plan.services.compactMap { $0.automation?.noClusterBackup }, [["/cache"]])
         #expect(plan.findings.contains { $0.verdict == .refused && $0.key == "volumes.rows.x-hivemind.cluster_backup" })
     }
 
@@ -69,8 +70,8 @@ import Testing
         let separate = try #require(try volume(both, existing: []))
         #expect(separate.hasPrefix("p-a-b-"))
         // Version 0.3.0 gave both the same volume.
-        #expect(try volume(both, existing: ["p-a-b"]) == "p-a-b")
-        for text in [both, alone] { #expect(try volume(text, existing: ["p-a-b", separate]) == separate) }
+        try expectEqual(volume(both, existing: ["p-a-b"]), "p-a-b")
+        for text in [both, alone] { try expectEqual(volume(text, existing: ["p-a-b", separate]), separate) }
     }
 
     @Test func `paths that are called alike have volumes of their own, and what runs keeps its data`() throws {
@@ -83,8 +84,9 @@ import Testing
             volumes: {data: {}}
             """
         let fresh = Self.sources(try Self.plan(text))
-        #expect(
-            fresh == [
+        expectEqual(
+            fresh,
+            [
                 .volume("shop-postgres-data"), .volume("shop-redis-data"), .volume("shop-data"), .volume("shop-log"),
                 .volume("shop-redis-data"),
             ])
@@ -92,7 +94,8 @@ import Testing
         let db = ServiceSpec(
             name: "db", image: "postgres", mounts: [MountSpec(source: .volume("shop-data"), target: "/data")])
         let later = Self.sources(try Self.plan(text, present: [db]))
-        #expect(later.first == .volume("shop-data") && later.dropFirst() == fresh.dropFirst())
+        expectEqual(later.first, .volume("shop-data"))
+        expectEqual(later.dropFirst(), fresh.dropFirst())
     }
 
     @Test func `a path keeps its volume after down, although another path has the same last name`() throws {
@@ -103,9 +106,10 @@ import Testing
               cache: {image: redis, volumes: ["./cache/data:/data"]}
             """
         let kept = try Self.plan(text, existing: ["shop-data", "shop-cache-data"])
-        #expect(Self.sources(kept) == [.volume("shop-data"), .volume("shop-cache-data")] && kept.refused.isEmpty)
+        expectEqual(Self.sources(kept), [.volume("shop-data"), .volume("shop-cache-data")])
+        #expect(kept.refused.isEmpty)
         let unsure = try Self.plan(text, existing: ["shop-data"])
-        #expect(unsure.refused.first?.message.contains("volume rename shop-data shop-db-data") == true)
+        expectEqual(unsure.refused.first?.message.contains("volume rename shop-data shop-db-data"), true)
     }
 
     @Test func `down leaves volumes that are called like a path of the project, or are elsewhere`() async throws {
@@ -138,8 +142,8 @@ import Testing
             .on("GET /v1/apps", .ok(ItemList<AppView>(items: [], index: 1)))
             .on("DELETE /v1/apps/web", .ok(Sample.app(), status: 202))
         let result = await hivemind("down", directory.path, "--volumes", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
-        #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-more"])
+        expectEqual(result.status, 0, "\(result)")
+        expectEqual(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") }, ["DELETE /v1/volumes/web-more"])
     }
 
     @Test func `a project claims only the volumes whose names are derived from its own`() throws {
@@ -149,8 +153,8 @@ import Testing
             volumes: {db_data: {}, shared: {name: shop-shared}, outer: {external: true}}
             """
         let claims = VolumeClaims(project: ["shop-db-cache", "shop-db-data"], anonymous: ["shop-db-cache"])
-        #expect(try Self.plan(text).volumeClaims == claims)
-        #expect(SentProject.check(ComposeCheckRequest(text: text), volumes: ["outer"]).volumes == claims)
+        try expectEqual(Self.plan(text).volumeClaims, claims)
+        expectEqual(SentProject.check(ComposeCheckRequest(text: text), volumes: ["outer"]).volumes, claims)
     }
 
     @Test func `down keeps a volume of the same name that another project owns`() async throws {
@@ -168,7 +172,7 @@ import Testing
             .on("DELETE /v1/volumes/shop-test-own", .empty)
         let result = await hivemind("down", directory.path, "--volumes", daemon: daemon)
         #expect(result.status == 0 && result.err.contains("it belongs to project `shop`"), "\(result)")
-        #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/shop-test-own"])
+        expectEqual(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") }, ["DELETE /v1/volumes/shop-test-own"])
     }
 
     @Test func `down succeeds when a one-off container removes itself meanwhile`() async throws {
@@ -184,7 +188,7 @@ import Testing
             .on("DELETE /v1/apps/web", .ok(Sample.app(), status: 202))
             .on("DELETE /v1/apps/once", .problem(Problem(.notFound, "no app `once`")))
         let result = await hivemind("down", directory.path, "--no-wait", daemon: daemon)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         #expect(daemon.log.contains("DELETE /v1/apps/once"))
     }
 
@@ -210,9 +214,10 @@ import Testing
 
         let text = "name: a\nservices: {a: {image: a, volumes: ['./data:/data', './conf:/conf']}}\n"
         let plan = try Self.plan(text, files: ["data/in/.gitkeep": "", "conf/.gitkeep": "", "conf/a.conf": "1"])
-        #expect(Self.sources(plan) == [.volume("a-data"), .volume("a-conf")], "\(plan.findings)")
-        #expect(plan.findings.first { $0.key == "volumes[/data]" }?.message.contains("the directory is empty") == true)
-        #expect(plan.services.first?.configs?.compactMap(\.target).contains("/conf/a.conf") == true)
+        expectEqual(Self.sources(plan), [.volume("a-data"), .volume("a-conf")], "\(plan.findings)")
+        expectEqual(
+            plan.findings.first { $0.key == "volumes[/data]" }?.message.contains("the directory is empty"), true)
+        expectEqual(plan.services.first?.configs?.compactMap(\.target).contains("/conf/a.conf"), true)
     }
 
     @Test func `a volume that is a path of the node is mounted as one`() throws {
@@ -226,19 +231,20 @@ import Testing
         let plan = try Self.plan(text, files: ["data/a": "1"], isThisMachine: true)
         #expect(plan.refused.isEmpty && plan.volumes.isEmpty, "\(plan.findings)")
         let mounts = plan.services.first?.mounts ?? []
-        #expect(mounts.last == MountSpec(source: .bind("/proc"), target: "/host", readOnly: true))
+        expectEqual(mounts.last, MountSpec(source: .bind("/proc"), target: "/host", readOnly: true))
         guard case .bind(let path)? = mounts.first?.source else {
             Issue.record("it is no path: \(mounts)")
             return
         }
-        #expect(path.hasSuffix("/data") && mounts.count == 2)
+        #expect(path.hasSuffix("/data"))
+        expectEqual(mounts.count, 2)
         // Docker makes none either.
-        #expect(try Self.plan(text, isThisMachine: true).refused.map(\.key) == ["volumes[/here]"])
+        try expectEqual(Self.plan(text, isThisMachine: true).refused.map(\.key), ["volumes[/here]"])
         let remote = text.replacing("type: none, o: bind", with: "type: nfs, o: addr=nas")
-        #expect(try Self.plan(remote).refused.map(\.key) == ["volumes.here.driver_opts"])
+        try expectEqual(Self.plan(remote).refused.map(\.key), ["volumes.here.driver_opts"])
         let shared = try Self.plan(remote.replacing("./data", with: "':/x'"))
         #expect(shared.refused.isEmpty && shared.volumes.isEmpty, "\(shared.findings)")
-        #expect(shared.services.first?.mounts.first?.export == NFSExport(server: "nas", path: "/x"))
+        expectEqual(shared.services.first?.mounts.first?.export, NFSExport(server: "nas", path: "/x"))
     }
 
     @Test func `a tmpfs has the mode, owner and flags that the file gives it`() throws {
@@ -253,8 +259,9 @@ import Testing
                 tmpfs: ["/plain:mode=700,uid=0", "/run:exec,uid=999,mode=700,size=1m"]
             """
         let plan = try Self.plan(text)
-        #expect(
-            plan.services.first?.mounts == [
+        expectEqual(
+            plan.services.first?.mounts,
+            [
                 MountSpec(source: .tmpfs(sizeBytes: 1 << 20), target: "/long", mode: "700"),
                 MountSpec(source: .tmpfs(sizeBytes: nil), target: "/plain", mode: "700"),
                 owned,
@@ -270,6 +277,6 @@ import Testing
             """
         let plan = try Self.plan(text)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(Self.sources(plan) == [.volume("data-{replica}"), .volume("my-more")])
+        expectEqual(Self.sources(plan), [.volume("data-{replica}"), .volume("my-more")])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Model
 import Testing
 
@@ -28,14 +29,14 @@ import Testing
               "http://quay.io": {"auth": "YWRhOnM6ZWNyZXQ="}, "empty.example": {}},
              "HttpHeaders": {"User-Agent": "Docker-Client/19.03.1 (linux)"}, "detachKeys": "ctrl-e,e"}
             """
-        #expect(try sources(text, registry) == [login("ada", "s:ecret")])
+        try expectEqual(sources(text, registry), [login("ada", "s:ecret")])
         #expect(try sources(text, "other.example").isEmpty)
         #expect(try sources(text, "empty.example").isEmpty)
     }
 
     @Test func `an identity token is one, whatever user stands beside it`() throws {
         let text = #"{"auths": {"a.azurecr.io": {"auth": "MDAwMDA6", "identitytoken": "eyJ"}}}"#
-        #expect(try sources(text, "a.azurecr.io") == [login("<token>", "eyJ")])
+        try expectEqual(sources(text, "a.azurecr.io"), [login("<token>", "eyJ")])
     }
 
     @Test func `a helper is asked by the name it knows, the registry's own before the one for all`() throws {
@@ -43,15 +44,15 @@ import Testing
             {"auths": {"https://index.docker.io/v1/": {}, "https://reg.example/v2/": {}}, "credsStore": "desktop",
              "credHelpers": {"gcr.io": "gcloud", "1.dkr.ecr.eu-west-1.amazonaws.com": "ecr-login"}}
             """
-        #expect(try sources(text, "gcr.io") == [.helper(name: "gcloud", servers: ["gcr.io"])])
-        #expect(
-            try sources(text, "docker.io") == [.helper(name: "desktop", servers: ["https://index.docker.io/v1/"])])
-        #expect(
-            try sources(text, "reg.example")
-                == [.helper(name: "desktop", servers: ["reg.example", "https://reg.example/v2/"])])
+        try expectEqual(sources(text, "gcr.io"), [.helper(name: "gcloud", servers: ["gcr.io"])])
+        try expectEqual(
+            sources(text, "docker.io"), [.helper(name: "desktop", servers: ["https://index.docker.io/v1/"])])
+        try expectEqual(
+            sources(text, "reg.example"),
+            [.helper(name: "desktop", servers: ["reg.example", "https://reg.example/v2/"])])
         let both = #"{"auths": {"a.example": {"auth": "YTpi"}}, "credsStore": "pass"}"#
-        #expect(
-            try sources(both, "a.example") == [.helper(name: "pass", servers: ["a.example"]), login("a", "b")])
+        try expectEqual(
+            sources(both, "a.example"), [.helper(name: "pass", servers: ["a.example"]), login("a", "b")])
     }
 
     @Test(arguments: [
@@ -76,9 +77,9 @@ import Testing
             #"read server; printf '{"ServerURL":"%s","Username":"ada","Secret":"s"}' "$server"; cat >/dev/null"#
         let output = try CredentialProgram.run(["/bin/sh", "-c", script], input: "reg.example", limit: .seconds(30))
         #expect(String(decoding: output, as: UTF8.self).contains(#""ServerURL":"reg.example""#))
-        #expect(CredentialProgram.parse(output) == RegistryLogin(username: "ada", secret: Secret("s")))
-        #expect(CredentialProgram.parse(Array("credentials not found in native keychain\n".utf8)) == nil)
-        #expect(CredentialProgram.parse(Array(#"{"Username":"","Secret":""}"#.utf8)) == nil)
+        expectEqual(CredentialProgram.parse(output), RegistryLogin(username: "ada", secret: Secret("s")))
+        expectEqual(CredentialProgram.parse(Array("credentials not found in native keychain\n".utf8)), nil)
+        expectEqual(CredentialProgram.parse(Array(#"{"Username":"","Secret":""}"#.utf8)), nil)
     }
 
     @Test func `one that does not answer is ended, one that is not there is named`() {
@@ -86,12 +87,13 @@ import Testing
         let slow = #expect(throws: CLIError.self) {
             try CredentialProgram.run(["/bin/sleep", "600"], input: "reg.example", limit: .milliseconds(100))
         }
-        #expect(slow?.exit == .timeout && slow?.message.contains("/bin/sleep") == true)
+        expectEqual(slow?.exit, .timeout)
+        expectEqual(slow?.message.contains("/bin/sleep"), true)
         #expect(ContinuousClock.now - began < .seconds(60))
         let absent = #expect(throws: CLIError.self) {
             try CredentialProgram.login("hivemind-test-absent", server: "reg.example")
         }
-        #expect(absent?.message.contains("docker-credential-hivemind-test-absent") == true)
+        expectEqual(absent?.message.contains("docker-credential-hivemind-test-absent"), true)
         #expect(throws: CLIError.self) { try CredentialProgram.login("../x", server: "reg.example") }
     }
 }

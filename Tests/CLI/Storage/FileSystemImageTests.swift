@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -46,7 +47,7 @@ struct FileSystemImageTests {
             let index = try await shell("cat image/index.json", in: directory).text
             #expect(index.contains("application/vnd.oci.image.manifest.v1+json"), "\(index)")
             let blobs = try await shell("ls image/blobs/sha256", in: directory).lines
-            #expect(blobs.count == 3, "layer, config and manifest: \(blobs)")
+            expectEqual(blobs.count, 3, "layer, config and manifest: \(blobs)")
             let config = try await shell("grep -ah diff_ids image/blobs/sha256/*", in: directory).text
             #expect(config.contains(#""diff_ids":["sha256:\#(sums.text)"]"#), "\(config)")
             #expect(config.contains(#""config":{"Cmd":["cat","/etc/motd"]}"#), "\(config)")
@@ -62,8 +63,8 @@ struct FileSystemImageTests {
             for words in [["image", "import", tar, "team/tree:1"], ["import", "-c", "USER app", tar, "team/tree:1"]] {
                 let daemon = FakeDaemon().on("POST /v1/images/import?", .ok(Sample.list(Sample.image)))
                 let result = await hivemind(words, daemon: daemon)
-                #expect(result.status == 0, "\(result)")
-                #expect(daemon.log == ["POST /v1/images/import?name=team%2Ftree%3A1"])
+                expectEqual(result.status, 0, "\(result)")
+                expectEqual(daemon.log, ["POST /v1/images/import?name=team%2Ftree%3A1"])
                 guard case .file(let path) = daemon.requests.first?.body else {
                     Issue.record("no file was sent")
                     continue
@@ -106,11 +107,14 @@ struct FileSystemImageTests {
             "CMD echo $HOME", #"entrypoint ["/init"]"#, #"ENV A=1 B="two words""#, "ENV A=3", "EXPOSE 80 53/udp 90-91",
             "WORKDIR /srv", "WORKDIR app", "USER 1000:1000", "VOLUME /data", "LABEL team=shop",
         ])
-        #expect(changes.command == ["/bin/sh", "-c", "echo $HOME"] && changes.entrypoint == ["/init"])
-        #expect(changes.environment == ["B=two words", "A=3"])
-        #expect(changes.ports?.keys.sorted() == ["53/udp", "80/tcp", "90/tcp", "91/tcp"])
-        #expect(changes.directory == "/srv/app" && changes.user == "1000:1000")
-        #expect(changes.volumes?.keys.sorted() == ["/data"] && changes.labels == ["team": "shop"])
+        expectEqual(changes.command, ["/bin/sh", "-c", "echo $HOME"])
+        expectEqual(changes.entrypoint, ["/init"])
+        expectEqual(changes.environment, ["B=two words", "A=3"])
+        expectEqual(changes.ports?.keys.sorted(), ["53/udp", "80/tcp", "90/tcp", "91/tcp"])
+        expectEqual(changes.directory, "/srv/app")
+        expectEqual(changes.user, "1000:1000")
+        expectEqual(changes.volumes?.keys.sorted(), ["/data"])
+        expectEqual(changes.labels, ["team": "shop"])
         for line in ["", "RUN ls", "CMD", "CMD ['a']", "ENV A", "ENV A=\"1", "EXPOSE 0", "EXPOSE 80/a", "EXPOSE 9-8"] {
             #expect(throws: CLIError.self, "\(line)") { try ImageChanges([line]) }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -74,10 +75,10 @@ struct ImageUploadTests {
             let digest = try await makeArchive(in: directory)
             let node = Node(blob: digest, replies: [Self.sent])
             let notes = try await send(directory.file("all.tar"), to: node)
-            #expect(notes == ["skipping 292.9 KiB that the node already has"])
+            expectEqual(notes, ["skipping 292.9 KiB that the node already has"])
             #expect(node.asked.count == 1 && node.asked[0].contains(percentEncoded(digest)), "\(node.asked)")
             let part = try #require(node.bodies.first)
-            #expect(node.bodies.count == 1)
+            expectEqual(node.bodies.count, 1)
             try part.write(to: URL(fileURLWithPath: directory.file("part.tar")))
             let script = "tar -tf part.tar | grep -v '/$'; tar -xOf part.tar hivemind-left-out.json"
             let lines = try await Shell.run(["sh", "-ec", script], directory: directory.path).checked().lines
@@ -94,8 +95,8 @@ struct ImageUploadTests {
             let gone = APIReply.problem(Problem(.imageNotFound, "layer \(digest) was left out"))
             let node = Node(blob: digest, replies: [gone, Self.sent])
             let notes = try await send(directory.file("all.tar"), to: node)
-            #expect(notes.last == "the node needs the complete image; uploading all layers")
-            #expect(node.bodies.last == FileManager.default.contents(atPath: directory.file("all.tar")))
+            expectEqual(notes.last, "the node needs the complete image; uploading all layers")
+            expectEqual(node.bodies.last, FileManager.default.contents(atPath: directory.file("all.tar")))
         }
     }
 

@@ -3,6 +3,7 @@ import APIClient
 import APIModel
 import ArgumentParser
 import Compose
+import Expectations
 import Model
 import Testing
 
@@ -82,21 +83,22 @@ import Testing
         let text = await model("init", "--runtime", runtime).out
         let file = try ModelServeFile(Array(text.utf8), file: "a.yaml")
         #expect(file.faults.isEmpty, "\(file.faults.map(\.text)) in \(text)")
-        #expect(file.definition.runtime == runtime && file.definition.context == 8192)
-        #expect(file.definition.weights == (runtime == "ollama" ? nil : "my-model"))
+        expectEqual(file.definition.runtime, runtime)
+        expectEqual(file.definition.context, 8192)
+        expectEqual(file.definition.weights, (runtime == "ollama" ? nil : "my-model"))
         // What is commented out can be taken in.
         let all = text.split(separator: "\n").dropFirst().map { $0.hasPrefix("# ") ? $0.dropFirst(2) : $0 }
         let whole = try ModelServeFile(Array(all.joined(separator: "\n").utf8), file: "a.yaml")
         #expect(
             !whole.faults.contains { $0.what.message.contains("is not a valid key") }, "\(whole.faults.map(\.text))")
-        #expect(await model("init", "--runtime", "vlm").status == 2)
+        await expectEqual(model("init", "--runtime", "vlm").status, 2)
     }
 
     @Test func `a definition can begin with weights that are installed`() async throws {
         let result = await model("init", "--weights", "qwen-{replica}", "--file", "a b.gguf", "--namespace", "blue")
         let definition = try ModelServeFile(Array(result.out.utf8), file: "a.yaml").definition
         #expect(definition.weights == "qwen-{replica}" && definition.file == "a b.gguf", "\(result)")
-        #expect(await model("init", "--runtime", "ollama", "--weights", "qwen").status == 2)
+        await expectEqual(model("init", "--runtime", "ollama", "--weights", "qwen").status, 2)
     }
 
     @Test func `a definition names the file that is installed, and says when it knows none`() async throws {
@@ -154,8 +156,8 @@ import Testing
         let text = "name: web\nruntime: vllm\nweigths: qwen\nresources: {cpu: 2}\nreplicas: two\nenv: {A: 1.10}\n"
         let faults = try ModelServeFile(Array(text.utf8), file: "a.yaml").faults
         let unknown = try #require(faults.first)
-        #expect(
-            unknown.text == "a.yaml:3: `weigths` is not a valid key" && unknown.what.hint == "did you mean `weights`?")
+        expectEqual(unknown.text, "a.yaml:3: `weigths` is not a valid key")
+        expectEqual(unknown.what.hint, "did you mean `weights`?")
         #expect(faults.contains { $0.what.key == "cpu" && $0.what.hint == "did you mean `cpus`?" })
         #expect(faults.contains { $0.place.line == 5 } && faults.contains { $0.place.line == 6 }, "\(faults)")
         #expect(try !ModelServeFile([], file: "a").faults.isEmpty)
@@ -193,13 +195,14 @@ import Testing
         }
         let fresh = daemon(nil).on("GET /v1/volumes/model-qwen", .ok(Self.volume()))
         let result = await model("apply", "-f", "a.yaml", "--canary", "1", daemon: fresh, files: files)
-        #expect(result.status == 0, "\(result)")
+        expectEqual(result.status, 0, "\(result)")
         let written = try #require(try fresh.written.first)
         let service = try Self.service()
-        #expect(written.canary == "1" && written.services == [service])
+        expectEqual(written.canary, "1")
+        expectEqual(written.services, [service])
 
         let lost = daemon(nil).on("GET /v1/volumes/model-qwen", .problem(Problem(.notFound, "no")))
-        #expect(await model("apply", "-f", "a.yaml", daemon: lost, files: files).status == 6)
+        await expectEqual(model("apply", "-f", "a.yaml", daemon: lost, files: files).status, 6)
         #expect(try lost.written.isEmpty)
 
         let single = FakeDaemon().on("GET /v1/volumes/model-qwen", .ok(Self.volume())).on(
@@ -217,7 +220,7 @@ import Testing
         let refused = await model("apply", "-f", "a.yaml", daemon: other, files: files)
         #expect(refused.status == 7 && refused.err.contains("is not a model"), "\(refused)")
         for verb in ["activate", "deactivate", "promote", "undeploy"] {
-            #expect(await model(verb, "web", daemon: other).status == 7, "\(verb)")
+            await expectEqual(model(verb, "web", daemon: other).status, 7, "\(verb)")
         }
         #expect(!other.log.contains { !$0.hasPrefix("GET") })
     }
@@ -266,7 +269,7 @@ import Testing
             }
         }
         app.replicas = ReplicaCounts(desired: 2, running: 2, ready: 1)
-        #expect(ServedModelView(app)?.state == "deploying", "the version before answers")
+        expectEqual(ServedModelView(app)?.state, "deploying", "the version before answers")
     }
 
     @Test func `call prints the texts of a stream, and what the model refuses`() async {
@@ -302,7 +305,7 @@ import Testing
         ]
         for (status, body, isSuggested) in refusals {
             let hint: String = ModelServeAnswer.error(Array(body.utf8), status: status).hint ?? ""
-            #expect(hint.contains("--embed") == isSuggested, "\(body)")
+            expectEqual(hint.contains("--embed"), isSuggested, "\(body)")
         }
     }
 
@@ -315,8 +318,8 @@ import Testing
         let whole = await model("call", "minilm", "Hi", "--embed", "-o", "json", daemon: daemon)
         #expect(whole.out.contains("\"object\""), "\(whole)")
         let other = FakeDaemon().on(path, APIReply(status: 200, body: Array(#"{"data":[]}"#.utf8)))
-        #expect(await model("call", "minilm", "Hi", "--embed", daemon: other).status == 1)
-        #expect(await model("call", "minilm", "Hi", "--embed", "--system", "a", daemon: daemon).status == 2)
+        await expectEqual(model("call", "minilm", "Hi", "--embed", daemon: other).status, 1)
+        await expectEqual(model("call", "minilm", "Hi", "--embed", "--system", "a", daemon: daemon).status, 2)
         let unknown = FakeDaemon().on(path, APIReply(status: 404, body: Array(#"{"error":{"message":"none"}}"#.utf8)))
         let refused = await model("call", "minilm", "Hi", "--embed", daemon: unknown)
         #expect(refused.status == 6 && !refused.err.contains("--embed"), "what was done is no advice: \(refused)")
@@ -324,10 +327,10 @@ import Testing
 
     @Test func `a definition that comes alone is judged by what it says`() {
         let good = ModelServeFile.check(ServedModelCheckRequest(text: Self.file))
-        #expect(good.items.map(\.verdict) == [.pass], "\(good)")
+        expectEqual(good.items.map(\.verdict), [.pass], "\(good)")
         let wrong = ModelServeFile.check(ServedModelCheckRequest(text: "name: chat\nruntime: vlm\n"))
         #expect(wrong.model == "chat" && wrong.items.first?.detail.hasPrefix("model.yaml:2") == true, "\(wrong)")
         let broken = ModelServeFile.check(ServedModelCheckRequest(text: "a: [\n"))
-        #expect(broken.items.map(\.verdict) == [.fail], "\(broken)")
+        expectEqual(broken.items.map(\.verdict), [.fail], "\(broken)")
     }
 }

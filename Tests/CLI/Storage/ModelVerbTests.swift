@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -44,7 +45,7 @@ struct ModelVerbTests {
         let request = InstallWeightsRequest(
             model: "a/M", include: ["*.bin"], nodes: ["alpha", "beta"], endpoint: "http://127.0.0.1:1",
             token: Secret("hf_secret"))
-        #expect(daemon.requests.first?.body == .bytes(Array(try JSON.encode(request))))
+        expectEqual(daemon.requests.first?.body, .bytes(Array(try JSON.encode(request))))
     }
 
     @Test func `a model that does not come says why`() async {
@@ -68,7 +69,7 @@ struct ModelVerbTests {
         #expect(found.out.contains("gated") && found.out.contains("not enough"), "\(found)")
         let installed = await hivemind("model", "info", "m", daemon: daemon)
         #expect(installed.out.contains("model-m") && installed.out.contains("chat"), "\(installed)")
-        #expect(daemon.log == ["POST /v1/hub/model", "GET /v1/weights/m"])
+        expectEqual(daemon.log, ["POST /v1/hub/model", "GET /v1/weights/m"])
     }
 
     @Test func `damage that is found names the files and what brings them back`() async {
@@ -79,7 +80,7 @@ struct ModelVerbTests {
             let daemon = FakeDaemon().on("POST /v1/weights/m/verify", .ok(under, status: 202))
                 .on("GET /v1/weights/m", .ok(end))
             let result = await hivemind("model", "verify", "m", daemon: daemon)
-            #expect(result.status == status, "\(result)")
+            expectEqual(result.status, status, "\(result)")
             if status != 0 {
                 #expect(
                     result.err.contains("`m.bin`") && result.err.contains("model install a/M --name m"), "\(result)")
@@ -97,10 +98,10 @@ struct ModelVerbTests {
 
     @Test func `what is removed is asked for, and a cancelled one need not be`() async {
         let daemon = FakeDaemon().on("DELETE /v1/weights/m", .empty).on("DELETE /v1/weights/m?unfinished=true", .empty)
-        #expect(await hivemind("model", "rm", "m", daemon: daemon).status == 2)
-        #expect(await hivemind("model", "rm", "m", "--yes", daemon: daemon).status == 0)
-        #expect(await hivemind("model", "cancel", "m", daemon: daemon).status == 0)
-        #expect(daemon.log == ["DELETE /v1/weights/m", "DELETE /v1/weights/m?unfinished=true"])
+        await expectEqual(hivemind("model", "rm", "m", daemon: daemon).status, 2)
+        await expectEqual(hivemind("model", "rm", "m", "--yes", daemon: daemon).status, 0)
+        await expectEqual(hivemind("model", "cancel", "m", daemon: daemon).status, 0)
+        expectEqual(daemon.log, ["DELETE /v1/weights/m", "DELETE /v1/weights/m?unfinished=true"])
     }
 
     @Test func `what failed and what nobody uses is pruned, and the rest stays`() async {
@@ -113,11 +114,12 @@ struct ModelVerbTests {
             .on("DELETE /v1/weights/old?namespace=default", .empty).on(
                 "DELETE /v1/weights/bad?namespace=default", .empty)
         let listed = await hivemind("model", "prune", "--dry-run", "-o", "name", daemon: daemon)
-        #expect(listed.out == "old\nbad\n", "\(listed)")
+        expectEqual(listed.out, "old\nbad\n", "\(listed)")
         let result = await hivemind("model", "prune", "--yes", daemon: daemon)
         #expect(result.status == 0 && result.out == "removed 2 models\n", "\(result)")
-        #expect(
-            daemon.log.suffix(2) == [
+        expectEqual(
+            daemon.log.suffix(2),
+            [
                 "DELETE /v1/weights/old?namespace=default", "DELETE /v1/weights/bad?namespace=default",
             ])
     }
@@ -125,12 +127,12 @@ struct ModelVerbTests {
     @Test func `the way to serve a model names the file that llama.cpp reads, unless a shell would run it`() {
         var model = Self.model(Self.volume(.ready))
         model.files = ["a;b.gguf", "mmproj.gguf", "q4/m.gguf"].map { WeightsFile(path: $0, sizeBytes: 1, digest: nil) }
-        #expect(ModelText.serve(model) == "model init --weights m --file q4/m.gguf > chat.yaml")
+        expectEqual(ModelText.serve(model), "model init --weights m --file q4/m.gguf > chat.yaml")
         model.volumes[0].volume = "model-m-1"
         model.files = [WeightsFile(path: "$(x).gguf", sizeBytes: 1, digest: nil)]
-        #expect(ModelText.serve(model) == "model init --weights 'm-{replica}' --runtime vllm > chat.yaml")
+        expectEqual(ModelText.serve(model), "model init --weights 'm-{replica}' --runtime vllm > chat.yaml")
         model.files = [WeightsFile(path: "onnx/model.onnx", sizeBytes: 1, digest: nil)]
-        #expect(ModelText.serve(model) == "model init --weights 'm-{replica}' --runtime custom > chat.yaml")
+        expectEqual(ModelText.serve(model), "model init --weights 'm-{replica}' --runtime custom > chat.yaml")
     }
 
     @Test func `what a silent hub said before is shown with its age, and asked for anew`() async {

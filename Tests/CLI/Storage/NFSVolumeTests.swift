@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Model
 import Testing
 
@@ -12,12 +13,12 @@ import Testing
         let text =
             #"type=volume,src=a,dst=/d,volume-opt=type=nfs4,volume-opt=device=:/x,"volume-opt=o=addr=nas,ro,soft""#
         let wanted = MountSpec(source: .nfs(Self.export), target: "/d", readOnly: true)
-        #expect(try MountParser.mount(text, directory: "/") == wanted)
+        try expectEqual(MountParser.mount(text, directory: "/"), wanted)
         let options = DriverOptions(export: Self.export, isReadOnly: true)
-        #expect(try DriverOptions(options.written) == options)
+        try expectEqual(DriverOptions(options.written), options)
         let flag = String(options.flag(target: "/d").dropFirst().dropLast())
-        #expect(try MountParser.mount(flag, directory: "/") == wanted)
-        #expect(try DriverOptions(["type": "nfs", "device": "[fd00::1]:/x"]).export.server == "fd00::1")
+        try expectEqual(MountParser.mount(flag, directory: "/"), wanted)
+        try expectEqual(DriverOptions(["type": "nfs", "device": "[fd00::1]:/x"]).export.server, "fd00::1")
     }
 
     @Test(arguments: [
@@ -27,15 +28,15 @@ import Testing
     ])
     func `what cannot be mounted is refused`(pairs: [String], words: String) {
         let error = #expect(throws: CLIError.self) { _ = try DriverOptions(pairs: pairs) }
-        #expect(error?.message.contains(words) == true)
-        #expect(error?.message.contains("sesame") == false)
+        expectEqual(error?.message.contains(words), true)
+        expectEqual(error?.message.contains("sesame"), false)
     }
 
     @Test func `an export binds to no node, and its writers take turns`() {
         var spec = ServiceSpec(name: "a", image: "a")
         spec.mounts = [MountSpec(source: .nfs(Self.export), target: "/d")]
         #expect(!spec.isBoundToNodes)
-        #expect(spec.level == .level5)
+        expectEqual(spec.level, .level5)
         #expect(spec.writesExport)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -18,7 +19,7 @@ struct PruneTests {
         #expect(asked.status == 1 && asked.err.contains("docker.io/library/old:1"), "\(asked)")
         #expect(asked.err.contains("permanently remove 1 image and 1 volume, 4 MiB? [y/N]"), "\(asked)")
         #expect(!daemon.log.contains("POST /v1/system/prune"))
-        #expect(await hivemind("system", "prune", "--volumes", daemon: daemon).status == 2, "nobody can be asked")
+        await expectEqual(hivemind("system", "prune", "--volumes", daemon: daemon).status, 2, "nobody can be asked")
         let done = await hivemind("system", "prune", "--volumes", "--yes", daemon: daemon)
         #expect(done.status == 0 && done.out == "removed 1 image and 1 volume, 4 MiB\n", "\(done)")
     }
@@ -36,7 +37,7 @@ struct PruneTests {
         let dry = await hivemind("system", "prune", "--dry-run", daemon: daemon)
         #expect(dry.out.contains("3 MiB") && daemon.log.last == "GET /v1/system/prune", "\(dry)")
         let empty = FakeDaemon().on("GET /v1/system/prune", .ok(Self.list()))
-        #expect(await hivemind("system", "prune", daemon: empty).out == "nothing to remove\n")
+        await expectEqual(hivemind("system", "prune", daemon: empty).out, "nothing to remove\n")
     }
 
     @Test func `volumes go without images, and of one namespace where one is given`() async {
@@ -51,8 +52,8 @@ struct PruneTests {
         let listed = await hivemind("volume", "prune", "--namespace", "team", "--dry-run", daemon: daemon)
         #expect(listed.out.contains("team/rest") && listed.out.split(separator: "\n").count == 2, "\(listed)")
         let json = await hivemind("volume", "prune", "--dry-run", "-o", "jsonpath={.items[*].kind}", daemon: daemon)
-        #expect(json.out == "volume volume", "\(json)")
-        #expect(await hivemind("volume", "prune", "--yes", daemon: daemon).out == "removed 2 volumes, 2 MiB\n")
+        expectEqual(json.out, "volume volume", "\(json)")
+        await expectEqual(hivemind("volume", "prune", "--yes", daemon: daemon).out, "removed 2 volumes, 2 MiB\n")
     }
 
     @Test func `disks are shown by node and kind`() async {

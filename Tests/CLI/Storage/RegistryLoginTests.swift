@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -26,7 +27,7 @@ import Testing
             "image", "login", "https://reg.example:5000/v2/", "-u", "ada", "--password-stdin", daemon: piped,
             options: .init(input: "open sesame\r\n"))
         #expect(first.status == 0 && first.out.contains("logged in to reg.example:5000 as `ada`"), "\(first)")
-        #expect(try sent(piped) == RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
+        try expectEqual(sent(piped), RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
         let typed = FakeDaemon().on(Self.put, .ok(Self.view))
         let second = await hivemind(
             "image", "login", "reg.example:5000", daemon: typed,
@@ -40,7 +41,7 @@ import Testing
             "image", "login", "reg.example:5000", "-u", "ada", "--password-stdin", daemon: daemon,
             options: .init(isTTY: true, secret: "open sesame"))
         #expect(result.status == 0 && result.err.hasPrefix("password: "), "\(result)")
-        #expect(try sent(daemon) == RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
+        try expectEqual(sent(daemon), RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
     }
 
     @Test func `without a registry Docker Hub is meant, by any of its names`() async {
@@ -48,10 +49,10 @@ import Testing
         let daemon = FakeDaemon().on("PUT \(path)", .ok(Self.view)).on("DELETE \(path)", .empty)
         for registry in [[], ["index.docker.io"], ["https://index.docker.io/v1/"]] {
             let words = ["image", "login"] + registry + ["-u", "ada", "--password-stdin"]
-            #expect(await hivemind(words, daemon: daemon, options: .init(input: "x")).status == 0)
-            #expect(await hivemind(["image", "logout"] + registry, daemon: daemon).status == 0)
+            await expectEqual(hivemind(words, daemon: daemon, options: .init(input: "x")).status, 0)
+            await expectEqual(hivemind(["image", "logout"] + registry, daemon: daemon).status, 0)
         }
-        #expect(Set(daemon.log) == ["PUT \(path)", "DELETE \(path)"])
+        expectEqual(Set(daemon.log), ["PUT \(path)", "DELETE \(path)"])
     }
 
     @Test(arguments: [
@@ -70,7 +71,7 @@ import Testing
     @Test func `logins are listed without secrets`() async {
         let daemon = FakeDaemon().on("GET /v1/registries", .ok(Sample.list(Self.view)))
         let result = await hivemind("image", "logins", daemon: daemon)
-        #expect(result.out == "REGISTRY          USER\nreg.example:5000  ada\n")
+        expectEqual(result.out, "REGISTRY          USER\nreg.example:5000  ada\n")
     }
 
     // MARK: What Docker has
@@ -100,13 +101,13 @@ import Testing
         let result = await hivemind(
             "image", "pull", "reg.example:5000/team/app:1", daemon: daemon,
             options: .init(environment: environment, files: [file: Self.config], homes: ["ada": "/home/ada"]))
-        #expect(result.status == 0, "\(result)")
-        #expect(daemon.log == ["POST /v1/images/pull", Self.put, "POST /v1/images/pull"])
-        #expect(try sent(daemon) == RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
+        expectEqual(result.status, 0, "\(result)")
+        expectEqual(daemon.log, ["POST /v1/images/pull", Self.put, "POST /v1/images/pull"])
+        try expectEqual(sent(daemon), RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
         let lines = result.err.split(separator: "\n").filter { $0.contains("requires a login: saved") }
-        #expect(lines.count == 1)
+        expectEqual(lines.count, 1)
         for text in [file, "reg.example:5000", "`ada`", "hivemind registry logout reg.example:5000"] {
-            #expect(lines.first?.contains(text) == true, "\(result.err)")
+            expectEqual(lines.first?.contains(text), true, "\(result.err)")
         }
         #expect(!result.err.contains("sesame"))
     }
@@ -120,9 +121,9 @@ import Testing
             options: .init(
                 environment: ["HOME": "/h"], files: ["/h/.docker/config.json": #"{"credsStore": "pass"}"#],
                 helpers: ["pass": ["reg.example:5000": login]]))
-        #expect(result.status == 0, "\(result)")
-        #expect(try sent(daemon) == RegistryLoginRequest(username: "<token>", password: Secret("identity")))
-        #expect(daemon.log.count { $0 == DeployTests.put } == 2)
+        expectEqual(result.status, 0, "\(result)")
+        try expectEqual(sent(daemon), RegistryLoginRequest(username: "<token>", password: Secret("identity")))
+        expectEqual(daemon.log.count { $0 == DeployTests.put }, 2)
     }
 
     @Test func `nothing is handed over that was not asked for, is not there, or is not taken`() async {
@@ -138,14 +139,17 @@ import Testing
         let known = FakeDaemon().on("POST /v1/images/pull", Self.refusal(nil))
         #expect(await pull(known, Self.config).status == 5 && known.log.count == 1)
         let others = Self.pulling()
-        #expect(await pull(others, #"{"auths": {"other.example": {"auth": "YTpi"}}}"#).status == 5)
-        #expect(others.log.count == 1)
+        await expectEqual(pull(others, #"{"auths": {"other.example": {"auth": "YTpi"}}}"#).status, 5)
+        expectEqual(others.log.count, 1)
         let broken = Self.pulling()
         let unread = await pull(broken, "no JSON")
-        #expect(unread.status == 5 && unread.err.contains("/h/.docker/config.json: not a valid Docker config"))
+        expectEqual(unread.status, 5)
+        #expect(unread.err.contains("/h/.docker/config.json: not a valid Docker config"))
         let silent = Self.pulling()
         let unheard = await pull(silent, #"{"credsStore": "pass"}"#, helpers: ["pass": nil])
-        #expect(unheard.status == 5 && unheard.err.contains("did not answer") && silent.log.count == 1)
+        expectEqual(unheard.status, 5)
+        #expect(unheard.err.contains("did not answer"))
+        expectEqual(silent.log.count, 1)
         let wrong = FakeDaemon().on("POST /v1/images/pull", Self.refusal())
             .on(Self.put, .problem(Problem(.registryDenied, "it does not take this login")))
         let result = await pull(wrong, Self.config)
@@ -165,22 +169,22 @@ import Testing
             mirrors: [
                 "docker.io": ["https://mirror.example", "http://10.0.0.6:5000"], "ghcr.io": ["https://c.example"],
             ])
-        #expect(
-            try settings(
+        try expectEqual(
+            settings(
                 [
                     "--insecure-registry", "10.0.0.5:5000", "--insecure-registry", "reg.lan", "--registry-ca",
                     "reg.example=ca.pem", "--registry-mirror", "https://mirror.example/", "--registry-mirror",
                     "http://10.0.0.6:5000", "--registry-mirror", "ghcr.io=https://c.example",
-                ], .init(environment: ["PWD": "/srv", "HIVEMIND_INSECURE_REGISTRY": "ignored.example"])) == wanted)
-        #expect(
-            try settings(
+                ], .init(environment: ["PWD": "/srv", "HIVEMIND_INSECURE_REGISTRY": "ignored.example"])), wanted)
+        try expectEqual(
+            settings(
                 [],
                 .init(environment: [
                     "HIVEMIND_INSECURE_REGISTRY": "10.0.0.5:5000,reg.lan",
                     "HIVEMIND_REGISTRY_CA": "reg.example=/srv/ca.pem",
                     "HIVEMIND_REGISTRY_MIRROR":
                         "https://mirror.example http://10.0.0.6:5000 ghcr.io=https://c.example",
-                ])) == wanted)
+                ])), wanted)
     }
 
     @Test(arguments: [

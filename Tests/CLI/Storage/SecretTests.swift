@@ -2,6 +2,7 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -75,7 +76,7 @@ import Testing
     @Test func `an empty secret is accepted, but empty input does not erase a value`() async throws {
         let missing = FakeDaemon().on("GET /v1/secrets/db", .problem(Problem(.notFound, "no secret `db`")))
             .on(Self.put, .ok(Self.view()))
-        #expect(await hivemind("secret", "set", "db", daemon: missing).status == 0)
+        await expectEqual(hivemind("secret", "set", "db", daemon: missing).status, 0)
         let present = FakeDaemon().on("GET /v1/secrets/db", .ok(Self.view())).on(Self.put, .ok(Self.view()))
         let piped = await hivemind("secret", "set", "db", daemon: present)
         #expect(piped.status == 1 && piped.err.contains("--file /dev/null") && present.requests.count == 1, "\(piped)")
@@ -127,7 +128,7 @@ import Testing
             config.created = created
             let daemon = FakeDaemon().on("PUT /v1/configs/c", .ok(config))
             let result = await hivemind("config", "set", "c", "x", daemon: daemon)
-            #expect(result.out == "config `c` \(verb) (version ID 43)\n", "\(result)")
+            expectEqual(result.out, "config `c` \(verb) (version ID 43)\n", "\(result)")
         }
     }
 
@@ -143,18 +144,18 @@ import Testing
         let daemon = FakeDaemon().on("GET /v1/secrets", .ok(Sample.list(Self.view(usedBy: ["web"]))))
             .on("GET /v1/secrets/db", .ok(Self.view(usedBy: ["web"]))).on("DELETE /v1/secrets/db", .empty)
         let list = await hivemind("secret", "ls", daemon: daemon)
-        #expect(list.out == "NAME  VERSION  AGE  USED BY\ndb    7        5m   web\n", "\(list)")
+        expectEqual(list.out, "NAME  VERSION  AGE  USED BY\ndb    7        5m   web\n", "\(list)")
         let info = await hivemind("secret", "info", "db", daemon: daemon)
         #expect(info.out.contains("5        5m") && info.out.contains("web"), "\(info)")
-        #expect(await hivemind("secret", "rm", "db", "--yes", daemon: daemon).out == "secret `db` deleted\n")
+        await expectEqual(hivemind("secret", "rm", "db", "--yes", daemon: daemon).out, "secret `db` deleted\n")
     }
 
     @Test func `flags of a deploy say where it comes to`() throws {
-        #expect(try FileParser.secret("db") == FileSpec(name: "db", target: "/run/secrets/db"))
-        #expect(try FileParser.secret("db:pw") == FileSpec(name: "db", target: "/run/secrets/pw"))
-        #expect(try FileParser.secret("db:/etc/pw") == FileSpec(name: "db", target: "/etc/pw"))
-        #expect(try FileParser.secret("db:env:PW") == FileSpec(name: "db", variable: "PW"))
-        #expect(try FileParser.config("a/b:/etc/b") == FileSpec(name: "a/b", target: "/etc/b"))
+        try expectEqual(FileParser.secret("db"), FileSpec(name: "db", target: "/run/secrets/db"))
+        try expectEqual(FileParser.secret("db:pw"), FileSpec(name: "db", target: "/run/secrets/pw"))
+        try expectEqual(FileParser.secret("db:/etc/pw"), FileSpec(name: "db", target: "/etc/pw"))
+        try expectEqual(FileParser.secret("db:env:PW"), FileSpec(name: "db", variable: "PW"))
+        try expectEqual(FileParser.config("a/b:/etc/b"), FileSpec(name: "a/b", target: "/etc/b"))
         for text in ["", "db:", ":x", "db:mode:PW", "a:env:b:c"] {
             #expect(throws: CLIError.self) { try FileParser.secret(text) }
         }
@@ -173,17 +174,19 @@ import Testing
             health: try HealthOptions.parse([]), container: try ContainerFlags.parse([]))
         let terminal = FakeTerminal().terminal(FakeDaemon(), .init())
         let changed = try ServiceChange(options, command: [], terminal: terminal).applied(to: service)
-        #expect(
-            changed.secrets == [
+        expectEqual(
+            changed.secrets,
+            [
                 FileSpec(name: "a", target: "/run/secrets/a"), FileSpec(name: "b", variable: "B", version: 2),
                 FileSpec(name: "d", variable: "D"),
             ])
-        #expect(changed.configs == service.configs)
+        expectEqual(changed.configs, service.configs)
         let removals = try RemovalOptions.parse([
             "--secret-rm", "/run/secrets/a", "--secret-rm", "B", "--config-rm", "c",
         ])
         let left = try removals.applied(to: service)
-        #expect(left.secrets == nil && left.configs == nil)
+        expectEqual(left.secrets, nil)
+        expectEqual(left.configs, nil)
         let losses = DeployLoss.between([service], [left]).map(\.message)
         #expect(losses.contains("`web` loses the secret b in environment variable B"), "\(losses)")
     }

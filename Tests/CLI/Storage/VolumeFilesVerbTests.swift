@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -15,6 +16,6 @@ import Testing
         #expect(result.status == 0 && result.err.contains("7 more files in `/up` not shown"), "\(result)")
         for word in ["notes.txt", "directory", "2 KiB"] { #expect(result.out.contains(word), "\(result.out)") }
         let names = await hivemind("volume", "ls-files", "data", "up", "-o", "name", daemon: daemon)
-        #expect(names.out == "a\nnotes.txt\n", "\(names)")
+        expectEqual(names.out, "a\nnotes.txt\n", "\(names)")
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -41,7 +42,7 @@ struct VolumeVerbTests {
             #expect(result.out.contains("schedule nightly"), "\(result)")
         }
         let bare = FakeDaemon().on("GET /v1/volumes", .ok(Sample.list(volume)))
-        #expect(await hivemind("volume", "ls", daemon: bare).status == 0, "a daemon of 0.1.0 has no schedules")
+        await expectEqual(hivemind("volume", "ls", daemon: bare).status, 0, "a daemon of 0.1.0 has no schedules")
     }
 
     @Test func `volumes are listed by size, the largest first`() async {
@@ -78,11 +79,11 @@ struct VolumeVerbTests {
                 volume: "data")
             return try await pause.look().running.map(\.text)
         }
-        #expect(try await users(Sample.app(of: service("db"))) == ["web"])
-        #expect(try await users(Sample.app(of: service("db"), service("front", volume: "other"))) == ["web/db"])
+        try await expectEqual(users(Sample.app(of: service("db"))), ["web"])
+        try await expectEqual(users(Sample.app(of: service("db"), service("front", volume: "other"))), ["web/db"])
         var app = Sample.app(of: service("db"), service("setup", restart: .no), service("front", volume: "other"))
         app.services[1].replicas.running = 0
-        #expect(try await users(app) == ["web/db"])
+        try await expectEqual(users(app), ["web/db"])
     }
 
     @Test(arguments: ["GET /v1/volumes/data/file?", "POST /v1/apps/web/start?dry_run=true"])
@@ -141,11 +142,11 @@ struct VolumeVerbTests {
             "volume", "backup", "--schedule", "0 3 * * *", "--keep", "3", "--to", "/b", "--before", "sync", "--now",
             "data", daemon: daemon)
         #expect(made.status == 1 && made.err.contains("the disk is full"), "what `--now` asks for is waited for")
-        #expect(daemon.requests.first?.body == .bytes(Array(try JSON.encode(rule))))
+        expectEqual(daemon.requests.first?.body, .bytes(Array(try JSON.encode(rule))))
         let listed = await hivemind("volume", "backup", "ls", "data", daemon: daemon)
-        #expect(listed.status == 0, "\(listed.err)")
+        expectEqual(listed.status, 0, "\(listed.err)")
         for word in ["/b/default.data.tar", "the disk is full", "0 3 * * *"] { #expect(listed.out.contains(word)) }
-        #expect(await hivemind("volume", "backup", "data", "--schedule", "off", daemon: daemon).status == 0)
+        await expectEqual(hivemind("volume", "backup", "data", "--schedule", "off", daemon: daemon).status, 0)
     }
 
     /// Of which one is the work on a volume that nobody uses.
@@ -180,7 +181,7 @@ struct VolumeVerbTests {
         let access = BucketAccess(credentials: "keys", endpoint: "https://minio.example")
         let order = VolumeBackupOrder(directory: "s3://b/p", bucket: access, before: "sync")
         let request = daemon.requests.first { $0.method == "POST" }
-        #expect(request?.body == .bytes(Array(try JSON.encode(order))))
+        expectEqual(request?.body, .bytes(Array(try JSON.encode(order))))
     }
 
     @Test func `a repository of restic is made where that is asked for`() async throws {
@@ -192,7 +193,7 @@ struct VolumeVerbTests {
         let order = VolumeBackupOrder(
             directory: "restic:/r", bucket: BucketAccess(credentials: "word"), creates: true)
         let request = daemon.requests.first { $0.method == "POST" }
-        #expect(request?.body == .bytes(Array(try JSON.encode(order))))
+        expectEqual(request?.body, .bytes(Array(try JSON.encode(order))))
     }
 
     @Test func `the latest backup is tried, and restored`() async throws {
@@ -208,9 +209,10 @@ struct VolumeVerbTests {
         let restored = await hivemind("volume", "restore", "data", "--from", "latest", "--yes", daemon: daemon)
         #expect(restored.status == 0 && restored.out.contains("`latest`"), "\(restored)")
         let request = daemon.requests.first { $0.method == "POST" }
-        #expect(request?.body == .bytes(Array(try JSON.encode(VolumeRestoreRequest(from: "latest")))))
+        expectEqual(request?.body, .bytes(Array(try JSON.encode(VolumeRestoreRequest(from: "latest")))))
         let both = await hivemind("volume", "restore", "data", "f.tar", "--from", "latest", daemon: FakeDaemon())
-        #expect(both.status == 2 && both.err.contains("both a file and --from"))
+        expectEqual(both.status, 2)
+        #expect(both.err.contains("both a file and --from"))
     }
 
     @Test func `a restore recognizes a missing volume by its subject, or by the words of an older daemon`() {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import TestSupport
 import Testing
@@ -17,8 +18,8 @@ func expectGolden(_ text: String, _ name: String, _ location: SourceLocation = #
         Issue.record("Golden/\(name) is missing: run with UPDATE_GOLDEN=1 and review it", sourceLocation: location)
         return
     }
-    #expect(
-        text == String(decoding: bytes, as: UTF8.self), "differs from Golden/\(name); UPDATE_GOLDEN=1 rewrites it",
+    expectEqual(
+        text, String(decoding: bytes, as: UTF8.self), "differs from Golden/\(name); UPDATE_GOLDEN=1 rewrites it",
         sourceLocation: location)
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -43,7 +44,8 @@ import Testing
             batches.append(reports.release(at: Int64(number * 1_000 / nodes), in: size).count)
         }
         batches.append(reports.release(at: 10_000 + HeldReports.pausesMax * size.pauseMilliseconds, in: size).count)
-        #expect(batches.first == 1 && batches.reduce(0, +) == 10 * nodes)
+        expectEqual(batches.first, 1)
+        expectEqual(batches.reduce(0, +), 10 * nodes)
         #expect(batches.count { $0 > 0 } <= 10_000 / Int(size.pauseMilliseconds) + 6)
     }
 
@@ -53,14 +55,15 @@ import Testing
         var reports = HeldReports()
         let small = reports.hold(from: all, in: ClusterSize(nodes: 10))
         let large = reports.hold(from: all, in: ClusterSize(nodes: 11))
-        #expect(small.map(\.token) == [1, 2, 3] && large.map(\.token) == [2, 3])
+        expectEqual(small.map(\.token), [1, 2, 3])
+        expectEqual(large.map(\.token), [2, 3])
     }
 
     @Test func `transactions that ignore the pause do not lengthen it`() {
         var pace = ApplyPace()
         for _ in 0..<1_000 { pace.countTransaction(at: 5_000) }
-        #expect(pace.pause(at: 5_000) == ApplyPace.intervalMilliseconds)
-        #expect(pace.pause(at: 5_000 + ApplyPace.intervalMilliseconds) == 0)
+        expectEqual(pace.pause(at: 5_000), ApplyPace.intervalMilliseconds)
+        expectEqual(pace.pause(at: 5_000 + ApplyPace.intervalMilliseconds), 0)
     }
 
     @Test(arguments: [1, 100])
@@ -72,13 +75,13 @@ import Testing
             return !reports.release(at: now, in: size).isEmpty
         }
         let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
-        #expect(Set(gaps.prefix(10)) == [200])
-        #expect(Set(gaps.suffix(10)) == [count == 1 ? 200 : 1_000])
+        expectEqual(Set(gaps.prefix(10)), [200])
+        expectEqual(Set(gaps.suffix(10)), [count == 1 ? 200 : 1_000])
     }
 
     @Test func `the nodes of a large cluster poll the leader less often as they wait`() {
         let pauses = [0, 2, 60].map { ClusterSize(nodes: 100).pollPause(after: .seconds($0)) }
-        #expect(pauses == [.milliseconds(400), .seconds(1), .seconds(2)])
-        #expect(ClusterSize(nodes: 10).pollPause(after: .seconds(60)) == .zero)
+        expectEqual(pauses, [.milliseconds(400), .seconds(1), .seconds(2)])
+        expectEqual(ClusterSize(nodes: 10).pollPause(after: .seconds(60)), .zero)
     }
 }

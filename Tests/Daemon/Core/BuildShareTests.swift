@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import DaemonSupport
+import Expectations
 import FeatureAPI
 import HTTPAPI
 import HTTPClient
@@ -24,7 +25,7 @@ struct BuildShareTests {
 
     @Test func `the child gets the SHA-256 of a stored config`() {
         let expected: String = "2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824"
-        #expect(ProjectDeploy.digest(ofConfig: "hello") == expected)
+        expectEqual(ProjectDeploy.digest(ofConfig: "hello"), expected)
     }
 
     @Test func `a large project reaches the daemon only in its namespace's turn`() async throws {
@@ -34,7 +35,7 @@ struct BuildShareTests {
         large.request.files = ["a", "b"].map { AppFile(kind: .config, name: $0, data: content) }
         #expect(try ProjectTranslator.answer(large, mayBeLarge: false).isEmpty)
         let answer: [UInt8] = Array(try ProjectTranslator.answer(large, mayBeLarge: true))
-        #expect(try ProjectTranslator.decode(answer).request.files == large.request.files)
+        try expectEqual(ProjectTranslator.decode(answer).request.files, large.request.files)
 
         let turns: [ProjectTranslator.Turn] = ["a", "b", "a"].map { ProjectTranslator.Turn(for: $0) }
         defer { for turn in turns { turn.end() } }
@@ -46,7 +47,7 @@ struct BuildShareTests {
         await #expect(throws: CancellationError.self) { try await waiting.value }
         turns[0].end()
         try await turns[2].begin()
-        #expect(turns.map(\.isHeld) == [false, false, true])
+        expectEqual(turns.map(\.isHeld), [false, false, true])
     }
 
     @Test func `the tasks of a namespace share a cache that is not that of the admins`() {
@@ -67,7 +68,7 @@ struct BuildShareTests {
         let (hour, month) = (3_600, 30 * 86_400)
         var idle = ["b_upload1": month, "b_api1": 9 * hour, "b_docker": month, "b_git1": month, "a_apiold": 4 * hour]
         for number in 1...5 { idle["a_api\(number)"] = number }
-        #expect(Workspace.staleClientCaches(idleSeconds: idle) == ["a_apiold", "b_upload1"])
+        expectEqual(Workspace.staleClientCaches(idleSeconds: idle), ["a_apiold", "b_upload1"])
     }
 
     @Test func `deploys without a caller's share do not wait for the registries of other namespaces`() async throws {
@@ -81,7 +82,7 @@ struct BuildShareTests {
                     return nil
                 }
             }
-            #expect(shares.value == ["deploys of team", "deploys of shop"])
+            expectEqual(shares.value, ["deploys of team", "deploys of shop"])
         }
     }
 
@@ -96,7 +97,7 @@ struct BuildShareTests {
             _ = try await builder.baseImages(in: "FROM missing:1\n", request, pull: .always) { _ in
                 share.value = HTTPClient.share
             }
-            #expect(share.value == "builds of team")
+            expectEqual(share.value, "builds of team")
         }
     }
 
@@ -108,7 +109,7 @@ struct BuildShareTests {
             let kept: [Bool] = [shop, team[0], team[99]].map {
                 ProjectDeploys.BuildLog.latest(of: $0, on: node.backend) != nil
             }
-            #expect(kept == [true, false, true])
+            expectEqual(kept, [true, false, true])
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Store
@@ -13,16 +14,16 @@ import Testing
         let start = ContinuousClock.now
         var budget = CPUBudget(cpus: cpus, now: start)
         budget.spend(.seconds(2), now: start + .seconds(2))
-        #expect(budget.due == start + .seconds(seconds))
+        expectEqual(budget.due, start + .seconds(seconds))
     }
 
     @Test func `the saved time and the pause of a share are limited`() {
         let later = ContinuousClock.now + .seconds(3600)
         var budget = CPUBudget(cpus: 2, now: .now)
         budget.spend(.seconds(2), now: later)
-        #expect(budget.due == later + .seconds(1))
+        expectEqual(budget.due, later + .seconds(1))
         budget.spend(.seconds(600), now: later)
-        #expect(budget.due == later + .seconds(5))
+        expectEqual(budget.due, later + .seconds(5))
     }
 
     private static func compute(for time: Duration) {
@@ -43,8 +44,8 @@ import Testing
                 }
             }
             try await eventually("a stream has started") { started.value > 0 }
-            #expect(try await CPUShare.stream(for: "other") { started.value } == 1)
-            #expect(try await CPUShare.run(for: "streaming") { started.value } == 1)
+            try await expectEqual(CPUShare.stream(for: "other") { started.value }, 1)
+            try await expectEqual(CPUShare.run(for: "streaming") { started.value }, 1)
         }
     }
 
@@ -82,8 +83,8 @@ import Testing
             let seen = try await CPUShare.run(for: "other") {
                 try await CPUShare.run(for: "other") { await CPUShare.value { started.value } }
             }
-            #expect(seen == 1)
+            expectEqual(seen, 1)
         }
-        #expect(started.value == 64)
+        expectEqual(started.value, 64)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import TestSupport
@@ -38,14 +39,16 @@ import Testing
                 found.append(record.answerer?.service ?? "")
             }
         }
-        #expect(found == [service])
+        expectEqual(found, [service])
     }
 
     @Test func `what a client left, or keeps open, says nothing of its answer`() {
         let answer = CanaryWatcher.answer(Self.record("web").line(node: "a"))
-        #expect(answer?.task == "kabc" && answer?.status == 500 && answer?.milliseconds == 12)
-        #expect(CanaryWatcher.answer(Self.record("web", fault: .clientLeft).line(node: "a")) == nil)
-        #expect(CanaryWatcher.answer(Self.record("web", status: 101).line(node: "a")) == nil)
-        #expect(CanaryWatcher.answer(Self.record("web", status: nil).line(node: "a")) == nil)
+        expectEqual(answer?.task, "kabc")
+        expectEqual(answer?.status, 500)
+        expectEqual(answer?.milliseconds, 12)
+        expectEqual(CanaryWatcher.answer(Self.record("web", fault: .clientLeft).line(node: "a")), nil)
+        expectEqual(CanaryWatcher.answer(Self.record("web", status: 101).line(node: "a")), nil)
+        expectEqual(CanaryWatcher.answer(Self.record("web", status: nil).line(node: "a")), nil)
     }
 }

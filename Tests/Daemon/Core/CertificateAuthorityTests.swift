@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -45,14 +46,14 @@ import X509
         _ = try await PeerCertificates.load(try files(authority, in: directory, at: now + 6 * 3_600), name: "n2")
         let old = try files(authority, in: directory, at: now - 91 * 86_400)
         let error = await #expect(throws: DaemonError.self) { _ = try await PeerCertificates.load(old, name: "n2") }
-        #expect(error?.message.contains("expired") == true)
+        expectEqual(error?.message.contains("expired"), true)
     }
 
     @Test func `its files bring it back, and only with its own key`() throws {
         let authority = try CertificateAuthority.make(clusterID: "c1", now: now)
         let again = try CertificateAuthority(certificate: authority.certificateText, key: authority.keyText)
-        #expect(again.digest == authority.digest)
-        #expect(authority.digest.count == 32)
+        expectEqual(again.digest, authority.digest)
+        expectEqual(authority.digest.count, 32)
         let other = try CertificateAuthority.make(clusterID: "c1", now: now)
         #expect(other.digest != authority.digest)
         #expect(throws: DaemonError.self) {
@@ -69,7 +70,7 @@ import X509
         var mixed = try files(theirs, in: directory, at: now)
         mixed.authority = try directory.write(ours.certificateText, to: "ours.pem")
         let error = await #expect(throws: DaemonError.self) { _ = try await PeerCertificates.load(mixed, name: "n2") }
-        #expect(error?.message.contains("not signed by the certificate authority") == true)
+        expectEqual(error?.message.contains("not signed by the certificate authority"), true)
     }
 
     @Test func `a request signed with another key is refused`() throws {
@@ -85,12 +86,12 @@ import X509
         let authority = try CertificateAuthority.make(clusterID: "c1", now: now)
         let late = now + TimeInterval(CertificateAuthority.authorityDays - 10) * 86_400
         let certificate = try authority.issue(try CertificateRequest(name: "n2").request, to: subject, now: late)
-        #expect(certificate.notValidAfter == authority.certificate.notValidAfter)
+        expectEqual(certificate.notValidAfter, authority.certificate.notValidAfter)
     }
 
     @Test func `renewal is due between the middle and three fifths of a life`() {
         let end = now + 90 * 86_400
-        #expect(Renewal.due(from: now, to: end, spread: 0) == now + 45 * 86_400)
+        expectEqual(Renewal.due(from: now, to: end, spread: 0), now + 45 * 86_400)
         #expect(Renewal.due(from: now, to: end, spread: 0.999) < now + 54 * 86_400)
     }
 }

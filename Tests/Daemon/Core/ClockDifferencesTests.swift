@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -19,13 +20,13 @@ import Testing
     }
 
     @Test func `a clock is wrong when it differs by more than a second for a minute`() {
-        #expect(isApart(0) == false)
-        #expect(isApart(900) == false)
-        #expect(isApart(1_500) == true)
-        #expect(isApart(-1_500) == true)
-        #expect(isApart(1_500, seconds: 59) == nil, "it may have been one late report")
-        #expect(isApart(-2_500, roundTrip: 3_000) == false, "the way here may have taken that long")
-        #expect(isApart(Int64.max - Self.now.milliseconds, roundTrip: .max) == true, "whatever a node says")
+        expectEqual(isApart(0), false)
+        expectEqual(isApart(900), false)
+        expectEqual(isApart(1_500), true)
+        expectEqual(isApart(-1_500), true)
+        expectEqual(isApart(1_500, seconds: 59), nil, "it may have been one late report")
+        expectEqual(isApart(-2_500, roundTrip: 3_000), false, "the way here may have taken that long")
+        expectEqual(isApart(Int64.max - Self.now.milliseconds, roundTrip: .max), true, "whatever a node says")
     }
 
     @Test func `one late report changes nothing`() {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Control
+import Expectations
 import HTTPClient
 import Logging
 import Model
@@ -89,8 +90,8 @@ private final class ConfigController: Controller {
                 }
                 runner.wake(ConfigController.self, "job3")
                 try await eventually("the woken key has run") { quick.started.withLock { $0.count > 2 } }
-                #expect(quick.started.withLock { $0 } == ["job1", "job2", "job3"])
-                #expect(quick.listings.withLock { $0 } == 1)
+                expectEqual(quick.started.withLock { $0 }, ["job1", "job2", "job3"])
+                expectEqual(quick.listings.withLock { $0 }, 1)
             }
         }
     }
@@ -106,8 +107,10 @@ private final class ConfigController: Controller {
                 try await node.put("job", "")
                 try await eventually("three failures") { runner.ownFailures(in: "default").first?.count ?? 0 >= 3 }
                 let failure = try #require(runner.ownFailures(in: nil).first)
-                #expect(failure.reason.message == "attempt \(failure.count)" && failure.reason.hint == "repair it")
-                #expect(failure.name == "job" && runner.ownFailures(in: "other").isEmpty)
+                expectEqual(failure.reason.message, "attempt \(failure.count)")
+                expectEqual(failure.reason.hint, "repair it")
+                expectEqual(failure.name, "job")
+                #expect(runner.ownFailures(in: "other").isEmpty)
                 #expect(runner.metricsText.contains("hivemind_controller_failing_keys{controller=\"configs\"} 1\n"))
                 try await node.put("repaired", "")
                 try await eventually("no failure") { runner.ownFailures(in: nil).isEmpty }
@@ -122,7 +125,7 @@ private final class ConfigController: Controller {
             try await run([controller], on: node) { runner in
                 try await node.put("job", "")
                 try await eventually("the key has run") { !runner.ownFailures(in: nil).isEmpty }
-                #expect(runner.ownFailures(in: nil).first?.reason.message == "controllers of default")
+                expectEqual(runner.ownFailures(in: nil).first?.reason.message, "controllers of default")
             }
         }
     }
@@ -137,7 +140,7 @@ private final class ConfigController: Controller {
             try await run([controller], on: node) { runner in
                 try await node.put("job", "")
                 try await eventually("a second run") { controller.started.withLock { $0.count > 1 } }
-                #expect(runner.ownFailures(in: nil).map(\.reason.code) == [.deadlineExceeded])
+                expectEqual(runner.ownFailures(in: nil).map(\.reason.code), [.deadlineExceeded])
             }
         }
     }
@@ -173,8 +176,8 @@ private final class ConfigController: Controller {
                     first.core.consensus.take([.propose([Proposal(token: token, payload: payload, term: former.term)])])
                 }
                 guard case .refused(.notLeader) = outcome else { throw TestFailure("the write ended as \(outcome)") }
-                #expect(try await first.get("late") == nil)
-                #expect(try await first.get("result") == "in time")
+                try await expectEqual(first.get("late"), nil)
+                try await expectEqual(first.get("result"), "in time")
             }
         }
     }
@@ -182,7 +185,7 @@ private final class ConfigController: Controller {
     @Test func `a git source reads the state in its namespace's share`() async throws {
         try await SourceController.withReaders(of: "team") {
             #expect(StateMachine.readerShare != nil)
-            #expect(HTTPClient.share == nil)
+            expectEqual(HTTPClient.share, nil)
         }
     }
 }

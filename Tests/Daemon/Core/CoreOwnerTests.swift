@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Logging
 import Model
 import Orchestrator
@@ -40,7 +41,7 @@ import Testing
             let problem = await #expect(throws: Problem.self) {
                 try await core.propose(.giveMember(NodeChange(node: "gone")), as: .duty("test"), deadline: .seconds(20))
             }
-            #expect(problem?.code == .notFound)
+            expectEqual(problem?.code, .notFound)
         }
     }
 
@@ -59,7 +60,7 @@ import Testing
                 try await Authority.leader(term: term).perform { try await second.put("a", "late") }
             }
             try await second.put("b", "any term")
-            #expect(try await second.get("a") == "in time")
+            try await expectEqual(second.get("a"), "in time")
         }
     }
 
@@ -88,17 +89,17 @@ import Testing
                 .changeWeights(ChangeWeights(weights: key, action: .remove(unfinished: true))),
                 .setCron(SetCron(cron: key, paused: true, nextAt: nil)),
             ]
-            for change in removals { #expect(try await code(change) == .notFound, "\(change)") }
+            for change in removals { try await expectEqual(code(change), .notFound, "\(change)") }
             let failure = ChangeWeights(
                 weights: key, action: .record(volume: "v", version: 1, phase: .failed, reason: Reason(.noSpace, "full"))
             )
-            #expect(try await code(.changeWeights(failure)) == nil)
+            try await expectEqual(code(.changeWeights(failure)), nil)
             let additions: [Change] = [
                 .putConfig(PutConfig(config: key, data: "", condition: .none)), .startApp(AppChange(app: key)),
                 .setCron(SetCron(cron: key, paused: false, nextAt: nil)),
                 .scaleService(ScaleService(app: key, service: "web", replicas: 2)),
             ]
-            for change in additions { #expect(try await code(change) == .noSpace, "\(change)") }
+            for change in additions { try await expectEqual(code(change), .noSpace, "\(change)") }
         }
     }
 
@@ -147,7 +148,8 @@ import Testing
             } read: {
                 $0.first
             }
-            #expect(answer == 7 && asked.withLock { $0 } == 3)
+            expectEqual(answer, 7)
+            expectEqual(asked.withLock { $0 }, 3)
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import Model
 import Store
 import Testing
@@ -41,20 +42,21 @@ import Testing
                 spec.mounts = [MountSpec(source: .volume("shop-web-data"), target: "/data")]
                 spec.user = "7"
             }
-            #expect(try await send(PutAppRequest(services: [web, service("db")]), server).status == 202)
+            try await expectEqual(send(PutAppRequest(services: [web, service("db")]), server).status, 202)
             let request = PutAppRequest(services: [service("web")])
             let plan = try await send(request, server, plan: true).json(AppPlanView.self)
-            #expect(plan.losses?.map(\.kind) == [.service, .volume, .setting])
-            #expect(plan.changes?.contains { $0.field == "volume /data" && $0.to == nil } == true)
-            #expect(try await send(request, server, query: "?plan=\(plan.id)").json(AppView.self).losses == plan.losses)
-            #expect(try await send(request, server, query: "?plan=\(plan.id)").status == 412)
+            expectEqual(plan.losses?.map(\.kind), [.service, .volume, .setting])
+            expectEqual(plan.changes?.contains { $0.field == "volume /data" && $0.to == nil }, true)
+            try await expectEqual(
+                send(request, server, query: "?plan=\(plan.id)").json(AppView.self).losses, plan.losses)
+            try await expectEqual(send(request, server, query: "?plan=\(plan.id)").status, 412)
         }
     }
 
     @Test func `concurrent partial deploys all take effect and keep the rest`() async throws {
         try await withServer { server async throws in
             let web = service("web") { $0.user = "7" }
-            #expect(try await send(PutAppRequest(services: [web, service("db")]), server).status == 202)
+            try await expectEqual(send(PutAppRequest(services: [web, service("db")]), server).status, 202)
             try await withThrowingTaskGroup(of: Int.self) { group in
                 for number in 1...3 {
                     var added = PutAppRequest(services: [service("new\(number)")])
@@ -63,18 +65,19 @@ import Testing
                         group.addTask { try await send(request, server).status }
                     }
                 }
-                for try await status in group { #expect(status == 202) }
+                for try await status in group { expectEqual(status, 202) }
             }
             let all = try await rows(server)
-            #expect(all.map(\.name) == ["db", "new1", "new2", "new3", "web"])
-            #expect(all.last?.spec.user == "7" && all.last?.spec.environment.keys.sorted() == ["MY_1", "MY_2", "MY_3"])
+            expectEqual(all.map(\.name), ["db", "new1", "new2", "new3", "web"])
+            expectEqual(all.last?.spec.user, "7")
+            expectEqual(all.last?.spec.environment.keys.sorted(), ["MY_1", "MY_2", "MY_3"])
         }
     }
 
     @Test func `a plan and an apply reject a bad request in the same words`() async throws {
         try await withServer { server async throws in
-            #expect(try await send(patch(nil, ["user": "1"]), server).status == 404)
-            #expect(try await send(PutAppRequest(services: [service("web"), service("db")]), server).status == 202)
+            try await expectEqual(send(patch(nil, ["user": "1"]), server).status, 404)
+            try await expectEqual(send(PutAppRequest(services: [service("web"), service("db")]), server).status, 202)
             var recreating = PutAppRequest(services: [service("web")])
             recreating.recreate = ["none"]
             let requests = [
@@ -86,21 +89,22 @@ import Testing
             for request in requests {
                 let (planned, applied) = (try await send(request, server, plan: true), try await send(request, server))
                 #expect((400..<500).contains(applied.status), "\(applied.text)")
-                #expect(planned.status == applied.status && planned.problem?.detail == applied.problem?.detail)
+                expectEqual(planned.status, applied.status)
+                expectEqual(planned.problem?.detail, applied.problem?.detail)
             }
-            #expect(try await rows(server).map(\.spec) == before)
+            try await expectEqual(rows(server).map(\.spec), before)
         }
     }
 
     @Test func `a plan rejects a deploy that the grant of its hook does not allow`() async throws {
         try await WorkScene.run(namespace: nil, without: [.secret]) { scene in
             var request = PutAppRequest(services: [WorkScene.web(hook: true)])
-            #expect(try await scene.team.send("PUT", "/v1/apps/web", json: request).status == 202)
+            try await expectEqual(scene.team.send("PUT", "/v1/apps/web", json: request).status, 202)
             request.services[0].secrets = [FileSpec(name: "key", target: "/key")]
             request.files = [AppFile(kind: .secret, name: "key", data: SecretBytes([1]))]
             for (method, path) in [("POST", "/v1/apps/web/plan"), ("PUT", "/v1/apps/web")] {
                 let answer = try await scene.admin.send(method, path, json: request)
-                #expect(answer.problem?.detail.contains("keeps the permissions of `ci`") == true, "\(answer.text)")
+                expectEqual(answer.problem?.detail.contains("keeps the permissions of `ci`"), true, "\(answer.text)")
             }
         }
     }
@@ -108,10 +112,10 @@ import Testing
     @Test func `a deploy recreates only the named services`() async throws {
         try await withServer { server async throws in
             var request = PutAppRequest(services: [service("web"), service("db")])
-            #expect(try await send(request, server).status == 202)
+            try await expectEqual(send(request, server).status, 202)
             request.recreate = ["web"]
-            #expect(try await send(request, server).status == 202)
-            #expect(try await rows(server).map(\.generation) == [1, 2])
+            try await expectEqual(send(request, server).status, 202)
+            try await expectEqual(rows(server).map(\.generation), [1, 2])
         }
     }
 
@@ -144,9 +148,9 @@ import Testing
             #expect(try await SecretStore(backend).secrets(namespace: nil).items.isEmpty)
             for byte: UInt8 in [65, 66] {
                 let written = try await Deployer(backend).apply(request(byte), for: Self.shop)
-                #expect(try await backend.state.read { try $0.newestSecret(keys)?.version } == written.index)
+                try await expectEqual(backend.state.read { try $0.newestSecret(keys)?.version }, written.index)
             }
-            #expect(try await backend.state.read { try $0.ownFiles(of: Self.shop).count } == 6)
+            try await expectEqual(backend.state.read { try $0.ownFiles(of: Self.shop).count }, 6)
         }
     }
 
@@ -168,14 +172,14 @@ import Testing
 
             _ = try await deployer.apply(PutAppRequest(services: [named]), for: Self.shop)
             let row = try #require(try await rows(server).first)
-            #expect(row.spec.mounts.map { ImageVolumes.made($0, service: "shop", app: "shop") } == [false, true])
-            #expect(row.generation == 1, "the tasks stay")
-            #expect(try await deployer.apply(PutAppRequest(services: [named]), for: Self.shop).operation == nil)
+            expectEqual(row.spec.mounts.map { ImageVolumes.made($0, service: "shop", app: "shop") }, [false, true])
+            expectEqual(row.generation, 1, "the tasks stay")
+            try await expectEqual(deployer.apply(PutAppRequest(services: [named]), for: Self.shop).operation, nil)
 
             let answer = try await server.request("GET", "/v1/apps/shop")
             #expect(!answer.text.contains(#""from_image""#))
-            #expect(try answer.json(AppView.self).services[0].spec == row.spec)
-            #expect(try await deployer.apply(patch(nil, [:]), for: Self.shop).operation == nil)
+            try expectEqual(answer.json(AppView.self).services[0].spec, row.spec)
+            try await expectEqual(deployer.apply(patch(nil, [:]), for: Self.shop).operation, nil)
         }
     }
 }

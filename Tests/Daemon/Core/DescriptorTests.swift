@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Synchronization
 import TestSupport
@@ -34,7 +35,7 @@ import Testing
         for _ in 0..<20_000 where (try? refused()) != nil { passed += 1 }
         watch.end.store(true, ordering: .relaxed)
         await other
-        #expect(passed == 0, "\(what) was not refused")
-        #expect(watch.lost.load(ordering: .relaxed) == 0, "\(what) closed a file of another thread")
+        expectEqual(passed, 0, "\(what) was not refused")
+        expectEqual(watch.lost.load(ordering: .relaxed), 0, "\(what) closed a file of another thread")
     }
 }

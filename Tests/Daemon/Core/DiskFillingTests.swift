@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -26,14 +27,14 @@ import Testing
         var ground = Ground()
         ground.look(0, free: 400)
         ground.look(10, free: 330)
-        #expect(ground.known == nil, "one image is no trend")
+        expectEqual(ground.known, nil, "one image is no trend")
         ground.look(20, free: 250)
-        #expect(ground.known?.message.contains("run out of space at 2023-11-14T23:") == true)
+        expectEqual(ground.known?.message.contains("run out of space at 2023-11-14T23:"), true)
         ground = Ground()
         ground.look(0, free: 250)
-        #expect(ground.known == nil)
+        expectEqual(ground.known, nil)
         ground.look(1, free: 50)
-        #expect(ground.known?.message.contains("is 95% full") == true)
+        expectEqual(ground.known?.message.contains("is 95% full"), true)
     }
 
     @Test func `a disk that stays near the threshold is one alert, until there is room for a while`() {

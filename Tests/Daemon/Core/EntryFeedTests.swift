@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Logging
 import Model
 import Raft
@@ -55,21 +56,24 @@ import Testing
         source.feed.recent.append(Self.entries(3...5))
         source.feed.recent.append(Self.entries(6...9))
         source.proposals.replaced(through: 7)
-        #expect(await source.feed.outcome(after: at(3), waitMilliseconds: 0) == .entries(Self.entries(4...7)))
-        #expect(await source.feed.outcome(after: at(3, 2), waitMilliseconds: 0) == .diverged)
+        await expectEqual(source.feed.outcome(after: at(3), waitMilliseconds: 0), .entries(Self.entries(4...7)))
+        await expectEqual(source.feed.outcome(after: at(3, 2), waitMilliseconds: 0), .diverged)
     }
 
     @Test func `recent entries are limited and have no gaps`() {
         let recent = RecentEntries()
         recent.append(Self.entries(1...3))
         recent.append(Self.entries(5...6))
-        #expect(recent.entries(in: 3..<6) == nil && recent.entries(in: 5..<8) == nil)
-        #expect(recent.entries(in: 5..<7) == Self.entries(5...6))
+        expectEqual(recent.entries(in: 3..<6), nil)
+        expectEqual(recent.entries(in: 5..<8), nil)
+        expectEqual(recent.entries(in: 5..<7), Self.entries(5...6))
         let last = UInt64(RecentEntries.countMax) + 5
         recent.append(Self.entries(7...last))
-        #expect(recent.entries(in: 5..<6) == nil && recent.entries(in: 6..<last + 1) == Self.entries(6...last))
+        expectEqual(recent.entries(in: 5..<6), nil)
+        expectEqual(recent.entries(in: 6..<last + 1), Self.entries(6...last))
         recent.append(Self.entries(last + 1...last + 1, bytes: RecentEntries.bytesMax + 1))
-        #expect(recent.entries(in: last..<last + 1) == nil && recent.entries(in: last + 1..<last + 2) == nil)
+        expectEqual(recent.entries(in: last..<last + 1), nil)
+        expectEqual(recent.entries(in: last + 1..<last + 2), nil)
     }
 
     @Test func `only what is applied is told, in pieces of bounded size`() async throws {
@@ -91,9 +95,10 @@ import Testing
             followed += entries
             pieces += 1
         }
-        #expect(followed == Array(all.prefix(7)) && pieces == 4)
+        expectEqual(followed, Array(all.prefix(7)))
+        expectEqual(pieces, 4)
         // Two more are in the log and may yet be lost.
-        #expect(await source.feed.outcome(after: at(3), waitMilliseconds: 0) == .entries(Array(all[3..<5])))
+        await expectEqual(source.feed.outcome(after: at(3), waitMilliseconds: 0), .entries(Array(all[3..<5])))
     }
 
     @Test func `an entry above the size of an answer comes alone`() async throws {
@@ -103,7 +108,7 @@ import Testing
         let source = try await Source(directory.path + "/log", entries: all)
         defer { source.writer.shutdown() }
         source.proposals.replaced(through: 3)
-        #expect(await source.feed.outcome(after: at(1), waitMilliseconds: 0) == .entries([all[1]]))
+        await expectEqual(source.feed.outcome(after: at(1), waitMilliseconds: 0), .entries([all[1]]))
     }
 
     @Test func `a question waits until something is applied`() async throws {
@@ -115,7 +120,7 @@ import Testing
         source.proposals.replaced(through: 2)
         async let asked = source.feed.outcome(after: at(2), waitMilliseconds: 2_000)
         source.proposals.replaced(through: 3)
-        #expect(await asked == .entries([all[2]]))
+        await expectEqual(asked, .entries([all[2]]))
         // Nothing comes: the owner's tick ends the wait.
         async let late = source.feed.outcome(after: at(3), waitMilliseconds: .max)
         let proposals = source.proposals
@@ -126,9 +131,9 @@ import Testing
                 await Task.yield()
             }
         }
-        #expect(await late == .entries([]))
+        await expectEqual(late, .entries([]))
         async let ahead = source.feed.outcome(after: at(5), waitMilliseconds: 1)
-        #expect(await ahead == .behind)
+        await expectEqual(ahead, .behind)
         ticks.cancel()
     }
 
@@ -139,38 +144,38 @@ import Testing
         let source = try await Source(directory.path + "/log", base: at(100, 6), entries: all)
         defer { source.writer.shutdown() }
         source.proposals.replaced(through: 105)
-        #expect(await source.feed.outcome(after: .origin, waitMilliseconds: 0) == .compacted)
-        #expect(await source.feed.outcome(after: at(99, 6), waitMilliseconds: 0) == .compacted)
-        #expect(await source.feed.outcome(after: at(100, 6), waitMilliseconds: 0) == .entries(all))
-        #expect(await source.feed.outcome(after: at(100, 5), waitMilliseconds: 0) == .diverged)
-        #expect(await source.feed.outcome(after: at(103, 6), waitMilliseconds: 0) == .diverged)
+        await expectEqual(source.feed.outcome(after: .origin, waitMilliseconds: 0), .compacted)
+        await expectEqual(source.feed.outcome(after: at(99, 6), waitMilliseconds: 0), .compacted)
+        await expectEqual(source.feed.outcome(after: at(100, 6), waitMilliseconds: 0), .entries(all))
+        await expectEqual(source.feed.outcome(after: at(100, 5), waitMilliseconds: 0), .diverged)
+        await expectEqual(source.feed.outcome(after: at(103, 6), waitMilliseconds: 0), .diverged)
         // Also one that has all there is.
-        #expect(await source.feed.outcome(after: at(105, 6), waitMilliseconds: 2_000) == .diverged)
-        #expect(await source.feed.outcome(after: at(.max, 7), waitMilliseconds: 2_000) == .behind)
+        await expectEqual(source.feed.outcome(after: at(105, 6), waitMilliseconds: 2_000), .diverged)
+        await expectEqual(source.feed.outcome(after: at(.max, 7), waitMilliseconds: 2_000), .behind)
     }
 
     @Test func `an answer is read only as an answer to its question`() throws {
         let entries = Self.entries(6...8)
         let answer = EntryAnswer(.entries(entries), term: 9, leader: 3, appliedIndex: 8)
         let bytes = answer.encoded()
-        #expect(EntryAnswer(decoding: bytes, after: at(5)) == answer)
-        #expect(EntryAnswer(decoding: bytes, after: at(4)) == nil, "a gap")
-        #expect(EntryAnswer(decoding: bytes, after: at(5, 5)) == nil, "terms that fall")
-        #expect(EntryAnswer(decoding: bytes, after: at(.max)) == nil)
+        expectEqual(EntryAnswer(decoding: bytes, after: at(5)), answer)
+        expectEqual(EntryAnswer(decoding: bytes, after: at(4)), nil, "a gap")
+        expectEqual(EntryAnswer(decoding: bytes, after: at(5, 5)), nil, "terms that fall")
+        expectEqual(EntryAnswer(decoding: bytes, after: at(.max)), nil)
         let early = EntryAnswer(.entries(entries), term: 9, leader: nil, appliedIndex: 7)
-        #expect(EntryAnswer(decoding: early.encoded(), after: at(5)) == nil, "more than is applied")
+        expectEqual(EntryAnswer(decoding: early.encoded(), after: at(5)), nil, "more than is applied")
         for outcome in [EntryAnswer.Outcome.compacted, .diverged, .behind, .entries([])] {
             let plain = EntryAnswer(outcome, term: 1, leader: nil, appliedIndex: 2)
-            #expect(EntryAnswer(decoding: plain.encoded(), after: .origin) == plain)
+            expectEqual(EntryAnswer(decoding: plain.encoded(), after: .origin), plain)
         }
         // Whole entries may be missing at the end, nothing else.
         let whole = Set([25, 25 + 29, 25 + 58])
         for length in 0..<bytes.count {
             let part = EntryAnswer(decoding: Array(bytes.prefix(length)), after: at(5))
-            #expect((part != nil) == whole.contains(length), "\(length)")
+            expectEqual((part != nil), whole.contains(length), "\(length)")
         }
         let request = PeerRequest.entries(after: at(5), waitMilliseconds: 700)
-        #expect(PeerRequest(decoding: request.encoded()) == request)
+        expectEqual(PeerRequest(decoding: request.encoded()), request)
         for length in 0..<request.encoded().count {
             #expect(PeerRequest(decoding: Array(request.encoded().prefix(length))) != request)
         }
@@ -217,7 +222,9 @@ import Testing
             (try view.meta(), try view.configs(namespace: nil, prefix: ""))
         }
         let (ours, theirs) = (try await copy.read { try all($0) }, try await state.read { try all($0) })
-        #expect(ours.0 == theirs.0 && ours.1 == theirs.1 && ours.1.count == 20)
-        #expect(failed.withLock { $0 } == nil)
+        expectEqual(ours.0, theirs.0)
+        expectEqual(ours.1, theirs.1)
+        expectEqual(ours.1.count, 20)
+        expectEqual(failed.withLock { $0 }, nil)
     }
 }

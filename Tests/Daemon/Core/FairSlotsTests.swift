@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Programs
 import Testing
@@ -16,9 +17,11 @@ import Testing
     @Test func `a share waits at its limit while another gets a slot at once`() {
         var queue = FairQueue(limits: .init(slots: 3, slotsPerShare: 2))
         for _ in 0..<5 { _ = queue.enter("noisy") }
-        #expect(queue.runningCount == 2 && queue.waitingCount == 3)
+        expectEqual(queue.runningCount, 2)
+        expectEqual(queue.waitingCount, 3)
         _ = queue.enter("quiet")
-        #expect(queue.runningCount == 3 && queue.waitingCount == 3)
+        expectEqual(queue.runningCount, 3)
+        expectEqual(queue.waitingCount, 3)
     }
 
     @Test func `waiting shares take turns, however many tickets each has`() throws {
@@ -30,22 +33,23 @@ import Testing
             order.append(next.share)
             current = next
         }
-        #expect(order == ["a", "b", "c", "a", "b", "a"])
-        #expect(queue.runningCount == 0 && queue.waitingCount == 0)
+        expectEqual(order, ["a", "b", "c", "a", "b", "a"])
+        expectEqual(queue.runningCount, 0)
+        expectEqual(queue.waitingCount, 0)
     }
 
     @Test func `a full queue still accepts the first waiter of another share`() {
         var queue = FairQueue(limits: .init(slots: 1, slotsPerShare: 1, waitingPerShare: 2, waiting: 2))
         let names = ["a", "a", "a", "a", "b", "b"]
         let rejected = names.map { queue.enter($0) == .rejected }
-        #expect(rejected == [false, false, false, true, false, true])
+        expectEqual(rejected, [false, false, false, true, false, true])
     }
 
     @Test func `a waiter leaves the queue at its deadline and when it is cancelled`() async throws {
         let slots = FairSlots(of: "checks", limits: .init(slots: 1, slotsPerShare: 1))
         let held = try await slots.take(for: "a", within: nil)
         let late = await #expect(throws: Problem.self) { _ = try await slots.take(for: "b", within: .milliseconds(10)) }
-        #expect(late?.code == .busy)
+        expectEqual(late?.code, .busy)
 
         let cancelled = Task { try await slots.withSlot(for: "b", within: nil) { 1 } }
         let patient = Task { try await slots.withSlot(for: "c", within: nil) { 2 } }
@@ -53,8 +57,8 @@ import Testing
         cancelled.cancel()
         await #expect(throws: CancellationError.self) { try await cancelled.value }
         held.release()
-        #expect(try await patient.value == 2)
-        #expect(slots.waitingCount == 0)
+        try await expectEqual(patient.value, 2)
+        expectEqual(slots.waitingCount, 0)
     }
 
     @Test func `a refusal names its cause, and a released slot goes to the waiter`() async throws {
@@ -66,6 +70,6 @@ import Testing
         #expect(await eventually { slots.waitingCount == 1 })
         await #expect(throws: FairSlots.Refusal.queueFull) { try await slots.take(for: "", within: nil) }
         held.release()
-        #expect(try await waiter.value == 1)
+        try await expectEqual(waiter.value, 1)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import DaemonSupport
+import Expectations
 import Synchronization
 import Testing
 
@@ -39,7 +40,7 @@ import Testing
             }
         }
         release.finish()
-        #expect(try await first == -1)
+        try await expectEqual(first, -1)
         #expect(started.add(0) < 500)
     }
 
@@ -48,6 +49,6 @@ import Testing
         await #expect(throws: CancellationError.self) {
             try await lookups.answer(for: "web") { throw CancellationError() }
         }
-        #expect(try await lookups.answer(for: "web") { try await lookups.answer(for: "db") { 2 } } == 2)
+        try await expectEqual(lookups.answer(for: "web") { try await lookups.answer(for: "db") { 2 } }, 2)
     }
 }

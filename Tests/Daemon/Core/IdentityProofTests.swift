@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -37,26 +38,27 @@ import X509
 
     @Test func `who has the key of an expired certificate is who it names`() throws {
         let claim = try proof().verify(by: [authority.certificateText])
-        #expect(claim.clusterID == "c1" && claim.node == "nodeid")
+        expectEqual(claim.clusterID, "c1")
+        expectEqual(claim.node, "nodeid")
         #expect(Date(claim.notAfter) < Date())
     }
 
     @Test func `another key, another authority, another request or no node proves nothing`() throws {
         let stranger = try CertificateRequest(name: "n2")
-        #expect(try refusal(proof(key: stranger))?.code == .unauthenticated)
+        try expectEqual(refusal(proof(key: stranger))?.code, .unauthenticated)
         let foreign = try CertificateAuthority.make(clusterID: "c1", now: Date())
-        #expect(try refusal(proof(), by: [foreign.certificateText])?.detail.contains("not signed") == true)
-        #expect(try refusal(proof(), by: [])?.code == .unauthenticated)
+        try expectEqual(refusal(proof(), by: [foreign.certificateText])?.detail.contains("not signed"), true)
+        try expectEqual(refusal(proof(), by: [])?.code, .unauthenticated)
         let forged = try CertificateAuthority.text(of: foreign.issue(own.request, to: subject, now: Date()))
-        #expect(try refusal(proof(certificate: forged))?.code == .unauthenticated)
+        try expectEqual(refusal(proof(certificate: forged))?.code, .unauthenticated)
         // Somebody in between exchanges the request for his own.
         var exchanged = try proof()
         exchanged.request = try stranger.request.serializeAsPEM().pemString
-        #expect(try refusal(exchanged)?.code == .unauthenticated)
+        try expectEqual(refusal(exchanged)?.code, .unauthenticated)
         // The authority's own certificate names no node.
         var authorityItself = try proof()
         authorityItself.certificate = try authority.certificateText
-        #expect(try refusal(authorityItself)?.code == .unauthenticated)
+        try expectEqual(refusal(authorityItself)?.code, .unauthenticated)
     }
 
     @Test(arguments: ["", "no certificate", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"])

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -13,11 +14,11 @@ import Testing
         let key = ClusterKey()
         let sealed = try key.seal("secret")
         #expect(!sealed.contains("secret"))
-        #expect(try key.open(sealed) == "secret")
+        try expectEqual(key.open(sealed), "secret")
         #expect(throws: DaemonError.self) { try ClusterKey().open(sealed) }
         #expect(throws: DaemonError.self) { try key.open("AAAA") }
         let typed = key.recoveryCode.uppercased()
-        #expect(try Base32.bytes(typed).flatMap { ClusterKey($0) }?.open(sealed) == "secret")
+        try expectEqual(Base32.bytes(typed).flatMap { ClusterKey($0) }?.open(sealed), "secret")
         #expect(!"\(key)".contains(key.recoveryCode))
         var dumped = ""
         dump(key, to: &dumped)
@@ -40,8 +41,8 @@ import Testing
             if left == ["node.pem"] { try Data("new".utf8).write(to: URL(filePath: files.certificates.key)) }
             for _ in 0..<2 {
                 try files.settle()
-                #expect(try directory.read("identity/node.key") == key)
-                #expect(try directory.read("identity/node.pem") == certificate)
+                try expectEqual(directory.read("identity/node.key"), key)
+                try expectEqual(directory.read("identity/node.pem"), certificate)
             }
             #expect(!Host.hasFile(files.certificates.key + ".next"))
             #expect(!Host.hasFile(files.certificates.certificate + ".next"))
@@ -80,11 +81,11 @@ import Testing
             }
             try IdentityChange.finish(path)
             #expect(present(path).isEmpty)
-            #expect(try NodeFile.read(path).clusterId == "new")
-            #expect(try directory.read("identity/node.pem") == "cert")
+            try expectEqual(NodeFile.read(path).clusterId, "new")
+            try expectEqual(directory.read("identity/node.pem"), "cert")
             #expect(!Host.hasFile("\(path)/turn"))
             try IdentityChange.finish(path)
-            #expect(try NodeFile.read(path).clusterId == "new")
+            try expectEqual(NodeFile.read(path).clusterId, "new")
         }
     }
 
@@ -97,7 +98,7 @@ import Testing
         }
         try joined(1, 65_535).checkPorts()
         let refused = #expect(throws: Problem.self) { try joined(peers, api).checkPorts() }
-        #expect(refused?.code == .badRequest)
+        expectEqual(refused?.code, .badRequest)
     }
 
     @Test func `a port that is taken is named, and free ones are free again`() async throws {
@@ -107,7 +108,7 @@ import Testing
         let address = IPv4Address(value: 127 << 24 | 1)
         for _ in 0..<2 {
             let (listeners, taken) = await NonceListener.listen(address, ports: [free.port, other.port], nonce: [])
-            #expect(listeners.map(\.port) == [free.port])
+            expectEqual(listeners.map(\.port), [free.port])
             #expect(taken.count == 1 && taken.first?.message.contains("TCP port \(other.port)") == true, "\(taken)")
             for listener in listeners { await listener.close() }
         }
@@ -119,8 +120,8 @@ import Testing
             try make(directory.path)
             try IdentityChange.files(directory.path).write(certificate: "cert", key: "key", authorities: ["ca"])
             try IdentityChange.finish(directory.path)
-            #expect(present(directory.path) == Self.state)
-            #expect(try NodeFile.read(directory.path).clusterId == "old")
+            expectEqual(present(directory.path), Self.state)
+            try expectEqual(NodeFile.read(directory.path).clusterId, "old")
             #expect(!Host.hasFile("\(directory.path)/identity"))
         }
     }
@@ -132,7 +133,7 @@ import Testing
             try IdentityChange.files(path).write(certificate: "cert", key: "key", authorities: ["ca"])
             try IdentityChange(kind: .found, node: Self.file("old")).write(path)
             try IdentityChange.finish(path)
-            #expect(present(path) == Self.state)
+            expectEqual(present(path), Self.state)
             #expect(Host.hasFile("\(path)/identity/node.key"))
             // Going on in another cluster: the log ends, the state and everything that runs go on.
             try make(path)
@@ -142,7 +143,7 @@ import Testing
             try IdentityChange.finish(path)
             #expect(!Host.hasFile("\(path)/log"))
             for name in ["state.sqlite", "snapshots/1", "peers.json"] { #expect(Host.hasFile("\(path)/\(name)")) }
-            #expect(try NodeFile.read(path) == successor)
+            try expectEqual(NodeFile.read(path), successor)
 
             try IdentityChange(kind: .leave, node: nil).write(path)
             try IdentityChange.finish(path)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Raft
@@ -34,7 +35,7 @@ import Testing
     @Test func `a node that is never idle returns a small growth every four minutes`() {
         var schedule = TrimSchedule()
         schedule.trimmed(resident: 50 * Self.mebibyte)
-        #expect((1...100).first { _ in look(&schedule, 60, busy: 90) } == 48)
+        expectEqual((1...100).first { _ in look(&schedule, 60, busy: 90) }, 48)
         schedule.trimmed(resident: 50 * Self.mebibyte)
         #expect(!(1...100).contains { _ in look(&schedule, 52, busy: 90) })
     }
@@ -52,7 +53,7 @@ import Testing
             schedule.trimmed(resident: 30 * Self.mebibyte)
             times.append(time)
         }
-        #expect(times == [4, 12, 28, 52, 76, 100, 124, 148, 172, 196])
+        expectEqual(times, [4, 12, 28, 52, 76, 100, 124, 148, 172, 196])
         for _ in 0..<30 { #expect(!look(&schedule, 33)) }
         #expect(look(&schedule, 40), "after a rest it is early again")
     }
@@ -60,7 +61,7 @@ import Testing
     @Test func `a program goes on after memory was given back`() {
         let numbers = (0..<1_000).map { "\($0)" }
         MemoryTrimmer.trim()
-        #expect(numbers.joined().count == 2_890)
+        expectEqual(numbers.joined().count, 2_890)
         #expect((MemoryTrimmer.residentBytes() ?? 0) > Self.mebibyte)
     }
 }
@@ -68,7 +69,7 @@ import Testing
 @Suite struct DiskThreadsTests {
     @Test func `threads for the disk start with their work and end when they are idle`() async throws {
         let threads: DiskThreads = DiskThreads(idleMilliseconds: 20)
-        #expect(threads.count == 0)
+        expectEqual(threads.count, 0)
         for _ in 0..<2 {
             try await withThrowingTaskGroup(of: Int.self) { group in
                 for _ in 0..<50 {

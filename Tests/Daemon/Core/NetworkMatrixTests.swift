@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -19,9 +20,9 @@ import Testing
             calls: others)
         let matrix = NetworkMatrixView(closedNamespaces: [], items: [item])
         let shown = matrix.hiding { $0 != "shop" }
-        #expect(shown.items[0].callers == [own, Caller(namespace: "ops", app: "*", service: "*")])
-        #expect(shown.items[0].calls == [Caller(namespace: "ops", app: "*", service: "*")])
-        #expect(matrix.hiding { _ in false } == matrix)
+        expectEqual(shown.items[0].callers, [own, Caller(namespace: "ops", app: "*", service: "*")])
+        expectEqual(shown.items[0].calls, [Caller(namespace: "ops", app: "*", service: "*")])
+        expectEqual(matrix.hiding { _ in false }, matrix)
     }
 
     @Test func `callers of a policy that there are not are named`() throws {
@@ -41,6 +42,6 @@ import Testing
             let row = try #require(try view.networkPolicies().first)
             return try NetworkPolicies.absentCallers(of: row, try Reachability(view).members, view)
         }
-        #expect(absent == ["namespace:ops", "shop/apii", "web"])
+        expectEqual(absent, ["namespace:ops", "shop/apii", "web"])
     }
 }

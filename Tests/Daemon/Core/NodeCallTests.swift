@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Logging
 import Model
@@ -83,26 +84,26 @@ import Testing
         for (owner, names) in Self.released {
             for name in names.split(separator: " ").map(String.init) {
                 let owners = Self.released.filter { knows($0.type, name) }.map { "\($0.type)" }
-                #expect(owners == ["\(owner)"], "\(name)")
+                expectEqual(owners, ["\(owner)"], "\(name)")
             }
         }
     }
 
     @Test func `a call reaches the feature that registered for it`() async throws {
         let calls = try Self.calls()
-        #expect(await reply(calls, #"{"greet":{"name":"b"}}"#) == #"{"text":"b is member 7"}"#)
-        #expect(await reply(calls, #"{"count_letters":{"_0":"four"}}"#) == #"{"letter_count":4}"#)
+        await expectEqual(reply(calls, #"{"greet":{"name":"b"}}"#), #"{"text":"b is member 7"}"#)
+        await expectEqual(reply(calls, #"{"count_letters":{"_0":"four"}}"#), #"{"letter_count":4}"#)
     }
 
     @Test func `a refused, unknown or damaged call is answered with a problem`() async throws {
         let calls = try Self.calls()
-        #expect(try await problem(calls, #"{"refuse":{}}"#)?.code == .forbidden)
-        #expect(
-            try await problem(calls, #"{"of_a_later_release":{}}"#)?.detail == "this node does not support the request")
+        try await expectEqual(problem(calls, #"{"refuse":{}}"#)?.code, .forbidden)
+        try await expectEqual(
+            problem(calls, #"{"of_a_later_release":{}}"#)?.detail, "this node does not support the request")
         for damaged in [#"{"greet":{"name":1}}"#, #"{"greet":{}}"#, "[]", "{", ""] {
             #expect(try await problem(calls, damaged) != nil, "\(damaged)")
         }
         calls.disconnect()
-        #expect(try await problem(calls, #"{"greet":{"name":"b"}}"#)?.code == .busy)
+        try await expectEqual(problem(calls, #"{"greet":{"name":"b"}}"#)?.code, .busy)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import NIOCore
 import Raft
@@ -27,18 +28,19 @@ import Testing
 
     @Test func `a list is read, paths are relative to it, the port may be left out`() throws {
         let configuration = try parse(Self.list())
-        #expect(configuration.clusterID == "prod")
-        #expect(configuration.own == Peer(id: 1, name: "a", address: PeerAddress(host: "10.0.0.1", port: 4484)))
-        #expect(configuration.members.map(\.id) == [1, 2])
-        #expect(configuration.members[1].address == PeerAddress(host: "10.0.0.2", port: 4484))
-        #expect(configuration.listen == configuration.own.address)
-        #expect(
-            configuration.files
-                == CertificateFiles(authority: "/x/ca.pem", certificate: "/etc/a.pem", key: "/x/a.key"))
+        expectEqual(configuration.clusterID, "prod")
+        expectEqual(configuration.own, Peer(id: 1, name: "a", address: PeerAddress(host: "10.0.0.1", port: 4484)))
+        expectEqual(configuration.members.map(\.id), [1, 2])
+        expectEqual(configuration.members[1].address, PeerAddress(host: "10.0.0.2", port: 4484))
+        expectEqual(configuration.listen, configuration.own.address)
+        expectEqual(
+            configuration.files,
+            CertificateFiles(authority: "/x/ca.pem", certificate: "/etc/a.pem", key: "/x/a.key"))
         let other = try parse(Self.list(more: #""self": "b", "listen": "[::]:5000","#))
-        #expect(other.own.id == 2 && other.listen == PeerAddress(host: "::", port: 5000))
+        expectEqual(other.own.id, 2)
+        expectEqual(other.listen, PeerAddress(host: "::", port: 5000))
         let wide = try parse(Self.list(members: #"{"id": 18446744073709551615, "name": "a", "address": "h:1"}"#))
-        #expect(wide.own.id == MemberID.max)
+        expectEqual(wide.own.id, MemberID.max)
     }
 
     @Test(arguments: [
@@ -66,21 +68,21 @@ import Testing
     ])
     func `what is wrong is named`(_ members: String, _ says: String) {
         let error = #expect(throws: DaemonError.self) { try parse(Self.list(members: members)) }
-        #expect(error?.message.contains(says) == true, "\(error?.message ?? "")")
-        #expect(error?.message.hasPrefix("invalid peer list `/x/peers.json`: ") == true)
+        expectEqual(error?.message.contains(says), true, "\(error?.message ?? "")")
+        expectEqual(error?.message.hasPrefix("invalid peer list `/x/peers.json`: "), true)
     }
 
     @Test(arguments: ["", "[]", "{", "null", "{\"cluster_id\": 1}", "\u{0}"])
     func `what is not a list at all is refused with an example`(_ text: String) {
         let error = #expect(throws: DaemonError.self) { try parse(text) }
-        #expect(error?.hint?.contains("cluster_id") == true)
+        expectEqual(error?.hint?.contains("cluster_id"), true)
     }
 
     @Test func `a file that is not there is named`() {
         let error = #expect(throws: DaemonError.self) {
             try PeerConfiguration.load(path: "/nowhere/peers.json", nodeName: "a")
         }
-        #expect(error?.message.hasPrefix("cannot read the peer list `/nowhere/peers.json`: No such file") == true)
+        expectEqual(error?.message.hasPrefix("cannot read the peer list `/nowhere/peers.json`: No such file"), true)
     }
 
     @Test(
@@ -90,7 +92,7 @@ import Testing
             ("h:65536", nil), ("[::1", nil), ("[::1]x", nil), ("a b", nil), ("h:+1", nil),
         ] as [(String, String?)])
     func `addresses`(_ text: String, _ expected: String?) {
-        #expect(PeerAddress(text)?.description == expected)
+        expectEqual(PeerAddress(text)?.description, expected)
     }
 }
 
@@ -112,30 +114,30 @@ import Testing
             let rogue = try await TestAuthority(in: directory.path, name: "rogue")
             let good = try await authority.issue("a")
             let expired = try await authority.issue("a", validFrom: -7_200, validTo: -3_600, as: "expired")
-            #expect(await error(authority, expired)?.message.contains("expired.pem` expired at 20") == true)
+            await expectEqual(error(authority, expired)?.message.contains("expired.pem` expired at 20"), true)
             let future = try await authority.issue("a", validFrom: 3_600, as: "future")
-            #expect(await error(authority, future)?.message.contains("is not valid before 20") == true)
-            #expect(
-                await error(authority, try await rogue.issue("a", as: "foreign"))?.message.contains(
-                    "is not signed by the certificate authority") == true)
-            #expect(
-                await error(authority, good, name: "b")?.message.contains("names `a`, but this member is `b`") == true)
+            await expectEqual(error(authority, future)?.message.contains("is not valid before 20"), true)
+            await expectEqual(
+                error(authority, try await rogue.issue("a", as: "foreign"))?.message.contains(
+                    "is not signed by the certificate authority"), true)
+            await expectEqual(
+                error(authority, good, name: "b")?.message.contains("names `a`, but this member is `b`"), true)
             let nameless = try await authority.issue("a", dnsNames: [], as: "nameless")
-            #expect(await error(authority, nameless)?.message.contains("names no DNS name") == true)
+            await expectEqual(error(authority, nameless)?.message.contains("names no DNS name"), true)
             let oneWay = try await authority.issue("a", usage: "serverAuth", as: "one-way")
-            #expect(await error(authority, oneWay)?.hint?.contains("clientAuth") == true)
-            #expect(
-                await error(authority, good, key: expired.key)?.message.contains("does not match the certificate")
-                    == true)
-            #expect(
-                await error(authority, good, key: good.certificate)?.message.contains("no readable private key") == true
+            await expectEqual(error(authority, oneWay)?.hint?.contains("clientAuth"), true)
+            await expectEqual(
+                error(authority, good, key: expired.key)?.message.contains("does not match the certificate"),
+                true)
+            await expectEqual(
+                error(authority, good, key: good.certificate)?.message.contains("no readable private key"), true
             )
-            #expect(
-                await error(authority, good, key: "/nowhere")?.message
-                    == "cannot read `/nowhere`: No such file or directory")
+            await expectEqual(
+                error(authority, good, key: "/nowhere")?.message,
+                "cannot read `/nowhere`: No such file or directory")
             try directory.write("nothing", to: "empty.pem")
             let empty = TestAuthority.Issued(certificate: directory.file("empty.pem"), key: good.key)
-            #expect(await error(authority, empty)?.message.contains("contains no certificate") == true)
+            await expectEqual(error(authority, empty)?.message.contains("contains no certificate"), true)
         }
     }
 
@@ -146,7 +148,7 @@ import Testing
             let files = CertificateFiles(
                 authority: authority.certificate, certificate: issued.certificate, key: issued.key)
             try await Shell.run(["chmod", "644", issued.key]).checked()
-            #expect(try await PeerCertificates.load(files, name: "a").current.warnings.count == 1)
+            try await expectEqual(PeerCertificates.load(files, name: "a").current.warnings.count, 1)
             try await Shell.run(["chmod", "600", issued.key]).checked()
             #expect(try await PeerCertificates.load(files, name: "a").current.warnings.isEmpty)
         }
@@ -157,13 +159,14 @@ import Testing
     @Test func `the first incarnation seen counts, over a restart too`() async throws {
         try await withTemporaryDirectory("known") { directory in
             let first = try KnownIncarnations(dataDirectory: directory.path)
-            #expect(first.isKnown(2, incarnation: 5) == nil)
+            expectEqual(first.isKnown(2, incarnation: 5), nil)
             #expect(try first.admit(2, incarnation: 5))
             #expect(try first.admit(2, incarnation: 5))
             #expect(try !first.admit(2, incarnation: 6))
             let second = try KnownIncarnations(dataDirectory: directory.path)
             #expect(second.own == first.own && first.own != 0)
-            #expect(second.isKnown(2, incarnation: 5) == true && second.isKnown(2, incarnation: 6) == false)
+            expectEqual(second.isKnown(2, incarnation: 5), true)
+            expectEqual(second.isKnown(2, incarnation: 6), false)
             try directory.write("{", to: "peers.json")
             #expect(throws: DaemonError.self) { try KnownIncarnations(dataDirectory: directory.path) }
         }
@@ -188,11 +191,11 @@ import Testing
             encoded(offer.encode), encoded(greeting.encode), encoded(welcome.encode), encoded(refusal.encode),
             encoded(SnapshotVerdict.refused("why").encode),
         ]
-        #expect(SnapshotOffer(decoding: samples[0][...]) == offer)
-        #expect(Hello.decode(samples[1][...]) == .hello(greeting))
-        #expect(Welcome(decoding: samples[2][...]) == welcome)
-        #expect(PeerRefusal(decoding: samples[3][...]) == refusal)
-        #expect(SnapshotVerdict(decoding: samples[4][...]) == .refused("why"))
+        expectEqual(SnapshotOffer(decoding: samples[0][...]), offer)
+        expectEqual(Hello.decode(samples[1][...]), .hello(greeting))
+        expectEqual(Welcome(decoding: samples[2][...]), welcome)
+        expectEqual(PeerRefusal(decoding: samples[3][...]), refusal)
+        expectEqual(SnapshotVerdict(decoding: samples[4][...]), .refused("why"))
         for _ in 0..<20_000 {
             var bytes = samples[Int.random(in: 0..<samples.count, using: &random)]
             for _ in 0..<Int.random(in: 1...4, using: &random) {
@@ -205,13 +208,13 @@ import Testing
             }
             // Whatever is taken is the same again: nothing was read twice or guessed.
             if let again = SnapshotOffer(decoding: bytes[...]) {
-                #expect(SnapshotOffer(decoding: encoded(again.encode)[...]) == again, "SEED=\(seed)")
+                expectEqual(SnapshotOffer(decoding: encoded(again.encode)[...]), again, "SEED=\(seed)")
             }
             if case .hello(let again) = Hello.decode(bytes[...]) {
-                #expect(Hello.decode(encoded(again.encode)[...]) == .hello(again), "SEED=\(seed)")
+                expectEqual(Hello.decode(encoded(again.encode)[...]), .hello(again), "SEED=\(seed)")
             }
             if let again = Welcome(decoding: bytes[...]) {
-                #expect(Welcome(decoding: encoded(again.encode)[...]) == again, "SEED=\(seed)")
+                expectEqual(Welcome(decoding: encoded(again.encode)[...]), again, "SEED=\(seed)")
             }
             if let text = PeerRefusal(decoding: bytes[...])?.text {
                 #expect(!text.unicodeScalars.contains { $0.value < 0x20 }, "SEED=\(seed)")
@@ -239,7 +242,7 @@ import Testing
                 reader.feed(ByteBuffer(bytes: part))
                 while let frame = try reader.next() { seen.append(frame.payload.array) }
             }
-            #expect(seen == payloads, "SEED=\(seed)")
+            expectEqual(seen, payloads, "SEED=\(seed)")
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import NIOCore
 import NIOSSL
 import Raft
@@ -34,7 +35,9 @@ struct PeerRefusalTests {
             let welcome = try await eventually("a welcome") {
                 raw.frames.first { $0.kind == .welcome }.flatMap { Welcome(decoding: $0.payload.array[...]) }
             }
-            #expect(welcome.from == 1 && welcome.clusterID == "test" && welcome.version == 1)
+            expectEqual(welcome.from, 1)
+            expectEqual(welcome.clusterID, "test")
+            expectEqual(welcome.version, 1)
         }
     }
 
@@ -89,7 +92,7 @@ struct PeerRefusalTests {
                 _ = try await again.refused(item.name)
                 try await eventually("it is hung up on") { again.isClosed }
             }
-            #expect(a.recorder.log.count { $0.contains(item.says) } == 1)
+            expectEqual(a.recorder.log.count { $0.contains(item.says) }, 1)
         }
     }
 
@@ -101,9 +104,10 @@ struct PeerRefusalTests {
             try await eventually("the first is welcome") { first.frames.contains { $0.kind == .welcome } }
             let second = try await knock(world, a, as: certificate, hello(2, to: 1, incarnation: 2))
             let refusal = try await second.refused("another incarnation")
-            #expect(refusal.code == .incarnation)
-            #expect(
-                refusal.text == "`b` (member id 2) reconnected with an empty data directory and has lost its votes; "
+            expectEqual(refusal.code, .incarnation)
+            expectEqual(
+                refusal.text,
+                "`b` (member id 2) reconnected with an empty data directory and has lost its votes; "
                     + "remove the node and add it again")
             // Over a restart of `a`, too: it is on disk.
             await a.transport.stop()
@@ -111,7 +115,7 @@ struct PeerRefusalTests {
             again.transport.replacePeers(
                 [Peer(id: 2, name: "b", address: PeerAddress(host: "127.0.0.1", port: 1))], removed: [])
             let third = try await knock(world, again, as: certificate, hello(2, to: 1, incarnation: 2))
-            #expect(try await third.refused("another incarnation").code == .incarnation)
+            try await expectEqual(third.refused("another incarnation").code, .incarnation)
             let fourth = try await knock(world, again, as: certificate, hello(2, to: 1, incarnation: 1))
             try await eventually("the known one is welcome") { fourth.frames.contains { $0.kind == .welcome } }
         }

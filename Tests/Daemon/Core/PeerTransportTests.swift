@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import NIOCore
 import Raft
@@ -22,12 +23,14 @@ struct PeerTransportTests {
             try await eventually("everything arrives") {
                 b.recorder.messages.count == 500 && a.recorder.messages.count == 1
             }
-            #expect(b.recorder.messages == (1...500).map { heartbeat(1, 2, round: $0) })
-            #expect(a.recorder.messages == [heartbeat(2, 1, round: 7)])
+            expectEqual(b.recorder.messages, (1...500).map { heartbeat(1, 2, round: $0) })
+            expectEqual(a.recorder.messages, [heartbeat(2, 1, round: 7)])
             // Together, not one by one.
             #expect(b.recorder.seen.withLock { $0.batches } < 50)
             let status = a.transport.status()[0]
-            #expect(status.messagesSent == 500 && status.messagesDropped == 0 && status.waitingBytes == 0)
+            expectEqual(status.messagesSent, 500)
+            expectEqual(status.messagesDropped, 0)
+            expectEqual(status.waitingBytes, 0)
             try await eventually("a ping was answered") { a.transport.status()[0].roundTripMicroseconds != nil }
         }
     }
@@ -49,7 +52,7 @@ struct PeerTransportTests {
                 if round % 2 == 0 { try await eventually("they arrive") { b.recorder.messages.count == sent.count } }
             }
             try await eventually("all arrive") { b.recorder.messages.count >= sent.count }
-            #expect(b.recorder.messages == sent)
+            expectEqual(b.recorder.messages, sent)
         }
     }
 
@@ -63,7 +66,7 @@ struct PeerTransportTests {
                 from: 1, to: 2, term: 1, body: .append(Append(previous: .origin, entries: [entry], commit: 0)))
             a.transport.send([message, heartbeat(1, 2)])
             try await eventually("both arrive") { b.recorder.messages.count == 2 }
-            #expect(b.recorder.messages[0] == message)
+            expectEqual(b.recorder.messages[0], message)
         }
     }
 
@@ -83,14 +86,14 @@ struct PeerTransportTests {
                 }
                 return try await group.reduce(into: [:]) { $0[$1.0] = String(decoding: $1.1, as: UTF8.self) }
             }
-            #expect(answers.count == 200)
-            for (number, answer) in answers { #expect(answer == "1:\(number)") }
+            expectEqual(answers.count, 200)
+            for (number, answer) in answers { expectEqual(answer, "1:\(number)") }
             let large = [UInt8](repeating: 1, count: 8 << 20)
             await #expect(throws: Never.self) {
                 // The answer is longer than the request, and than what may be sent.
                 _ = try? await a.transport.forward(large, to: 2, deadline: .seconds(20))
                 let back = try await b.transport.forward(Array(large.dropLast(8)), to: 1, deadline: .seconds(20))
-                #expect(back.count == large.count - 6)
+                expectEqual(back.count, large.count - 6)
             }
         }
     }
@@ -103,9 +106,9 @@ struct PeerTransportTests {
             try world.introduce(a, b)
             let content = (0..<1_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
             let verdict = try await a.transport.sendSnapshot(.of(content), to: 2)
-            #expect(verdict == .accepted)
-            #expect(sink.bytes == content)
-            #expect(sink.offers == [SnapshotSource.of(content).offer])
+            expectEqual(verdict, .accepted)
+            expectEqual(sink.bytes, content)
+            expectEqual(sink.offers, [SnapshotSource.of(content).offer])
         }
     }
 
@@ -134,7 +137,7 @@ struct PeerTransportTests {
             let rounds = again.recorder.messages.compactMap { message -> UInt64? in
                 if case .heartbeat(let heartbeat) = message.body { heartbeat.round } else { nil }
             }
-            #expect(rounds == rounds.sorted())
+            expectEqual(rounds, rounds.sorted())
         }
     }
 
@@ -183,7 +186,7 @@ struct PeerTransportTests {
             // Not good: what is in use stays.
             try "nothing".write(toFile: issued.certificate, atomically: true, encoding: .utf8)
             await #expect(throws: DaemonError.self) { try await a.transport.reloadCertificates() }
-            #expect(a.transport.certificateExpiry == before)
+            expectEqual(a.transport.certificateExpiry, before)
             _ = try await world.authority.issue("a", validTo: 999_999)
             try await a.transport.reloadCertificates()
             #expect(a.transport.certificateExpiry > before)
@@ -203,15 +206,16 @@ struct PeerTransportTests {
             let refused = await #expect(throws: PeerError.self) {
                 try await a.transport.forward([1], to: 2, deadline: .seconds(10))
             }
-            #expect(refused?.code == .notConnected && refused?.isWithoutEffect == true)
+            expectEqual(refused?.code, .notConnected)
+            expectEqual(refused?.isWithoutEffect, true)
             let stranger = await #expect(throws: PeerError.self) {
                 try await a.transport.forward([1], to: 9, deadline: .seconds(10))
             }
-            #expect(stranger?.code == .unknownPeer)
+            expectEqual(stranger?.code, .unknownPeer)
             let large = await #expect(throws: PeerError.self) {
                 try await a.transport.forward(Array(repeating: 0, count: 8 << 20 + 1), to: 2, deadline: .seconds(1))
             }
-            #expect(large?.code == .tooLarge)
+            expectEqual(large?.code, .tooLarge)
         }
     }
 
@@ -228,15 +232,15 @@ struct PeerTransportTests {
             }
             try world.introduce(a, b)
             async let long = a.transport.fetch([1, 2], from: 2, deadline: .seconds(60))
-            #expect(try await a.transport.forward([3], to: 2, deadline: .seconds(20)) == [3])
-            #expect(try await a.transport.fetch([4], from: 2, deadline: .seconds(20)) == [4])
+            try await expectEqual(a.transport.forward([3], to: 2, deadline: .seconds(20)), [3])
+            try await expectEqual(a.transport.fetch([4], from: 2, deadline: .seconds(20)), [4])
             input.finish()
             let answer = try await long
-            #expect(answer.count == 1 << 20)
+            expectEqual(answer.count, 1 << 20)
             let stranger = await #expect(throws: PeerError.self) {
                 try await a.transport.fetch([1], from: 9, deadline: .seconds(10))
             }
-            #expect(stranger?.code == .unknownPeer)
+            expectEqual(stranger?.code, .unknownPeer)
         }
     }
 
@@ -255,7 +259,8 @@ struct PeerTransportTests {
             try await connected(a, b)
             // The pauses make some requests meet a connection that is closing.
             for milliseconds in UInt8(0)...30 {
-                #expect(try await a.transport.forward([milliseconds], to: 2, deadline: .seconds(60)) == [milliseconds])
+                try await expectEqual(
+                    a.transport.forward([milliseconds], to: 2, deadline: .seconds(60)), [milliseconds])
                 try await Task.sleep(for: .milliseconds(Int(milliseconds) / 2))
             }
             let port = String(format: ":%04X", try #require(b.transport.port))
@@ -287,20 +292,22 @@ struct PeerTransportTests {
             let late = await #expect(throws: PeerError.self) {
                 try await a.transport.forward([1], to: 2, deadline: .seconds(3))
             }
-            #expect(late?.code == .timeout && late?.isWithoutEffect == false)
+            expectEqual(late?.code, .timeout)
+            expectEqual(late?.isWithoutEffect, false)
             try await eventually("the work ends, too") { cancelled.withLock { $0 } == 1 }
 
             let task = Task { try await a.transport.forward([1], to: 2, deadline: .seconds(600)) }
             try await eventually("it is begun") { begun.withLock { $0 } == 2 }
             task.cancel()
             let given = await #expect(throws: PeerError.self) { try await task.value }
-            #expect(given?.code == .cancelled)
+            expectEqual(given?.code, .cancelled)
 
             let lost = Task { try await a.transport.forward([1], to: 2, deadline: .seconds(600)) }
             try await eventually("it is begun") { begun.withLock { $0 } == 3 }
             await b.transport.stop()
             let unknown = await #expect(throws: PeerError.self) { try await lost.value }
-            #expect(unknown?.code == .connectionLost && unknown?.isWithoutEffect == false)
+            expectEqual(unknown?.code, .connectionLost)
+            expectEqual(unknown?.isWithoutEffect, false)
             try await eventually("no work is left") { cancelled.withLock { $0 } == 3 }
         }
     }
@@ -340,7 +347,7 @@ struct PeerTransportTests {
                 while let code = try await group.next() { codes.append(code) }
                 return codes
             }
-            #expect(codes == [.busy, .busy, nil, nil, nil])
+            expectEqual(codes, [.busy, .busy, nil, nil, nil])
         }
     }
 
@@ -360,15 +367,15 @@ struct PeerTransportTests {
                 read.withLock { $0.append(offset) }
                 return try await inner(offset)
             }
-            #expect(try await a.transport.sendSnapshot(source, to: 2) == .accepted)
-            #expect(sink.bytes == content)
-            #expect(read.withLock { $0 } == [UInt64(SnapshotChunk.bytesMax * 2)])
+            try await expectEqual(a.transport.sendSnapshot(source, to: 2), .accepted)
+            expectEqual(sink.bytes, content)
+            expectEqual(read.withLock { $0 }, [UInt64(SnapshotChunk.bytesMax * 2)])
             // All of it was there already.
             let whole = SnapshotSink(resume: content)
             let c = try await world.member(3, "c") { $0.snapshot = { _, offer in whole.begin(offer) } }
             try world.introduce(a, b, c)
-            #expect(try await a.transport.sendSnapshot(.of(content), to: 3) == .accepted)
-            #expect(whole.state.withLock { $0.finished } == 1)
+            try await expectEqual(a.transport.sendSnapshot(.of(content), to: 3), .accepted)
+            expectEqual(whole.state.withLock { $0.finished }, 1)
         }
     }
 
@@ -380,10 +387,10 @@ struct PeerTransportTests {
             let c = try await world.member(3, "c") { $0.snapshot = { _, offer in sink.begin(offer) } }
             try world.introduce(a, b, c)
             let content = [UInt8](repeating: 3, count: 100_000)
-            #expect(
-                try await a.transport.sendSnapshot(.of(content), to: 2)
-                    == .refused("this member does not accept snapshots"))
-            #expect(try await a.transport.sendSnapshot(.of(content), to: 3) == .refused("the digest is wrong"))
+            try await expectEqual(
+                a.transport.sendSnapshot(.of(content), to: 2),
+                .refused("this member does not accept snapshots"))
+            try await expectEqual(a.transport.sendSnapshot(.of(content), to: 3), .refused("the digest is wrong"))
         }
     }
 
@@ -414,7 +421,7 @@ struct PeerTransportTests {
             try await eventually("the receiver knows") { sink.state.withLock { $0.aborted } == 2 }
             // Nothing of either holds a place: the next ones go through.
             for _ in 0..<3 {
-                #expect(try await a.transport.sendSnapshot(.of([1, 2, 3]), to: 2) == .accepted)
+                try await expectEqual(a.transport.sendSnapshot(.of([1, 2, 3]), to: 2), .accepted)
             }
         }
     }
@@ -438,9 +445,9 @@ struct PeerTransportTests {
             let running = (0..<2).map { _ in Task { try await a.transport.sendSnapshot(source, to: 2) } }
             try await eventually("two are under way") { begun.withLock { $0 } == 2 }
             let third = await #expect(throws: PeerError.self) { try await a.transport.sendSnapshot(source, to: 2) }
-            #expect(third?.code == .busy)
+            expectEqual(third?.code, .busy)
             release.continuation.finish()
-            for task in running { #expect(try await task.value == .accepted) }
+            for task in running { try await expectEqual(task.value, .accepted) }
         }
     }
 
@@ -481,7 +488,7 @@ struct PeerTransportTests {
                     throw TestFailure("the snapshot takes too long")
                 }
             }
-            #expect(try await stream.value == .accepted)
+            try await expectEqual(stream.value, .accepted)
             let last = round
             try await eventually("all arrive") { arrived.withLock { $0.count } == Int(last) }
             let delays = sent.compactMap { round, at in arrived.withLock { $0[round] }.map { $0 - at } }.sorted()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -41,10 +42,11 @@ import Testing
 
     @Test func `a plan holds as long as nothing that it was made from is different`() throws {
         let id = try Self.facts().id
-        #expect(id.hasPrefix("7-") && id.split(separator: "-").count == 5)
-        #expect(Self.refusal(id, now: try Self.facts()) == nil)
+        #expect(id.hasPrefix("7-"))
+        expectEqual(id.split(separator: "-").count, 5)
+        expectEqual(Self.refusal(id, now: try Self.facts()), nil)
         // Silent for a moment.
-        #expect(Self.refusal(id, now: try Self.facts(node: Self.node(.active, .suspect))) == nil)
+        expectEqual(Self.refusal(id, now: try Self.facts(node: Self.node(.active, .suspect))), nil)
         #expect(try Self.facts(salt: "t").id != id)
     }
 
@@ -61,7 +63,7 @@ import Testing
         for (now, words) in cases {
             let refusal = try #require(Self.refusal(id, now: now))
             #expect(refusal.code == .preconditionFailed && refusal.detail.contains(words), "\(refusal)")
-            #expect(refusal.detail.split(separator: ";").count == 2, "nothing else is: \(refusal)")
+            expectEqual(refusal.detail.split(separator: ";").count, 2, "nothing else is: \(refusal)")
         }
     }
 
@@ -70,6 +72,6 @@ import Testing
     ])
     func `what is no id of a plan is refused as that`(text: String) throws {
         let now = try Self.facts()
-        #expect(Self.refusal(text, now: now)?.code == .badRequest)
+        expectEqual(Self.refusal(text, now: now)?.code, .badRequest)
     }
 }

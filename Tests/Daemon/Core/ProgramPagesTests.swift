@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import DaemonSupport
@@ -8,7 +9,7 @@ import Testing
         for _ in 0..<3 {
             // libc alone has more, the tests far more.
             #expect(ProgramPages.release() > 1 << 20)
-            #expect((0..<1_000).map { "\($0)" }.joined().count == 2_890)
+            expectEqual((0..<1_000).map { "\($0)" }.joined().count, 2_890)
         }
     }
 }

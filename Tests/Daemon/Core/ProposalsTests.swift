@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Orchestrator
 import Raft
 import RaftLog
@@ -22,7 +23,7 @@ import Testing
         #expect(await eventually { proposals.watching == 2 })
         leaving.cancel()
         await #expect(throws: CancellationError.self) { try await leaving.value }
-        #expect(proposals.watching == 1)
+        expectEqual(proposals.watching, 1)
         proposals.applied([applied(1, term: 1)])
         try await staying.value
     }
@@ -30,15 +31,15 @@ import Testing
     @Test func `only a waiter with an earlier deadline wakes the thread that expires waiters`() async throws {
         let proposals = Proposals()
         let wakes = Mutex(0)
-        #expect(proposals.nextExpiry(before: 100) { wakes.withLock { $0 += 1 } } == 100)
+        expectEqual(proposals.nextExpiry(before: 100) { wakes.withLock { $0 += 1 } }, 100)
         let late = Task { try await proposals.watch(for: 1, deadline: 200) }
         #expect(await eventually { proposals.watching == 1 })
-        #expect(wakes.withLock { $0 } == 0)
+        expectEqual(wakes.withLock { $0 }, 0)
         let early = Task { await proposals.applied(through: 1, deadline: 50) }
         #expect(await eventually { wakes.withLock { $0 } == 1 })
-        #expect(proposals.nextExpiry(before: 100) {} == 50)
+        expectEqual(proposals.nextExpiry(before: 100) {}, 50)
         proposals.expire(now: 200)
-        #expect(await early.value == false)
+        await expectEqual(early.value, false)
         try await late.value
     }
 
@@ -60,13 +61,13 @@ import Testing
         let other = Task { await proposals.result(at: LogPosition(index: 7, term: 2), deadline: .max) }
         #expect(await eventually { proposals.waiting == 2 })
         proposals.applied([applied(5, term: 1)])
-        #expect(proposals.waiting == 2)
+        expectEqual(proposals.waiting, 2)
         // The next leader's first entry: whatever stands at 9 one day, it is not of term 1.
         proposals.applied([applied(6, term: 2)])
         #expect(isLost(await waiting.value))
         #expect(isLost(await proposals.result(at: LogPosition(index: 8, term: 1), deadline: .max)))
         // What the new one has placed goes on waiting.
-        #expect(proposals.waiting == 1)
+        expectEqual(proposals.waiting, 1)
         proposals.close()
         _ = await other.value
     }
@@ -100,7 +101,7 @@ import Testing
         proposals.applied((100..<110).map { applied($0, term: 1) })
         proposals.replaced(through: 40)
         proposals.applied((41..<120).map { applied($0, term: 1) })
-        #expect(proposals.appliedIndex == 119)
+        expectEqual(proposals.appliedIndex, 119)
         #expect(isLost(await proposals.result(at: LogPosition(index: 41, term: 1), deadline: .max)))
     }
 

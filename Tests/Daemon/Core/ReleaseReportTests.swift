@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Orchestrator
@@ -35,7 +36,7 @@ import Testing
                 return causes.contains(where: { $0.replicas == 2 }) ? answer : nil
             }
             #expect(view.items.allSatisfy { $0.reason != nil && $0.task == nil })
-            #expect(view.findings?.contains { $0.subject.hasPrefix("task ") } == false)
+            expectEqual(view.findings?.contains { $0.subject.hasPrefix("task ") }, false)
         }
     }
 
@@ -51,7 +52,8 @@ import Testing
             .about(Problem.Subject(kind: "port", name: "5432/tcp"), ownedBy: Problem.Subject(kind: "app", key))
         for conflict in [released, reworded] {
             let problem = conflict.hidingNames(outside: namespace)
-            #expect(problem.description.contains("shop") == isNamed && problem.detail.contains("5432/tcp"))
+            expectEqual(problem.description.contains("shop"), isNamed)
+            #expect(problem.detail.contains("5432/tcp"))
             #expect(isNamed ? problem == conflict : problem.owner == nil)
         }
     }
@@ -64,8 +66,9 @@ import Testing
             .about(Problem.Subject(kind: "domain", name: "a.example"), ownedBy: .namespace("rival"))
         for conflict in [released, reworded] {
             let problem = conflict.hidingNames(outside: "team")
-            #expect(problem.detail == "domain `a.example` belongs to another namespace")
-            #expect(problem.hint == "choose another domain, or contact an admin" && problem.owner == nil)
+            expectEqual(problem.detail, "domain `a.example` belongs to another namespace")
+            expectEqual(problem.hint, "choose another domain, or contact an admin")
+            expectEqual(problem.owner, nil)
         }
     }
 
@@ -91,9 +94,13 @@ import Testing
         try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: status)])))
         let picture = try #require(try state.read { try AppPicture($0, key) })
         let looping = Views.app(picture, placement: nil, now: now + 42_000)
-        #expect(looping.status == .degraded && looping.reason?.code == .crashLoop && looping.replicas.ready == 0)
+        expectEqual(looping.status, .degraded)
+        expectEqual(looping.reason?.code, .crashLoop)
+        expectEqual(looping.replicas.ready, 0)
         let recovered = Views.app(picture, placement: nil, now: now + 51_000)
-        #expect(recovered.status == .running && recovered.reason == nil && recovered.replicas.ready == 1)
+        expectEqual(recovered.status, .running)
+        expectEqual(recovered.reason, nil)
+        expectEqual(recovered.replicas.ready, 1)
 
         // While the app is being deleted, it shows why a container cannot be removed.
         try apply(.deleteApp(AppChange(app: key)))
@@ -102,7 +109,8 @@ import Testing
         try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: stuck)])))
         let deleted = try #require(try state.read { try AppPicture($0, key) })
         let deleting = Views.app(deleted, placement: nil, now: now + 60_000)
-        #expect(deleting.status == .deleting && deleting.reason == stuck.reason)
+        expectEqual(deleting.status, .deleting)
+        expectEqual(deleting.reason, stuck.reason)
     }
 
     @Test func `a completed replica is counted, and the watch starts when every other one is ready`() throws {
@@ -126,17 +134,17 @@ import Testing
         let setup = NewTask(id: "t2", app: key, service: "setup", generation: 1, node: "n1", address: subnet[3])
         try apply(.assignTasks(AssignTasks(tasks: [web, setup])))
         try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t2", status: TaskStatus(state: .stopped))])))
-        #expect(Rollout.remainingWatch(try picture(), now: now) == nil)
+        expectEqual(Rollout.remainingWatch(try picture(), now: now), nil)
 
         let status = TaskStatus(state: .running, ready: true, pid: 7, restarts: 0, startedAt: now)
         try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: status)])))
         var serving = try picture()
-        #expect(Rollout.remainingWatch(serving, now: now + 3_000) == 7_000)
+        expectEqual(Rollout.remainingWatch(serving, now: now + 3_000), 7_000)
         serving.minHealthyMilliseconds = 60_000
-        #expect(Rollout.remainingWatch(serving, now: now + 3_000) == 57_000)
+        expectEqual(Rollout.remainingWatch(serving, now: now + 3_000), 57_000)
         let counts = Views.app(serving, placement: nil, now: now).replicas
-        #expect(counts == ReplicaCounts(desired: 2, running: 1, ready: 1, completed: 1))
-        #expect(counts.summary == "1 of 1 ready, 1 completed")
+        expectEqual(counts, ReplicaCounts(desired: 2, running: 1, ready: 1, completed: 1))
+        expectEqual(counts.summary, "1 of 1 ready, 1 completed")
     }
 
     @Test func `a rollback names the secrets, host paths and routes that it did not restore`() throws {
@@ -150,8 +158,8 @@ import Testing
             wanted: [wanted], got: [got], own: [FileKey(.secret, "shop.key")],
             routes: [try WebAddress("shop.example.com")]
         ).map(\.message)
-        #expect(messages.count == 4)
-        #expect(RollbackGaps.restoredSecrets(from: [got], to: [wanted]).count == 2)
+        expectEqual(messages.count, 4)
+        expectEqual(RollbackGaps.restoredSecrets(from: [got], to: [wanted]).count, 2)
         for (message, text) in zip(
             messages, ["`db`", "old content was deleted", "/srv/nginx.conf", "shop.example.com"])
         {

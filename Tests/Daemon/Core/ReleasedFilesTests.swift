@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Store
@@ -17,8 +18,10 @@ import Testing
         try await Released.withData(of: version) { directory in
             let data = directory.file("alpha")
             let node = try NodeFile.read(data)
-            #expect(node.name == "alpha" && node.hasLog == true && node.joined?.advertise == "198.18.0.1")
-            #expect(try KnownIncarnations(dataDirectory: data).isKnown(1, incarnation: 1) == nil)
+            expectEqual(node.name, "alpha")
+            expectEqual(node.hasLog, true)
+            expectEqual(node.joined?.advertise, "198.18.0.1")
+            try expectEqual(KnownIncarnations(dataDirectory: data).isKnown(1, incarnation: 1), nil)
             let cluster = try #require(
                 PeerConfiguration(try NodeIdentity(dataDirectory: data, name: nil), dataDirectory: data))
             // The stored certificate expires, so it is checked at the time of the state's last change.
@@ -29,7 +32,8 @@ import Testing
                 certificates.current.names.contains(PeerConfiguration.uri(clusterID: node.clusterId, node: node.id)))
             #expect(ClusterFiles(dataDirectory: data).clusterKey() != nil)
             let backup = try Restoration.inspect(backup: directory.file("backup"))
-            #expect(backup.head.version == version && backup.head.clusterId == node.clusterId)
+            expectEqual(backup.head.version, version)
+            expectEqual(backup.head.clusterId, node.clusterId)
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Admission
+import Expectations
 import FeatureAPI
 import Foundation
 import HTTPAPI
@@ -104,7 +105,7 @@ import VolumeData
     ) async throws {
         let file = try Data(contentsOf: URL(filePath: Released.file(version, "records.json")))
         let samples = try JSON.decodeExact([Sample].self, from: file)
-        #expect(Set(samples.map(\.kind)).count == kinds)
+        expectEqual(Set(samples.map(\.kind)).count, kinds)
         for sample in samples {
             let id = RecordID(kind: sample.kind, name: sample.name)
             let state = try upgraded(with: sample, from: .known(to: version))
@@ -123,7 +124,7 @@ import VolumeData
                 $0.map { .text($0) } ?? .null
             }
             let migrated = try await state.query("SELECT namespace, owner FROM feature_records").rows
-            #expect(migrated == [declared], "\(id)")
+            expectEqual(migrated, [declared], "\(id)")
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Testing
@@ -9,9 +10,9 @@ import Testing
 @Suite struct ReplyEncoderTests {
     private func expectSame(_ value: some Encodable, isFast: Bool, _ at: SourceLocation = #_sourceLocation) throws {
         let wanted = Array(try JSON.encode(value))
-        #expect(
-            try ReplyEncoder.encode(value) == wanted, "\(String(decoding: wanted, as: UTF8.self))", sourceLocation: at)
-        #expect((ReplyEncoder.encodeIfSupported(value) != nil) == isFast, sourceLocation: at)
+        try expectEqual(
+            ReplyEncoder.encode(value), wanted, "\(String(decoding: wanted, as: UTF8.self))", sourceLocation: at)
+        expectEqual((ReplyEncoder.encodeIfSupported(value) != nil), isFast, sourceLocation: at)
     }
 
     @Test func `a list of apps has the same bytes as from Foundation`() throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -55,7 +56,7 @@ import Testing
         (["one", "two", "secret"], 1), (["one", "secret"], 1),
     ])
     func `it is the last one that worked and is another than what runs`(images: [String], number: Int) throws {
-        #expect(try RollbackChoice.choose(nil, among: try releases(images), of: key).number == number)
+        try expectEqual(RollbackChoice.choose(nil, among: try releases(images), of: key).number, number)
     }
 
     @Test func `the suggested rollback names the namespace`() throws {
@@ -63,7 +64,7 @@ import Testing
         let problem = #expect(throws: Problem.self) {
             try RollbackChoice.choose(nil, among: all, of: ObjectKey(namespace: "red", name: "web"))
         }
-        #expect(problem?.hint?.contains("rollback web --to N --namespace red") == true)
+        expectEqual(problem?.hint?.contains("rollback web --to N --namespace red"), true)
     }
 
     @Test(arguments: [["one", "two", "three!"], ["one", "two", "three!", "four!"]])
@@ -75,9 +76,9 @@ import Testing
         } catch {
             #expect(error.code == .conflict && error.detail.contains("from release \(images.count)"), "\(error)")
             #expect(error.detail.contains("the current release is 2"), "\(error)")
-            #expect(error.hint?.contains("rollback web --to") == true, "\(error)")
+            expectEqual(error.hint?.contains("rollback web --to"), true, "\(error)")
         }
-        #expect(try RollbackChoice.choose(1, among: all, of: key).number == 1)
+        try expectEqual(RollbackChoice.choose(1, among: all, of: key).number, 1)
     }
 
     @Test func `a release whose command never ended well is not gone back to`() throws {
@@ -103,7 +104,7 @@ import Testing
         let one = try releases(["one"])
         #expect(throws: Problem.self) { try RollbackChoice.choose(nil, among: one, of: key) }
         let two = try releases(["one", "two!"])
-        #expect(try RollbackChoice.choose(2, among: two, of: key).services.map(\.image) == ["two!"])
+        try expectEqual(RollbackChoice.choose(2, among: two, of: key).services.map(\.image), ["two!"])
         do {
             _ = try RollbackChoice.choose(7, among: two, of: key)
             Issue.record("there is no release 7")

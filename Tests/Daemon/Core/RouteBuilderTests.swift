@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Testing
 
 @testable import Backend
@@ -24,8 +25,8 @@ import Testing
     ]
 
     @Test func `each builder has its own read consistency and support for dry runs`() {
-        #expect(Self.routes.map(\.reads) == [.local, .linearizable, nil, nil, nil])
-        #expect(Self.routes.map(DryRun.isPossible) == [false, false, true, true, false])
+        expectEqual(Self.routes.map(\.reads), [.local, .linearizable, nil, nil, nil])
+        expectEqual(Self.routes.map(DryRun.isPossible), [false, false, true, true, false])
     }
 
     @Test func `the builders add the status, the index and the tag`() async throws {
@@ -39,10 +40,10 @@ import Testing
                 for row in rows {
                     let answer = try await server.request(row.method, row.path)
                     let index = try #require(answer.headers["hivemind-index"])
-                    #expect(answer.status == row.status, "\(row)")
-                    #expect(answer.headers["etag"] == row.tag, "\(row)")
+                    expectEqual(answer.status, row.status, "\(row)")
+                    expectEqual(answer.headers["etag"], row.tag, "\(row)")
                     // Without an index in the row, the reply has that of the node.
-                    if let expected = row.index { #expect(index == expected, "\(row)") }
+                    if let expected = row.index { expectEqual(index, expected, "\(row)") }
                 }
             }
         }

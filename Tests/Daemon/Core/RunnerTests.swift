@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -35,8 +36,10 @@ import Testing
             // More than a pipe holds, so that writing and reading must overlap.
             job.input = [UInt8](repeating: 65, count: 500_000)
             let outcome = try await Self.run(job)
-            #expect(outcome.status == 7 && outcome.output.count == 500_000 && outcome.log == Array("done\n".utf8))
-            #expect(try await Self.run(RunnerJob(["no-such"], in: directory.path, limits: Self.limits)).status == 127)
+            expectEqual(outcome.status, 7)
+            expectEqual(outcome.output.count, 500_000)
+            expectEqual(outcome.log, Array("done\n".utf8))
+            try await expectEqual(Self.run(RunnerJob(["no-such"], in: directory.path, limits: Self.limits)).status, 127)
         }
     }
 
@@ -55,7 +58,7 @@ import Testing
             if example[0] == "time" { job.limits.time = .seconds(1) }
             var exceeded: String?
             do { _ = try await Self.run(job) } catch let error as RunLimitError { exceeded = error.limit.rawValue }
-            #expect(exceeded == example[0])
+            expectEqual(exceeded, example[0])
         }
     }
 
@@ -72,7 +75,7 @@ import Testing
             let script = "until read s </proc/$$/stat; set -- $s; [ \(end) ]; do :; done; echo ${19}"
             let job = RunnerJob(["sh", "-c", script], in: directory.path, limits: Self.limits)
             let outcome = try await runner.run(job, for: "team")
-            #expect(outcome.text == "\(expected)\n")
+            expectEqual(outcome.text, "\(expected)\n")
         }
     }
 
@@ -86,7 +89,7 @@ import Testing
                 return job
             }
             let ended = try await Self.run(job("\(mark) & exit 0"))
-            #expect(ended.status == 0)
+            expectEqual(ended.status, 0)
             #expect(await !Self.isRunning(mark))
 
             let endless = job("\(mark) & : > started; wait"), started = directory.file("started")
@@ -108,13 +111,13 @@ import Testing
             chmod(directory.path, 0o700)
             let script = "id -un; : > \(own)/file && echo writes; cat \(key) /etc/shadow; touch /file && echo escapes"
             let outcome = try await Self.run(RunnerJob([program, "-c", script], in: own, limits: Self.limits))
-            #expect(outcome.text == "hivemind-runner\nwrites\n", "\(String(decoding: outcome.log, as: UTF8.self))")
+            expectEqual(outcome.text, "hivemind-runner\nwrites\n", "\(String(decoding: outcome.log, as: UTF8.self))")
         }
     }
 
     @Test func `an answer with too many JSON values is rejected before it is decoded`() throws {
         func list(_ count: Int) -> [UInt8] { Array(("[" + String(repeating: "0,", count: count - 1) + "0]").utf8) }
-        #expect(try JSON.decodeForeign([Int].self, from: list(100)).count == 100)
+        try expectEqual(JSON.decodeForeign([Int].self, from: list(100)).count, 100)
         #expect(throws: Problem.self) { try JSON.decodeForeign([Int].self, from: list(600_000)) }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -52,20 +53,20 @@ import Testing
                 throw TestFailure("it is another call")
             }
             let answer = try await responder.answer(sent, for: 2)
-            #expect(try JSON.decode(SealCall.Answer.self, from: JSON.encode(answer)).secret == bytes)
+            try expectEqual(JSON.decode(SealCall.Answer.self, from: JSON.encode(answer)).secret, bytes)
 
             func refusal(_ responder: SecretResponder, _ call: SecretCall, _ member: UInt64) async -> Problem.Code? {
                 await #expect(throws: Problem.self) { try await responder.answer(call, for: member) }?.code
             }
-            #expect(await refusal(responder, call, 3) == .forbidden, "it runs nothing of it")
-            #expect(await refusal(responder, call, 9) == .forbidden, "it is not a node")
-            #expect(await refusal(responder, SecretCall(secret: secret, version: version + 1), 2) == .forbidden)
+            await expectEqual(refusal(responder, call, 3), .forbidden, "it runs nothing of it")
+            await expectEqual(refusal(responder, call, 9), .forbidden, "it is not a node")
+            await expectEqual(refusal(responder, SecretCall(secret: secret, version: version + 1), 2), .forbidden)
             let other = ObjectKey(namespace: "other", name: "db")
-            #expect(await refusal(responder, SecretCall(secret: other, version: version), 2) == .forbidden)
+            await expectEqual(refusal(responder, SecretCall(secret: other, version: version), 2), .forbidden)
             let keyless = SecretResponder(state: state, files: ClusterFiles(dataDirectory: directory.file("other")))
-            #expect(await refusal(keyless, call, 2) == .conflict)
+            await expectEqual(refusal(keyless, call, 2), .conflict)
             try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t", status: TaskStatus(state: .stopped))])))
-            #expect(await refusal(responder, call, 2) == .forbidden, "its task has ended")
+            await expectEqual(refusal(responder, call, 2), .forbidden, "its task has ended")
         }
     }
 }

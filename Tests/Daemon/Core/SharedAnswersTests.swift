@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import DaemonSupport
@@ -12,14 +13,14 @@ import Testing
         for (turn, question) in ["a", "a", "b", "c", "c", "b"].enumerated() {
             answers.append(try await shared.answer(to: question) { turn })
         }
-        #expect(answers == [0, 0, 2, 3, 4, 2])
+        expectEqual(answers, [0, 0, 2, 3, 4, 2])
     }
 
     @Test func `a failure is not kept`() async throws {
         let shared = SharedAnswers<String, Int>(countMax: 2, kept: .seconds(600))
         await #expect(throws: Refused.self) { _ = try await shared.answer(to: "a") { throw Refused() } }
         let next: Int = try await shared.answer(to: "a") { 1 }
-        #expect(next == 1)
+        expectEqual(next, 1)
     }
 
     @Test func `an answer goes when its time is over`() async throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import AWSSigning
+import Expectations
 import Model
 import Synchronization
 import TestSupport
@@ -67,28 +68,30 @@ import Testing
             query: RequestSignature.query(fields.map { ($0[0], $0.count > 1 ? $0[1] : "") }),
             authority: "examplebucket.s3.amazonaws.com", headers.map { ($0.key, $0.value) },
             digest: RequestSignature.digest(Array(body.utf8)))
-        #expect(signed.last?.name == "authorization" && signed.last?.value.hasSuffix("Signature=\(expected)") == true)
+        expectEqual(signed.last?.name, "authorization")
+        expectEqual(signed.last?.value.hasSuffix("Signature=\(expected)"), true)
     }
 
     @Test func `a stream goes into a bucket in parts, and comes back though the connection breaks`() async throws {
         try await withServer { server in
             let content = Self.content(4_567), client = try server.client()
             try await upload(content, to: client)
-            #expect(server.objects == ["shop/\(Self.name)": content] && server.uploads.isEmpty)
-            #expect(server.log.filter { $0.hasPrefix("PUT") } == (1...5).map { "PUT part \($0)" })
+            expectEqual(server.objects, ["shop/\(Self.name)": content])
+            #expect(server.uploads.isEmpty)
+            expectEqual(server.log.filter { $0.hasPrefix("PUT") }, (1...5).map { "PUT part \($0)" })
             server.put("shop/\(Self.start)2", [1])
             server.put("shop/default.other", [1])
-            #expect(try await client.objects(Self.start).map(\.bytes) == [1, 4_567], "a page after the other")
+            try await expectEqual(client.objects(Self.start).map(\.bytes), [1, 4_567], "a page after the other")
 
             server.fail("GET object", .cut, .cut)
             let object = BucketObject(Self.name, in: client)
             var found: [UInt8] = []
             while let piece = try await object.next() { found += piece }
-            #expect(found == content)
-            #expect(server.log.count { $0 == "GET object" } == 3)
+            expectEqual(found, content)
+            expectEqual(server.log.count { $0 == "GET object" }, 3)
             try await client.delete(Self.name)
             try await client.delete(Self.name)
-            #expect(server.objects["shop/\(Self.name)"] == nil)
+            expectEqual(server.objects["shop/\(Self.name)"], nil)
         }
     }
 
@@ -100,8 +103,8 @@ import Testing
             // Its answer is lost: the object is there, and the upload is not any more.
             server.fail("POST upload", .lose)
             try await upload(content, to: try server.client(pauses: pauses))
-            #expect(server.objects.values.first == content)
-            #expect(pauses.all.withLock { $0 } == [500, 1_000, 2_000, 500].map { .milliseconds($0) })
+            expectEqual(server.objects.values.first, content)
+            expectEqual(pauses.all.withLock { $0 }, [500, 1_000, 2_000, 500].map { .milliseconds($0) })
         }
     }
 
@@ -110,10 +113,11 @@ import Testing
             let content = Self.content(2_500), client = try server.client(pauses: BucketServer.Pauses())
             for _ in 0..<BucketClient.triesMax { server.fail("POST upload", .abort) }
             let problem = await #expect(throws: Problem.self) { try await upload(content, to: client) }
-            #expect(problem?.detail.contains("CompleteMultipartUploadResult") == true && server.objects.isEmpty)
+            expectEqual(problem?.detail.contains("CompleteMultipartUploadResult"), true)
+            #expect(server.objects.isEmpty)
             server.fail("POST upload", .abort)
             try await upload(content, to: client)
-            #expect(server.objects.values.first == content, "the request is repeated")
+            expectEqual(server.objects.values.first, content, "the request is repeated")
         }
     }
 
@@ -123,7 +127,8 @@ import Testing
             let problem = await #expect(throws: Problem.self) {
                 try await upload(Self.content(4_000), to: try server.client())
             }
-            #expect(problem?.detail.contains("AccessDenied") == true && problem?.detail.contains("`keys`") == true)
+            expectEqual(problem?.detail.contains("AccessDenied"), true)
+            expectEqual(problem?.detail.contains("`keys`"), true)
             #expect(server.uploads.isEmpty && server.objects.isEmpty)
 
             // Also when whoever wrote it is told to stop.
@@ -141,11 +146,11 @@ import Testing
             #expect(server.uploads.isEmpty)
             server.begin("shop/\(Self.name)", at: Clock.now() + -1_000_000)
             try await upload([1], to: client)
-            #expect(server.uploads.count == 1, "another one may be under way")
+            expectEqual(server.uploads.count, 1, "another one may be under way")
             // Whatever time it says it is.
             server.setStamp(Timestamp(milliseconds: 0))
             try await upload([2], to: client)
-            #expect(server.objects["shop/\(Self.name)"] == [2])
+            expectEqual(server.objects["shop/\(Self.name)"], [2])
         }
     }
 
@@ -155,27 +160,30 @@ import Testing
                 await #expect(throws: Problem.self) { try await upload([1], to: client) }
             }
             let absent = await reason(try server.client(place: "s3://none"))
-            #expect(absent?.code == .notFound && absent?.detail.contains("NoSuchBucket") == true)
+            expectEqual(absent?.code, .notFound)
+            expectEqual(absent?.detail.contains("NoSuchBucket"), true)
             var other = BucketServer.credentials
             other.key = Secret("another")
             let wrong = await reason(try server.client(other))
             // The server's message repeats the key.
-            #expect(wrong?.detail.contains("SignatureDoesNotMatch: it is <redacted>") == true)
-            #expect(wrong?.hint?.contains("secret set keys") == true)
+            expectEqual(wrong?.detail.contains("SignatureDoesNotMatch: it is <redacted>"), true)
+            expectEqual(wrong?.hint?.contains("secret set keys"), true)
             server.fail("POST uploads", .answer(301, "PermanentRedirect"))
-            #expect(await reason(try server.client())?.hint?.contains("--region") == true)
+            await expectEqual(reason(try server.client())?.hint?.contains("--region"), true)
             server.fail("POST upload", .answer(200, "InvalidPart"))
-            #expect(await reason(try server.client())?.detail.contains("InvalidPart") == true, "also after status 200")
+            await expectEqual(
+                reason(try server.client())?.detail.contains("InvalidPart"), true, "also after status 200")
             server.setClock(Clock.now() + 7_200_000)
             let late = await reason(try server.client())
-            #expect(late?.detail.contains("clock of this node") == true && late?.detail.contains("by 7") == true)
-            #expect(late?.hint?.contains("timedatectl") == true)
+            expectEqual(late?.detail.contains("clock of this node"), true)
+            expectEqual(late?.detail.contains("by 7"), true)
+            expectEqual(late?.hint?.contains("timedatectl"), true)
             #expect(server.objects.isEmpty && server.uploads.isEmpty)
         }
     }
 
     @Test func `parts are large enough for the volume, and small in memory`() {
-        #expect(BucketUpload.partBytes(for: 5 << 20) == 16 << 20)
+        expectEqual(BucketUpload.partBytes(for: 5 << 20), 16 << 20)
         for size in [1 << 30, 1 << 38, 1 << 40] as [Int64] {
             let part = Int64(BucketUpload.partBytes(for: size))
             #expect(size / part <= Int64(BucketUpload.partsMax / 2), "\(size)")
@@ -192,7 +200,7 @@ import Testing
     ])
     func `keys are taken from what people have`(text: String) throws {
         let found = try BucketCredentials(SecretBytes(Array(text.utf8)), of: ObjectKey(name: "keys"))
-        #expect(found == BucketCredentials(id: "AKID", key: Secret("secret")))
+        expectEqual(found, BucketCredentials(id: "AKID", key: Secret("secret")))
     }
 
     @Test(arguments: ["", "AKID", "a\nb\nc\nd", "[default]\naws_access_key_id = AKID", "AKID\nse cret"])
@@ -200,7 +208,7 @@ import Testing
         let problem = #expect(throws: Problem.self) {
             try BucketCredentials(SecretBytes(Array(text.utf8)), of: ObjectKey(name: "keys"))
         }
-        #expect(problem?.detail.contains("AKID") == false)
+        expectEqual(problem?.detail.contains("AKID"), false)
     }
 
     @Test func `a backup that was changed does not pass for whole`() async throws {
@@ -210,12 +218,12 @@ import Testing
             let reading = BackupReading(
                 PieceSession { pieces.withLock { $0.isEmpty ? nil : $0.removeFirst() } }, of: file)
             while try await reading.read() != nil {}
-            #expect(reading.bytes == 3)
+            expectEqual(reading.bytes, 3)
             return reading.digest
         }
         let digest = RequestSignature.digest([1, 2, 3])
-        #expect(try await read(nil) == digest)
-        #expect(try await read(digest) == digest)
+        try await expectEqual(read(nil), digest)
+        try await expectEqual(read(digest), digest)
         await #expect(throws: Problem.self) { try await read(RequestSignature.digest([1, 2, 4])) }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import FoundationEssentials
 import Model
@@ -25,31 +26,31 @@ import Testing
             (previous, at) = (at, at + delay)
             seconds.append(delay / 1_000)
         }
-        #expect(seconds == [30, 60, 120, 240, 480, 960, 1_920, 3_600, 3_600])
+        expectEqual(seconds, [30, 60, 120, 240, 480, 960, 1_920, 3_600, 3_600])
     }
 
     // MARK: - The target
 
     @Test func `a namespace opens only its own places, and a drill only those of its source`() {
         let own = StoredTarget(target: Self.target, secret: nil)
-        #expect(own.path(of: "restic:s3://backups/prod/volumes/team", for: "team") == "volumes/team")
-        #expect(own.path(of: "s3://backups/prod/databases/team/abc", for: "team") == "databases/team/abc")
+        expectEqual(own.path(of: "restic:s3://backups/prod/volumes/team", for: "team"), "volumes/team")
+        expectEqual(own.path(of: "s3://backups/prod/databases/team/abc", for: "team"), "databases/team/abc")
         for place in [
             "restic:s3://backups/prod/volumes/other", "restic:s3://backups/prod/cluster", "s3://backups/prod",
             "restic:s3://backups/prod/volumes/other/volumes/team", "restic:s3://elsewhere/prod/volumes/team",
             "s3://backups/prod/databases/other/team", "s3://backups/prod/volumes/team",
-        ] { #expect(own.path(of: place, for: "team") == nil, "\(place)") }
+        ] { expectEqual(own.path(of: place, for: "team"), nil, "\(place)") }
         let source = StoredTarget(target: Self.target, secret: nil, readers: ["drill": "team"])
-        #expect(source.path(of: Self.target.volumesPlace("team"), for: "drill") == "volumes/team")
-        #expect(source.path(of: Self.target.volumesPlace("team"), for: "team") == nil)
+        expectEqual(source.path(of: Self.target.volumesPlace("team"), for: "drill"), "volumes/team")
+        expectEqual(source.path(of: Self.target.volumesPlace("team"), for: "team"), nil)
     }
 
     @Test func `a password is the HMAC of its path`() {
         // From RFC 4231.
         let keys = TargetKeys(credentials: nil, dataKey: Secret("Jefe"))
-        #expect(
-            keys.password(of: "what do ya want for nothing?").text
-                == "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843")
+        expectEqual(
+            keys.password(of: "what do ya want for nothing?").text,
+            "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843")
     }
 
     @Test(arguments: [
@@ -61,7 +62,8 @@ import Testing
             try ClusterTarget(url: "s3://backups/prod/", endpoint: endpoint).validated(),
             credentials: SecretBytes(Array("id\nkey\n".utf8)), secret: nil)
         let repository = try connection.repository("cluster", password: Secret("word"))
-        #expect(repository.location == location && repository.options.last == "s3.bucket-lookup=\(lookup)")
+        expectEqual(repository.location, location)
+        expectEqual(repository.options.last, "s3.bucket-lookup=\(lookup)")
     }
 
     @Test func `a request keeps what it omits, and a single backup does not move the schedule`() throws {
@@ -69,11 +71,11 @@ import Testing
         let old = ClusterBackupRule(target: saved, schedule: "0 3 * * *", keep: 3)
         var request = ClusterBackupRequest()
         request.target = Self.target
-        #expect(try request.rule(replacing: old, known: [saved]) == old)
+        try expectEqual(request.rule(replacing: old, known: [saved]), old)
         request.target = ClusterTarget(url: "restic:/mnt/backup/")
         #expect(throws: Problem.self) { try request.rule(replacing: old, known: [saved]) }
         request.schedule = "0 4 * * *"
-        #expect(try request.rule(replacing: old, known: [saved]).target == ClusterTarget(url: "/mnt/backup"))
+        try expectEqual(request.rule(replacing: old, known: [saved]).target, ClusterTarget(url: "/mnt/backup"))
         request.keep = 0
         #expect(throws: Problem.self) { try request.rule(replacing: old, known: [saved]) }
     }
@@ -97,11 +99,12 @@ import Testing
         var contents = RepositoryContents(files: [])
         Self.add(.scheduled, images: ["sha256:aa", "sha256:bb"], to: &contents)
         for _ in 0..<6 { Self.add(.change, images: ["sha256:bb"], to: &contents) }
-        #expect(contents.expired(keep: 1).map(\.name) == ["state-2.backup", "manifest-2.json"])
+        expectEqual(contents.expired(keep: 1).map(\.name), ["state-2.backup", "manifest-2.json"])
         Self.add(.scheduled, at: -100, to: &contents)
-        #expect(contents.backups.first?.id == "8", "the clock does not decide the order")
-        #expect(
-            contents.expired(keep: 1).map(\.name) == [
+        expectEqual(contents.backups.first?.id, "8", "the clock does not decide the order")
+        expectEqual(
+            contents.expired(keep: 1).map(\.name),
+            [
                 "image-aa.tar", "state-1.backup", "manifest-1.json", "state-2.backup", "manifest-2.json",
             ])
     }
@@ -111,7 +114,8 @@ import Testing
         #expect(contents.expired(keep: 1).isEmpty)
         Self.add(.manual, to: &contents)
         contents.files.append(RepositoryContents.File(id: "b", name: "state-2.backup"))
-        #expect(contents.backups.map(\.id) == ["1"] && contents.expired(keep: 1).map(\.id) == ["a", "b"])
+        expectEqual(contents.backups.map(\.id), ["1"])
+        expectEqual(contents.expired(keep: 1).map(\.id), ["a", "b"])
         contents.files.append(RepositoryContents.File(id: "c", name: "manifest-2.json", tags: ["kind=later"]))
         #expect(contents.expired(keep: 1).isEmpty)
     }
@@ -124,7 +128,7 @@ import Testing
             let bytes: [UInt8] = Array(try JSON.encode(manifest))
             let isRead: Bool = (try? ClusterManifest.decode(bytes)) != nil
             let isValid: Bool = keep == 1 || keep == ClusterBackupRule.keepMax
-            #expect(isRead == isValid, "\(keep)")
+            expectEqual(isRead, isValid, "\(keep)")
         }
     }
 
@@ -134,17 +138,18 @@ import Testing
         Self.add(.manual, at: 253_402_300_800, to: &contents)
         Self.add(.manual, at: Int64.min / 1_000, to: &contents)
         let ids: [String] = contents.backups.map { $0.id }
-        #expect(ids == ["1"])
+        expectEqual(ids, ["1"])
     }
 
     @Test func `the archive of an image with an index names that index`() {
         func member(_ name: String) -> ImageArchivePart { .bytes(Array("\(name)\0".utf8)) }
         let parts = ["oci-layout", "index.json", "manifest.json", ""].map(member)
-        #expect(ImageArchives.rooted(parts, at: "sha256:aa", Array(#"{"layers":[]}"#.utf8)) == parts)
+        expectEqual(ImageArchives.rooted(parts, at: "sha256:aa", Array(#"{"layers":[]}"#.utf8)), parts)
         let texts = ImageArchives.rooted(parts, at: "sha256:aa", Array(#"{"manifests":[]}"#.utf8)).map { part in
             if case .bytes(let bytes) = part { String(decoding: bytes, as: UTF8.self) } else { "" }
         }
-        #expect(texts.map { String($0.prefix { $0 != "\0" }) } == ["oci-layout", "blobs/sha256/aa", "index.json", ""])
+        expectEqual(
+            texts.map { String($0.prefix { $0 != "\0" }) }, ["oci-layout", "blobs/sha256/aa", "index.json", ""])
         #expect(texts[2].contains("sha256:aa"))
     }
 
@@ -156,16 +161,16 @@ import Testing
                 now: Self.time(now))
         }
         status.nextAt = Self.time(1_000)
-        #expect(step(at: 0) == .backUp(.scheduled), "the first backup does not wait")
+        expectEqual(step(at: 0), .backUp(.scheduled), "the first backup does not wait")
         status.backups = [ClusterBackupEntry(id: "1", at: Self.time(0), kind: .scheduled)]
-        #expect(step(at: 1) == .test)
+        expectEqual(step(at: 1), .test)
         status.test = ClusterBackupStatus.Test(at: Self.time(1), backup: "1", failure: nil)
-        #expect(step(at: 20, changed: 10) == .wait(milliseconds: 35_000))
-        #expect(step(at: 55, changed: 10) == .backUp(.change))
-        #expect(step(at: 1_000, changed: 10) == .backUp(.scheduled))
+        expectEqual(step(at: 20, changed: 10), .wait(milliseconds: 35_000))
+        expectEqual(step(at: 55, changed: 10), .backUp(.change))
+        expectEqual(step(at: 1_000, changed: 10), .backUp(.scheduled))
         status.failure = Self.failure
-        #expect(step(at: 1_010, failed: 1_000) == .wait(milliseconds: 50_000))
-        #expect(step(at: 1_060, failed: 1_000) == .backUp(.scheduled))
+        expectEqual(step(at: 1_010, failed: 1_000), .wait(milliseconds: 50_000))
+        expectEqual(step(at: 1_060, failed: 1_000), .backUp(.scheduled))
     }
 
     @Test func `a late or failed backup, a failed test and a takeover raise alerts`() {
@@ -174,12 +179,12 @@ import Testing
         status.nextAt = Self.time(900)
         #expect(alerts().isEmpty)
         status.nextAt = Self.time(0)
-        #expect(alerts() == ["backup_overdue"])
+        expectEqual(alerts(), ["backup_overdue"])
         status.missingImages = [ClusterBackupPiece(.image, "web:1", .failed, reason: Self.failure)]
         status.test = ClusterBackupStatus.Test(at: Self.time(1), backup: "1", failure: Self.failure)
-        #expect(alerts() == ["backup_failed", "backup_test_failed"])
+        expectEqual(alerts(), ["backup_failed", "backup_test_failed"])
         status.takeover = Self.failure
-        #expect(alerts() == ["backup_failed"])
+        expectEqual(alerts(), ["backup_failed"])
         rule.schedule = nil
         #expect(alerts().isEmpty)
     }
@@ -206,18 +211,18 @@ import Testing
         #expect(Self.writes(volume).isEmpty)
         var other = Self.rule
         other.keep = 2
-        #expect(Self.writes(volume, wanted: other) == [Self.time(5_000)])
+        expectEqual(Self.writes(volume, wanted: other), [Self.time(5_000)])
         other.directory = "restic:/mnt/volumes/default"
-        #expect(Self.writes(volume, wanted: other) == [nil, Self.time(30)])
-        #expect(Self.writes(volume, wanted: nil) == [nil])
+        expectEqual(Self.writes(volume, wanted: other), [nil, Self.time(30)])
+        expectEqual(Self.writes(volume, wanted: nil), [nil])
         volume.leftOut = "an admin has excluded it"
-        #expect(Self.writes(volume) == [nil])
+        expectEqual(Self.writes(volume), [nil])
     }
 
     @Test func `replaced data is backed up without waiting for the schedule`() {
         var volume = Self.volume()
         volume.newest = nil
-        #expect(Self.writes(volume) == [Self.time(40)])
+        expectEqual(Self.writes(volume), [Self.time(40)])
         volume.rules[0].nextAt = Self.time(40)
         #expect(Self.writes(volume).isEmpty)
     }
@@ -226,27 +231,29 @@ import Testing
         var volume = Self.volume(next: nil)
         volume.isLost = true
         #expect(Self.writes(volume, requested: 15).isEmpty)
-        #expect(volume.piece(in: Self.place, since: Self.time(15), obstacle: nil)?.status == .failed)
+        expectEqual(volume.piece(in: Self.place, since: Self.time(15), obstacle: nil)?.status, .failed)
     }
 
     @Test func `a requested run starts each volume once, and counts only a backup from then on`() {
         func status(_ volume: ProtectedVolume, _ obstacle: Reason? = nil) -> ClusterBackupPiece.Status? {
             volume.piece(in: Self.place, since: Self.time(15), obstacle: obstacle)?.status
         }
-        #expect(Self.writes(Self.volume(), requested: 15) == [Self.time(15)])
-        #expect(status(Self.volume()) == .pending && status(Self.volume(), Self.failure) == .failed)
+        expectEqual(Self.writes(Self.volume(), requested: 15), [Self.time(15)])
+        expectEqual(status(Self.volume()), .pending)
+        expectEqual(status(Self.volume(), Self.failure), .failed)
         #expect(Self.writes(Self.volume(next: 15), requested: 15).isEmpty)
         var done = Self.volume(last: 15)
-        #expect(Self.writes(done, requested: 15).isEmpty && status(done) == .done)
+        #expect(Self.writes(done, requested: 15).isEmpty)
+        expectEqual(status(done), .done)
         done.rules[0].failure = Self.failure
-        #expect(status(done) == .failed)
+        expectEqual(status(done), .failed)
     }
 
     @Test(arguments: ["@", "\u{FEFF}@ \r\n", "\"@\"", "export CODE='@'", "# prod-2\nrecovery code: @\n@"])
     func `a recovery code is found in what people store`(form: String) throws {
         let codes = try [UInt8(1), 2].map { try #require(ClusterKey(Array(repeating: $0, count: 32))).recoveryCode }
         let text = form.replacing("@", with: codes[0])
-        #expect(try ClusterKey.parse(recoveryCode: text).recoveryCode == codes[0])
+        try expectEqual(ClusterKey.parse(recoveryCode: text).recoveryCode, codes[0])
         for bad in [form.replacing("@", with: codes[0].dropLast(5)), "\(text)\n\(codes[1])"] {
             #expect(throws: Problem.self) { try ClusterKey.parse(recoveryCode: bad) }
         }

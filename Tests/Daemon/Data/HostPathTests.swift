@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import Model
 import Testing
@@ -36,14 +37,14 @@ import VolumeData
             "/opt/shop/app.db on a: it is a single file", "/opt/shop/db/data on a: included",
             "/tmp/uploads on a: it is not in the directory of a Compose project",
         ]
-        #expect(Self.verdicts(plan) == expected)
+        expectEqual(Self.verdicts(plan), expected)
     }
 
     @Test func `a path inside an included directory is part of it, unless it is a link that leads out`() {
         var plan = Self.plan(["/opt/shop": .directory, "/opt/shop/app.db": .file, "/opt/shop/media": .directory])
         plan.facts["a"]?["/opt/shop/media"]?.resolved = "/mnt/media"
         let expected = ["/opt/shop on a: included", "/opt/shop/media on a: it is a link that leads out of `/opt/shop`"]
-        #expect(Self.verdicts(plan) == expected)
+        expectEqual(Self.verdicts(plan), expected)
     }
 
     @Test func `a directory stays with the node of its backups, and its copy on another node is named`() {
@@ -54,10 +55,10 @@ import VolumeData
         let expected = [
             "/opt/shop/data on b: included", "/opt/shop/data on a: only `/opt/shop/data` on node `b` is backed up",
         ]
-        #expect(Self.verdicts(plan) == expected)
+        expectEqual(Self.verdicts(plan), expected)
         // The app is stopped, its project is unknown, and the node does not answer.
         (plan.uses[0].nodes, plan.uses[0].project, plan.facts["b"]) = ([], nil, nil)
-        #expect(Self.verdicts(plan) == ["/opt/shop/data on b: included"])
+        expectEqual(Self.verdicts(plan), ["/opt/shop/data on b: included"])
     }
 
     @Test func `a directory is left out if it is excluded, contains the target, or the cluster is not upgraded`() {
@@ -70,7 +71,7 @@ import VolumeData
             let pieces = changed.paths.pieces([])
             #expect(pieces.map(\.status) == [.skipped] && pieces[0].reason?.message.hasPrefix("left out") == true)
         }
-        #expect(plan.paths.pieces([]).map(\.status) == [.pending])
+        expectEqual(plan.paths.pieces([]).map(\.status), [.pending])
     }
 
     @Test func `a failed directory keeps its backup, raises an alert, and is retried less and less often`() {
@@ -81,15 +82,17 @@ import VolumeData
         #expect(DirectoryBackup.isDue(nil, in: .change, now: Self.time(1)))
         let reason = Reason(.volumeFailed, "it no longer exists")
         let failed = good.failed(reason, at: Self.time(100)).failed(reason, at: Self.time(160))
-        #expect(failed.file == file && failed.retryAt == Self.time(280))
+        expectEqual(failed.file, file)
+        expectEqual(failed.retryAt, Self.time(280))
         var status = ClusterBackupStatus()
         status.backups = [ClusterBackupEntry(id: "1", at: Self.time(160), kind: .change)]
         status.directories = [failed]
         let step = StateBackupPlan.step(status, zone: "UTC0", changedAt: nil, failedAt: nil, now: Self.time(280))
-        #expect(step == .backUp(.change) && DirectoryBackup.isDue(failed, in: .change, now: Self.time(280)))
+        expectEqual(step, .backUp(.change))
+        #expect(DirectoryBackup.isDue(failed, in: .change, now: Self.time(280)))
         let rule = ClusterBackupRule(target: ClusterTarget(url: "/backups"), schedule: "@daily")
         let alerts = StateBackupPlan.alerts(rule, status, now: Self.time(200))
-        #expect(alerts.map { $0.message } == ["cannot back up `/opt/shop/data`: it no longer exists"])
+        expectEqual(alerts.map { $0.message }, ["cannot back up `/opt/shop/data`: it no longer exists"])
     }
 
     @Test func `the backup of a directory expires with the last state that lists it`() {
@@ -103,10 +106,10 @@ import VolumeData
                 RepositoryContents.File(id: "m", name: RepositoryContents.manifestName(entry.id), tags: tags))
             return contents.expired(keep: 2).map(\.name).filter(names.contains)
         }
-        #expect(add(listing: names[0]) == [names[1]])
+        expectEqual(add(listing: names[0]), [names[1]])
         #expect(add(listing: names[1]).isEmpty)
-        #expect(add(listing: names[1]) == [names[0]])
-        #expect(RepositoryContents.time(of: names[1], directory: "/opt/shop/data") == Self.time(2))
-        #expect(RepositoryContents.time(of: names[1], directory: "/opt/shop/db") == nil)
+        expectEqual(add(listing: names[1]), [names[0]])
+        expectEqual(RepositoryContents.time(of: names[1], directory: "/opt/shop/data"), Self.time(2))
+        expectEqual(RepositoryContents.time(of: names[1], directory: "/opt/shop/db"), nil)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -35,16 +36,18 @@ import Testing
         } _: { hub, _ in
             let address = try HubAddress(hub.url)
             let found = try await HubClient.shared.search("a b", limit: 5, at: address, token: nil)
-            #expect(found == [HubModelSummary(model: "a/m", task: "text-generation", downloads: 5, isGated: false)])
+            expectEqual(found, [HubModelSummary(model: "a/m", task: "text-generation", downloads: 5, isGated: false)])
             let model = try await HubClient.shared.model("a/m", revision: "refs/pr/1", at: address, token: Secret("t"))
-            #expect(model.isGated && model.license == "mit" && model.commit == "c0ffee")
-            #expect(model.files == [Fetch.files[1], Fetch.files[0]])
+            #expect(model.isGated)
+            expectEqual(model.license, "mit")
+            expectEqual(model.commit, "c0ffee")
+            expectEqual(model.files, [Fetch.files[1], Fetch.files[0]])
             let callers: [(Secret?, HubFault.Kind)] = [(nil, .denied), (Secret("t"), .absent)]
             for (token, kind) in callers {
                 let fault = await #expect(throws: HubFault.self) {
                     try await HubClient.shared.model("a/m", revision: "none", at: address, token: token)
                 }
-                #expect(fault?.kind == kind)
+                expectEqual(fault?.kind, kind)
             }
         }
     }
@@ -73,7 +76,8 @@ import Testing
         } _: { hub, _ in
             let model = try await HubClient.shared.model(
                 "a/m", revision: "main", at: try HubAddress(hub.url), token: nil)
-            #expect(model.files == Fetch.files && model.commit == "c0ffee")
+            expectEqual(model.files, Fetch.files)
+            expectEqual(model.commit, "c0ffee")
         }
     }
 
@@ -105,16 +109,17 @@ import Testing
                     let fault = await #expect(throws: HubFault.self) {
                         try await HubClient.shared.model("a/m", revision: "main", at: address, token: Secret("t"))
                     }
-                    #expect(fault?.message.contains(refusal) == true, "\(link)")
+                    expectEqual(fault?.message.contains(refusal), true, "\(link)")
                 } else {
                     let model = try await HubClient.shared.model(
                         "a/m", revision: "main", at: address, token: Secret("t"))
                     let paths: [String] = model.files.map { $0.path }
-                    #expect(paths == ["a", "b"], "\(link)")
+                    expectEqual(paths, ["a", "b"], "\(link)")
                 }
             }
         }
-        #expect(other.requests.count == 1 && other.requests.first?.headers["authorization"] == nil)
+        expectEqual(other.requests.count, 1)
+        expectEqual(other.requests.first?.headers["authorization"], nil)
     }
 
     @Test(
@@ -132,7 +137,7 @@ import Testing
             hub: try HubAddress("https://hub.example"), model: "a/m", revision: "r", file: nil, hasToken: row.hasToken)
         let fault = question.refusal(row.status, code: row.code, retryAfterSeconds: nil)
         #expect(fault.kind == row.kind && fault.hint?.contains(row.hint) == true, "\(fault)")
-        #expect(fault.isTransient == [.busy, .unreachable].contains(row.kind))
+        expectEqual(fault.isTransient, [.busy, .unreachable].contains(row.kind))
     }
 
     @Test func `a question is asked again while its fault may pass`() async throws {
@@ -151,8 +156,9 @@ import Testing
                 count.next == 1 ? reply : found
             } _: { hub, _ in
                 let models = try await asking.search("m", limit: 5, at: try HubAddress(hub.url), token: nil)
-                #expect(models.map(\.model) == ["a/m"] && hub.requests.count == 2)
-                #expect(noted.pauses.withLock { $0 } == [pause])
+                expectEqual(models.map(\.model), ["a/m"])
+                expectEqual(hub.requests.count, 2)
+                expectEqual(noted.pauses.withLock { $0 }, [pause])
             }
         }
     }
@@ -172,7 +178,7 @@ import Testing
                 await #expect(throws: HubFault.self) {
                     try await asking.search("m", limit: 5, at: try HubAddress(hub.url), token: nil)
                 }
-                #expect(hub.requests.count == tries)
+                expectEqual(hub.requests.count, tries)
             }
         }
     }
@@ -186,8 +192,8 @@ import Testing
                 !fault.message.contains("token") && fault.hint?.contains("only sent to hubs that use https") == true,
                 "\(fault)")
         }
-        #expect(
-            plain.refusal(401, code: "GatedRepo", retryAfterSeconds: nil).hint?.contains("accept its terms") == true)
+        expectEqual(
+            plain.refusal(401, code: "GatedRepo", retryAfterSeconds: nil).hint?.contains("accept its terms"), true)
         let secure = HubQuestion(try HubAddress("https://hub.example"), "a/m", revision: "main", token: Secret("t"))
         #expect(secure.hasToken && !plain.hasToken)
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Logging
 import Model
@@ -51,7 +52,7 @@ import Testing
             var answer = try await reader.find(main, takesOld: true).answer
             let later = answer.at + HubRenewer.ageMilliseconds
             #expect(HubRenewer.due([answer], now: answer.at).isEmpty)
-            #expect(HubRenewer.due([answer], now: later) == [main.hub])
+            expectEqual(HubRenewer.due([answer], now: later), [main.hub])
             answer.question.token = "00"
             #expect(HubRenewer.due([answer], now: later).isEmpty)
 
@@ -59,7 +60,7 @@ import Testing
             moody.commit.withLock { $0 = next }
             await HubRenewer(catalogue: reader.catalogue, log: reader.log).renew(main.hub)
             let kept = await reader.catalogue.find(main)
-            #expect(kept?.model?.commit == next)
+            expectEqual(kept?.model?.commit, next)
         }
     }
 
@@ -72,15 +73,17 @@ import Testing
 
             moody.status.withLock { $0 = 503 }
             let found = try await reader.find(search, takesOld: true)
-            #expect(found.isOld && found.answer.found?.map(\.model) == ["a/m"])
+            #expect(found.isOld)
+            expectEqual(found.answer.found?.map(\.model), ["a/m"])
             let old = try await reader.find(main, takesOld: true)
-            #expect(old.answeredAt == first.answer.at && old.answer.model == first.answer.model)
+            expectEqual(old.answeredAt, first.answer.at)
+            expectEqual(old.answer.model, first.answer.model)
             await #expect(throws: HubFault.self, "a branch may have moved") {
                 try await reader.find(main, takesOld: false)
             }
             // Another node knows what this one was never asked.
             let other = try Self.reader(hub, directory.file("other"), others: [old.answer])
-            #expect(try await other.find(main, takesOld: true).answer == old.answer)
+            try await expectEqual(other.find(main, takesOld: true).answer, old.answer)
         }
     }
 
@@ -112,7 +115,7 @@ import Testing
                 }
             }
             let files = try FileManager.default.contentsOfDirectory(atPath: directory.file("own"))
-            #expect(files.count == 1)
+            expectEqual(files.count, 1)
             #expect(try !directory.read("own/\(files[0])").contains("hf_a"))
         }
     }
@@ -122,15 +125,18 @@ import Testing
             let reader = try Self.reader(hub, directory.file("own"))
             #expect(try await reader.refresh(nil).isEmpty)
             let first = try #require(try await reader.refresh(["a/m"]).first)
-            #expect(first.isNew && first.commit == Self.commit && first.revision == "main")
-            #expect(try await reader.refresh(nil).map(\.isNew) == [false])
+            #expect(first.isNew)
+            expectEqual(first.commit, Self.commit)
+            expectEqual(first.revision, "main")
+            try await expectEqual(reader.refresh(nil).map(\.isNew), [false])
             moody.commit.withLock { $0 = "abcd" }
-            #expect(try await reader.refresh(nil).map(\.commit) == ["abcd"])
+            try await expectEqual(reader.refresh(nil).map(\.commit), ["abcd"])
             moody.status.withLock { $0 = 503 }
             let before = hub.requests.count
             let views = try await reader.refresh((1...20).map { "a/m\($0)" })
-            #expect(views.count == 20 && views.allSatisfy { $0.reason != nil && $0.answeredAt == nil })
-            #expect(hub.requests.count - before == 8 * HubClient.triesMax)
+            expectEqual(views.count, 20)
+            #expect(views.allSatisfy { $0.reason != nil && $0.answeredAt == nil })
+            expectEqual(hub.requests.count - before, 8 * HubClient.triesMax)
             await #expect(throws: Problem.self) { try await reader.refresh([]) }
         }
     }
@@ -145,7 +151,8 @@ import Testing
                     HubCatalogue.Answer(question: question, at: Timestamp(milliseconds: Int64(number)), found: []))
             }
             let kept = await catalogue.all()
-            #expect(kept.count == HubCatalogue.answersMax && kept.first?.question.text == "m\(HubCatalogue.answersMax)")
+            expectEqual(kept.count, HubCatalogue.answersMax)
+            expectEqual(kept.first?.question.text, "m\(HubCatalogue.answersMax)")
         }
     }
 }

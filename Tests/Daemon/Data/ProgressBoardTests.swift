@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Logging
 import Testing
 
@@ -14,12 +15,12 @@ import Testing
         let good: ProgressBoard<Int>.Look = { (_: Int) in 42 }
         let bad: ProgressBoard<Int>.Look = { (_: Int) in throw Fault() }
         var told: Int = await board.now(log: log, good)
-        #expect(told == 42)
+        expectEqual(told, 42)
         let end: ContinuousClock.Instant = ContinuousClock.now + Duration.seconds(30)
         while told != 0, ContinuousClock.now < end {
             try await Task.sleep(for: Duration.milliseconds(10))
             told = await board.now(log: log, bad)
         }
-        #expect(told == 0)
+        expectEqual(told, 0)
     }
 }

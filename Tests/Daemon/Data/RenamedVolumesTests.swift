@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Store
@@ -36,17 +37,17 @@ import Testing
         // A container that is started at that moment was told the old one.
         let late = try await volumes.ensure(data)
         #expect(try await volumes.ensure(notes) == late && late.path != before.path)
-        #expect(try FileManager.default.contentsOfDirectory(atPath: late.path) == ["file"])
-        #expect(try await base.list() == [notes])
+        try expectEqual(FileManager.default.contentsOfDirectory(atPath: late.path), ["file"])
+        try await expectEqual(base.list(), [notes])
         try await volumes.delete(data)
-        #expect(try await base.list() == [notes])
+        try await expectEqual(base.list(), [notes])
 
         // Once that is done, the old name is another volume's.
         let end = Change.renameVolume(RenameVolume(volume: data, name: "notes", isDone: true))
         let again = Change.putVolume(PutVolume(volume: data, node: "n"))
         let apart = try RenamedVolumes(base: base, state: state([rename, end, again]))
-        #expect(try await apart.ensure(data).path == before.path)
-        #expect(try await base.list() == [data, notes])
+        try await expectEqual(apart.ensure(data).path, before.path)
+        try await expectEqual(base.list(), [data, notes])
         #expect(try FileManager.default.contentsOfDirectory(atPath: before.path).isEmpty)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -17,20 +18,22 @@ import Testing
 
     @Test func `a secret has the password alone, or variables that restic may have`() throws {
         let local = try ResticPlace("restic:/r")
-        #expect(
-            try Self.secret("a=b c\n").variables(for: local) == ["RESTIC_PASSWORD": "a=b c", "RESTIC_REPOSITORY": "/r"])
+        try expectEqual(
+            Self.secret("a=b c\n").variables(for: local), ["RESTIC_PASSWORD": "a=b c", "RESTIC_REPOSITORY": "/r"])
         let file =
             "export RESTIC_PASSWORD='p=w'\nRESTIC_PASSWORD_COMMAND=id\nLD_PRELOAD=/x\nAWS_ACCESS_KEY_ID = \"k\" \n"
-        #expect(
-            try Self.secret(file).variables(for: local) == [
+        try expectEqual(
+            Self.secret(file).variables(for: local),
+            [
                 "RESTIC_PASSWORD": "p=w", "AWS_ACCESS_KEY_ID": "k", "RESTIC_REPOSITORY": "/r",
             ])
         for text in ["", "\n", "a\nb", "RESTIC_PASSWORD=\nAWS_ACCESS_KEY_ID=k"] {
             #expect(throws: Problem.self, "\(text)") { try Self.secret(text) }
         }
         let rest = try Self.secret("RESTIC_PASSWORD=p\nRESTIC_REST_USERNAME=me\nRESTIC_REST_PASSWORD=a@b/\n")
-        #expect(
-            rest.variables(for: try ResticPlace("restic:rest:https://nas/")) == [
+        expectEqual(
+            rest.variables(for: try ResticPlace("restic:rest:https://nas/")),
+            [
                 "RESTIC_PASSWORD": "p", "RESTIC_REPOSITORY": "rest:https://me:a%40b%2F@nas",
             ])
     }
@@ -80,7 +83,7 @@ import Testing
             place: place, secret: Self.key, keys: try Self.secret("word"), program: "/bin/false")
         let problem = await #expect(throws: Problem.self) { try await repository.check() }
         let expected: Problem.Code = isRejected ? .badRequest : .conflict
-        #expect(problem?.code == expected, "\(String(describing: problem))")
+        expectEqual(problem?.code, expected, "\(String(describing: problem))")
     }
 
     @Test func `a list of snapshots is read from any version`() throws {
@@ -89,8 +92,9 @@ import Testing
              {"id":"a","time":"2026-01-02T03:00:00Z","paths":["/f.tar"],"tags":["hivemind"]}]
             """
         let found = try ResticRepository.snapshots(Array(list.utf8))
-        #expect(
-            found.map(\.id) == ["a", "b"] && found.map(\.name) == ["f.tar", "f.tar"] && found.map(\.bytes) == [0, 7])
+        expectEqual(found.map(\.id), ["a", "b"])
+        expectEqual(found.map(\.name), ["f.tar", "f.tar"])
+        expectEqual(found.map(\.bytes), [0, 7])
         #expect(try ResticRepository.snapshots(Array("null".utf8)).isEmpty)
     }
 
@@ -125,18 +129,18 @@ import Testing
             try await repository.check(creates: true)
             let other = ResticRepository(place: place, secret: Self.key, keys: try Self.secret("other"))
             let closed = await #expect(throws: Problem.self) { try await other.check() }
-            #expect(closed?.code == .forbidden, "\(String(describing: closed))")
+            expectEqual(closed?.code, .forbidden, "\(String(describing: closed))")
 
             let content = (0..<3_000_000).map { UInt8(truncatingIfNeeded: $0 ^ $0 >> 8 ^ $0 >> 16) }
             try await Self.write(content, "a.tar", to: repository)
             try await Self.write([1, 2, 3], "b.tar", to: repository)
-            #expect(try await Self.read("a.tar", from: repository) == content)
+            try await expectEqual(Self.read("a.tar", from: repository), content)
             let half = try await repository.begin("c.tar", creates: false)
             try await half.write(content)
             await half.discard()
-            #expect(try await repository.snapshots().map(\.name) == ["a.tar", "b.tar"])
+            try await expectEqual(repository.snapshots().map(\.name), ["a.tar", "b.tar"])
             try await repository.remove(["a.tar", "gone.tar"])
-            #expect(try await repository.snapshots().map(\.name) == ["b.tar"])
+            try await expectEqual(repository.snapshots().map(\.name), ["b.tar"])
         }
     }
 
@@ -164,7 +168,7 @@ import Testing
             dup2(null, process.socket)
             close(null)
             #expect(try await process.end() != 0)
-            #expect(try await read("c.tar", from: repository) == [1, 2, 3], "the complete snapshot counts")
+            try await expectEqual(read("c.tar", from: repository), [1, 2, 3], "the complete snapshot counts")
             try await repository.remove(["c.tar"])
             #expect(try await Shell.run(["ls", "\(directory.path)/r/snapshots"]).checked().stdout.isEmpty)
         }
@@ -181,12 +185,12 @@ import Testing
                 case "$*" in *backup*) cat > "$0.input" ;; esac
                 """
             let program = try directory.write(script, to: "restic")
-            #expect(chmod(program, 0o700) == 0)
+            expectEqual(chmod(program, 0o700), 0)
             let repository = ResticRepository(
                 place: try ResticPlace("restic:\(directory.path)/r"), secret: Self.key, keys: try Self.secret("word"),
                 program: program)
             try await Self.write(Array("rows".utf8), "a.tar", to: repository)
-            #expect(try await Shell.run(["cat", "\(program).input"]).checked().stdout == "rows")
+            try await expectEqual(Shell.run(["cat", "\(program).input"]).checked().stdout, "rows")
         }
     }
 
@@ -197,6 +201,6 @@ import Testing
             "[25:00] 5.00%  2 / 40 packs repacked\n",
         ]
         let advances = lines.map { progress.advances(with: Array($0.utf8)) }
-        #expect(advances == [true, true, false, true])
+        expectEqual(advances, [true, true, false, true])
     }
 }

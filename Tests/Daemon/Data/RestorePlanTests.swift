@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import Model
 import Testing
@@ -54,60 +55,60 @@ import VolumeData
 
     @Test func `an app starts when its own data is back, and not before`() {
         var plan = Self.plan(Self.shopAndBlog)
-        #expect(plan.words == ["copy files to a", "copy posts to b", "start database rows"])
+        expectEqual(plan.words, ["copy files to a", "copy posts to b", "start database rows"])
         plan.set(["files": .done, "posts": .done, "rows": .running])
-        #expect(plan.words == ["start blog"])
-        #expect(plan.item("shop")?.reason?.message == "waits for the restore of database `rows`")
+        expectEqual(plan.words, ["start blog"])
+        expectEqual(plan.item("shop")?.reason?.message, "waits for the restore of database `rows`")
         plan.set(["rows": .done, "blog": .running])
-        #expect(plan.words == ["start shop"])
+        expectEqual(plan.words, ["start shop"])
     }
 
     @Test func `images go before most volumes, and one with two names is downloaded once`() {
         var plan = Self.plan([Self.app("one", volumes: ["u"]), Self.app("two", volumes: ["v"])])
         plan.nodes = [NodeID("a")]
         plan.parts += ["x:1", "x:2"].map { RestorePart(image: $0, digest: "sha256:2", at: Self.at(0)) }
-        #expect(plan.words == ["copy u to a", "copy x:1 to the leader"])
+        expectEqual(plan.words, ["copy u to a", "copy x:1 to the leader"])
         plan.set(["x:1": .done, "x:2": .done])
-        #expect(plan.words == ["copy u to a", "copy v to a"])
+        expectEqual(plan.words, ["copy u to a", "copy v to a"])
     }
 
     @Test func `a failed volume holds only its own app, and the restore fails when the rest is done`() {
         var plan = Self.plan(Self.shopAndBlog)
         plan.set(["files": .failed, "posts": .done, "rows": .done])
-        #expect(plan.words == ["start blog"])
-        #expect(plan.state == .running)
+        expectEqual(plan.words, ["start blog"])
+        expectEqual(plan.state, .running)
         plan.set(["blog": .done])
-        #expect(plan.state == .failed)
-        #expect(plan.item("shop")?.reason?.message.hasSuffix("volume `files` has failed") == true)
-        #expect(plan.words == ["release"], "the target stays untouched")
+        expectEqual(plan.state, .failed)
+        expectEqual(plan.item("shop")?.reason?.message.hasSuffix("volume `files` has failed"), true)
+        expectEqual(plan.words, ["release"], "the target stays untouched")
         plan.record.isReleased = true
         plan.now = Self.at(602)
-        #expect(plan.words == ["adopt"], "the apps that run need backups")
+        expectEqual(plan.words, ["adopt"], "the apps that run need backups")
     }
 
     @Test func `a volume that a user restores by hand releases its app`() {
         var plan = Self.plan([Self.app("blog", volumes: ["posts"])])
         plan.set(["posts": .failed])
         plan.facts = ["volume/default/posts": .present(nil)]
-        #expect(plan.words == ["posts is skipped"])
+        expectEqual(plan.words, ["posts is skipped"])
         plan.set(["posts": .skipped])
-        #expect(plan.words == ["start blog"])
+        expectEqual(plan.words, ["start blog"])
     }
 
     @Test func `a retry keeps the finished parts, and does not start an app twice`() throws {
         var plan = Self.plan(Self.shopAndBlog)
         plan.set(["files": .failed, "posts": .done, "rows": .failed, "blog": .failed])
         plan.parts = plan.parts.map { $0.item.state == .failed ? $0.retried(at: Self.at(1)) : $0 }
-        #expect(plan.words == ["copy files to a", "start database rows"])
-        #expect(plan.parts.compactMap(\.database?.retries) == [true])
+        expectEqual(plan.words, ["copy files to a", "start database rows"])
+        expectEqual(plan.parts.compactMap(\.database?.retries), [true])
     }
 
     @Test func `the volumes of an app follow its first one, a few at a time`() {
         var plan = Self.plan([Self.app("blog", volumes: ["v1", "v2", "v3", "v4"])])
-        #expect(plan.words == ["copy v1 to a"])
+        expectEqual(plan.words, ["copy v1 to a"])
         plan.set(["v1": .running])
         plan.parts[0].node = NodeID("b")
-        #expect(plan.words == ["copy v2 to b"])
+        expectEqual(plan.words, ["copy v2 to b"])
     }
 
     @Test func `apps that share a volume form one group, and the volumes of replicas form none`() {
@@ -117,7 +118,7 @@ import VolumeData
             Self.app("one", volumes: ["a", "shared"]), Self.app("two", volumes: ["b", "shared", "own-1", "own-2"]),
         ]
         let groups = Dictionary(grouping: Self.parts(apps, history).filter { $0.volume != nil }, by: \.volume?.group)
-        #expect(Set(groups.values.map { $0.map(\.item.name) }) == [["a", "b", "shared"], ["own-1"], ["own-2"]])
+        expectEqual(Set(groups.values.map { $0.map(\.item.name) }), [["a", "b", "shared"], ["own-1"], ["own-2"]])
     }
 
     @Test func `only a volume that its user excluded from every backup may start empty`() {
@@ -125,10 +126,10 @@ import VolumeData
         history.excluded = [ObjectKey(name: "cache"), ObjectKey(name: "own")]
         history.withOwnBackups = [ObjectKey(name: "own")]
         let apps = [Self.app("blog", volumes: ["cache", "own", "posts"])]
-        #expect(
-            Self.parts(apps, history).compactMap(\.volume?.withoutBackup) == [.startEmpty, .useOwnBackups, .stayLost])
+        expectEqual(
+            Self.parts(apps, history).compactMap(\.volume?.withoutBackup), [.startEmpty, .useOwnBackups, .stayLost])
         let copies = Self.parts(apps, history, isCopy: true)
-        #expect(copies.compactMap(\.volume?.withoutBackup) == [.startEmpty, .stayLost, .stayLost])
+        expectEqual(copies.compactMap(\.volume?.withoutBackup), [.startEmpty, .stayLost, .stayLost])
     }
 
     @Test func `a database without WAL waits for the copy of its volume, and is as old as that copy`() throws {
@@ -136,12 +137,13 @@ import VolumeData
         history.copiedDatabases = [ObjectKey(name: "rows"): [DataID("x"), DataID("y")]]
         var plan = Self.plan([])
         plan.parts = Self.parts([Self.app("shop", databases: ["rows"])], history, present: [Self.image])
-        #expect(plan.words == ["copy rows-1 to a"])
+        expectEqual(plan.words, ["copy rows-1 to a"])
         plan.set(["rows-1": .done, "rows": .running])
         plan.parts[0].item.dataAt = Self.at(-60)
         plan.facts = ["database/default/rows": .present(nil)]
         guard case .record(let part) = try #require(plan.steps.first) else { throw Problem(.internal, "no result") }
-        #expect(part.item.state == .done && part.item.dataAt == Self.at(-60))
+        expectEqual(part.item.state, .done)
+        expectEqual(part.item.dataAt, Self.at(-60))
     }
 
     @Test(arguments: [false, true]) func `a database with a bucket of its own has two sources`(isVolumeCopy: Bool) {
@@ -151,27 +153,27 @@ import VolumeData
         plan.parts = Self.parts([Self.app("shop", databases: ["rows"])], history, present: [Self.image])
             .filter { $0.database != nil }
         plan.set(["rows": .running])
-        #expect(plan.parts[0].database?.usesOwnBucket == isVolumeCopy)
+        expectEqual(plan.parts[0].database?.usesOwnBucket, isVolumeCopy)
         plan.facts = ["database/default/rows": .failed(Reason(.volumeFailed, "no backup"))]
-        #expect(plan.words == ["rows is running"])
+        expectEqual(plan.words, ["rows is running"])
         for case .record(let part) in plan.steps { plan.parts = [part] }
         #expect(plan.parts[0].database?.usesOwnBucket == !isVolumeCopy && plan.parts[0].database?.retries == true)
-        #expect(plan.words == ["rows is failed"])
+        expectEqual(plan.words, ["rows is failed"])
     }
 
     @Test func `an image does not take the tag of another image`() {
         let newer = ClusterBackupImage(name: Self.image.name, digest: "sha256:2", sizeBytes: 1)
         let parts = Self.parts([Self.app("shop")], present: [newer], isCopy: true)
-        #expect(parts.map(\.item.name) == ["docker.io/library/shop@sha256:1", "shop"])
-        #expect(parts[1].needs == [parts[0].id])
+        expectEqual(parts.map(\.item.name), ["docker.io/library/shop@sha256:1", "shop"])
+        expectEqual(parts[1].needs, [parts[0].id])
     }
 
     @Test func `an app that an unfinished restore held back is not taken for a stopped one`() {
         var (held, history) = (Self.app("blog"), RestoreInventory.History())
         held.staysStopped = true
-        #expect(Self.parts([held]).last?.app?.staysStopped == true)
+        expectEqual(Self.parts([held]).last?.app?.staysStopped, true)
         history.heldApps = [held.source: RestorePart.App()]
-        #expect(Self.parts([held], history).last?.app?.staysStopped == false)
+        expectEqual(Self.parts([held], history).last?.app?.staysStopped, false)
     }
 
     @Test func `an app that cannot run fails the restore, unless it failed before or only lacks replicas`() {
@@ -181,19 +183,19 @@ import VolumeData
         let reason = Reason(.constraintUnmet, "no node has the label")
         plan.parts[0].item.reason = reason
         plan.facts = ["app/default/blog": .unavailable(reason)]
-        #expect(plan.words == [])
+        expectEqual(plan.words, [])
         plan.now = Self.at(30)
-        #expect(plan.words == ["blog is failed"])
+        expectEqual(plan.words, ["blog is failed"])
         plan.parts[0].app?.wasRunning = false
-        #expect(plan.words == ["blog is skipped"])
+        expectEqual(plan.words, ["blog is skipped"])
         plan.facts = ["app/default/blog": .incomplete(reason)]
-        #expect(plan.words == ["blog is done"])
+        expectEqual(plan.words, ["blog is done"])
     }
 
     @Test func `the age of a sign of life comes from the bucket's own clock`() {
         let written = "Mon, 02 Mar 2026 12:29:58 GMT"
-        #expect(TargetConnection.age(from: written, to: "Mon, 02 Mar 2026 12:30:05 GMT") == .seconds(7))
-        #expect(TargetConnection.age(from: written, to: nil) == nil)
+        expectEqual(TargetConnection.age(from: written, to: "Mon, 02 Mar 2026 12:30:05 GMT"), .seconds(7))
+        expectEqual(TargetConnection.age(from: written, to: nil), nil)
     }
 
     @Test func `a copy reports the addresses that lead out of it`() {
@@ -204,32 +206,35 @@ import VolumeData
         let inside = texts(
             "db", "redis://cache.shop:6379", "pg://u:p.w@db.drill.hive.internal/x.y", "http://127.0.0.1", "/db.defaults"
         )
-        #expect(reach.outside(in: inside).isEmpty && reach.leadToOriginal(in: inside) == nil)
+        #expect(reach.outside(in: inside).isEmpty)
+        expectEqual(reach.leadToOriginal(in: inside), nil)
         let outside = texts("10.0.0.7", "a://api.team.hive.internal", "mysql://u:p@rds.example.com:3306/shop")
-        #expect(reach.outside(in: outside) == outside.map(\.title) && reach.leadToOriginal(in: outside) == nil)
-        #expect(reach.leadToOriginal(in: texts("host=tasks.db.default port=1"))?.hasSuffix("`db.default`") == true)
+        expectEqual(reach.outside(in: outside), outside.map(\.title))
+        expectEqual(reach.leadToOriginal(in: outside), nil)
+        expectEqual(reach.leadToOriginal(in: texts("host=tasks.db.default port=1"))?.hasSuffix("`db.default`"), true)
     }
 
     @Test(arguments: [false, true]) func `only a whole restore takes over the target`(isCopy: Bool) {
         var plan = Self.plan([Self.app("blog", volumes: ["posts"])], isCopy: isCopy)
         plan.set(["posts": .done, "blog": .done])
         plan.record.isReleased = true
-        #expect(plan.words == [isCopy ? "finish" : "adopt"])
+        expectEqual(plan.words, [isCopy ? "finish" : "adopt"])
         guard !isCopy else { return }
         (plan.record.adoptionFault, plan.record.adoptionFailedAt) = (Reason(.noSpace, "the bucket is full"), plan.now)
-        #expect(plan.words == [] && plan.state == .failed)
+        expectEqual(plan.words, [])
+        expectEqual(plan.state, .failed)
         (plan.record.adoptionFault, plan.record.ownsTarget) = (nil, true)
-        #expect(plan.words == ["finish"])
+        expectEqual(plan.words, ["finish"])
     }
 
     @Test func `a backup is chosen by its ID or by a time`() throws {
         let backups = [30, 20, 10].map { ClusterBackupEntry(id: "\($0)", at: Self.at($0), kind: .scheduled) }
         var request = ClusterRestoreRequest(from: "/backups", recoveryCode: Secret("code"))
-        #expect(try RestoreStart.choose(among: backups, request).id == "30")
+        try expectEqual(RestoreStart.choose(among: backups, request).id, "30")
         request.toTime = Self.at(29)
-        #expect(try RestoreStart.choose(among: backups, request).id == "20")
+        try expectEqual(RestoreStart.choose(among: backups, request).id, "20")
         request.backup = "10"
-        #expect(try RestoreStart.choose(among: backups, request).id == "10")
+        try expectEqual(RestoreStart.choose(among: backups, request).id, "10")
         (request.backup, request.toTime) = (nil, Self.at(9))
         #expect(throws: Problem.self) { try RestoreStart.choose(among: backups, request) }
     }

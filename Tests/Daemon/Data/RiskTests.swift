@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import Model
 import Testing
@@ -33,10 +34,13 @@ import Testing
     @Test func `a volume without copies is lost whole, unless that was chosen`() throws {
         var data = volume()
         let risk = try #require(data.risk(of: [], down: []))
-        #expect(risk.node == "a" && risk.ifNodeDies.amount == .everything && risk.unprotected && risk.hint == "back up")
-        #expect(data.risk(of: ["b"], down: []) == nil)
+        expectEqual(risk.node, "a")
+        expectEqual(risk.ifNodeDies.amount, .everything)
+        #expect(risk.unprotected)
+        expectEqual(risk.hint, "back up")
+        expectEqual(data.risk(of: ["b"], down: []), nil)
         data.exclusion = "an admin has excluded it"
-        #expect(data.risk(of: [], down: [])?.unprotected == false)
+        expectEqual(data.risk(of: [], down: [])?.unprotected, false)
     }
 
     @Test func `the newest copy that is left decides the loss and the recovery`() throws {
@@ -44,33 +48,42 @@ import Testing
             .init(place: .node("b"), seconds: 6, label: "standby", recovery: "failover"),
             .init(place: .remote, seconds: 3_000, label: "backup", recovery: "restore"))
         let risk = try #require(data.risk(of: [], down: []))
-        #expect(risk.ifNodeDies.seconds == 6 && risk.ifNodeDies.recovery == "failover")
-        #expect(risk.ifAllDie.text == "the writes of the last 50m (backup)" && !risk.unprotected)
-        #expect(data.risk(of: ["b"], down: [])?.ifNodeDies.amount == .nothing)
-        #expect(data.risk(of: ["a"], down: ["b"])?.ifNodeDies.recovery == "restore")
-        #expect(data.risk(of: ["a", "b"], down: [])?.ifNodeDies.recovery == "restore")
+        expectEqual(risk.ifNodeDies.seconds, 6)
+        expectEqual(risk.ifNodeDies.recovery, "failover")
+        expectEqual(risk.ifAllDie.text, "the writes of the last 50m (backup)")
+        #expect(!risk.unprotected)
+        expectEqual(data.risk(of: ["b"], down: [])?.ifNodeDies.amount, .nothing)
+        expectEqual(data.risk(of: ["a"], down: ["b"])?.ifNodeDies.recovery, "restore")
+        expectEqual(data.risk(of: ["a", "b"], down: [])?.ifNodeDies.recovery, "restore")
     }
 
     @Test func `the loss of several nodes names all of them, and the lost quorum`() {
-        #expect(volume().risk(of: ["a", "b"], down: [])?.risk.hasPrefix("if nodes `a` and `b` die, ") == true)
+        expectEqual(volume().risk(of: ["a", "b"], down: [])?.risk.hasPrefix("if nodes `a` and `b` die, "), true)
         let voters = facts.nodes
-        #expect(facts.lostQuorum(of: voters, dying: ["a", "b"])?.message.hasPrefix("only 1 of 3 voters") == true)
-        #expect(facts.lostQuorum(of: voters, dying: ["a"]) == nil && facts.lostQuorum(of: voters, dying: voters) == nil)
+        expectEqual(facts.lostQuorum(of: voters, dying: ["a", "b"])?.message.hasPrefix("only 1 of 3 voters"), true)
+        expectEqual(facts.lostQuorum(of: voters, dying: ["a"]), nil)
+        expectEqual(facts.lostQuorum(of: voters, dying: voters), nil)
     }
 
     @Test func `a backup in a directory of the dying node is uncertain`() throws {
         let data = volume(.init(place: .directory("/mnt/backup", node: "a"), seconds: 60, label: "backup"))
         let risk = try #require(data.risk(of: [], down: []))
-        #expect(risk.ifNodeDies.amount == .uncertain && risk.hint == "back up" && !risk.unprotected)
+        expectEqual(risk.ifNodeDies.amount, .uncertain)
+        expectEqual(risk.hint, "back up")
+        #expect(!risk.unprotected)
     }
 
     @Test func `a database loses commits with its primary only without a synchronous standby`() throws {
         let safe = try #require(try database(synchronous: true, backupAt: 960_000).risk(of: [], down: []))
-        #expect(safe.ifNodeDies.amount == .nothing && safe.ifAllDie.seconds == 40 && safe.hint.isEmpty)
+        expectEqual(safe.ifNodeDies.amount, .nothing)
+        expectEqual(safe.ifAllDie.seconds, 40)
+        #expect(safe.hint.isEmpty)
         let data = try database(synchronous: false)
         let risk = try #require(data.risk(of: [], down: []))
-        #expect(risk.node == "a" && risk.ifNodeDies.amount == .recent && risk.unprotected)
+        expectEqual(risk.node, "a")
+        expectEqual(risk.ifNodeDies.amount, .recent)
+        #expect(risk.unprotected)
         #expect(risk.hint.hasPrefix("hivemind cluster backup --to"))
-        #expect(data.risk(of: ["c"], down: [])?.ifNodeDies.amount == .nothing)
+        expectEqual(data.risk(of: ["c"], down: [])?.ifNodeDies.amount, .nothing)
     }
 }

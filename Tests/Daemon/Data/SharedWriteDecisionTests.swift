@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -110,8 +111,8 @@ import Testing
             let peak = WritingService(spec, of: ObjectKey(name: "shop"), among: []).peakWriters
             return WriterConflict.all(among: peak, found: []).count
         }
-        #expect(peakConflicts(.startFirst) == 1)
-        #expect(peakConflicts(nil) == 0)
+        expectEqual(peakConflicts(.startFirst), 1)
+        expectEqual(peakConflicts(nil), 0)
     }
 
     @Test func `an app can keep and reduce the writers that it has, but not add one`() {
@@ -141,6 +142,6 @@ import Testing
             }
             found = search.note(entries, at: path)
         }
-        #expect(found?.name == engine)
+        expectEqual(found?.name, engine)
     }
 }

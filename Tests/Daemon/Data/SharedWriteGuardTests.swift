@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FoundationEssentials
 import Model
 import Replication
@@ -57,15 +58,15 @@ import Testing
             try await server.expect([("PUT", "/v1/apps/db", try json(service("db", at: "/srv")), 202)])
             let shared = try await scale("db", to: 2, server)
             #expect(shared.status < 300)
-            #expect(shared.headers["hivemind-warning"]?.hasPrefix("2 replicas write to volume data") == true)
+            expectEqual(shared.headers["hivemind-warning"]?.hasPrefix("2 replicas write to volume data"), true)
             #expect(try await !findings(server).contains("database_writers"))
 
             try await addDatabaseFile(on: server.node)
             try await eventually("the writers are reported") { try await findings(server).contains("database_writers") }
             let refusal = try await scale("db", to: 3, server)
-            #expect(refusal.status == 409)
-            #expect(refusal.problem?.cause == .sharedWrites)
-            #expect(try await Apps(server.node.backend).app(ObjectKey(name: "db")).replicas.desired == 2)
+            expectEqual(refusal.status, 409)
+            expectEqual(refusal.problem?.cause, .sharedWrites)
+            try await expectEqual(Apps(server.node.backend).app(ObjectKey(name: "db")).replicas.desired, 2)
             #expect(try await scale("db", to: 3, server, headers: Self.confirmed).status < 300)
 
             var updated = service("db", at: "/srv", replicas: 3)
@@ -97,7 +98,7 @@ import Testing
             try await eventually("the volume is free") {
                 try await server.request("PUT", "/v1/apps/next", body: try json(postgres("next"))).status == 202
             }
-            #expect(try await server.request("POST", "/v1/apps/db/start").problem?.cause == .sharedWrites)
+            try await expectEqual(server.request("POST", "/v1/apps/db/start").problem?.cause, .sharedWrites)
         }
     }
 
@@ -107,7 +108,7 @@ import Testing
             var spec = postgres("db")
             try await server.expect([("PUT", "/v1/apps/db", try json(spec), 202)])
             let refusal = try await server.request("PUT", "/v1/apps/db/autoscale", headers: Self.confirmed, body: rule)
-            #expect(refusal.problem?.hint?.contains(SharedWriteConsent.label) == true, "\(refusal.text)")
+            expectEqual(refusal.problem?.hint?.contains(SharedWriteConsent.label), true, "\(refusal.text)")
 
             // An earlier version has stored such a rule.
             let stored = AutoscaleRequest(min: 1, max: 3, cpuPercent: 50)
@@ -135,7 +136,7 @@ import Testing
             spec.mounts[0].source = .bind(directory)
             try addDatabaseFile(to: directory)
             try await server.expect([("PUT", "/v1/apps/db", try json(spec), 202)])
-            #expect(try await scale("db", to: 2, server).problem?.cause == .sharedWrites)
+            try await expectEqual(scale("db", to: 2, server).problem?.cause, .sharedWrites)
         }
     }
 
@@ -151,7 +152,7 @@ import Testing
                 spec.placement = Placement(constraints: ["node.hostname == n2"])
                 try await server.expect([("PUT", "/v1/apps/db", try json(spec), 202)])
                 try await addDatabaseFile(on: second)
-                #expect(try await scale("db", to: 2, server).problem?.cause == .sharedWrites)
+                try await expectEqual(scale("db", to: 2, server).problem?.cause, .sharedWrites)
             }
         }
     }

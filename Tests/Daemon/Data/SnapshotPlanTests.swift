@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 import VolumeDelta
@@ -30,19 +31,21 @@ import VolumeDelta
         ]
         for (plan, isFault) in cases {
             let (consistency, fault) = plan.inconsistent(Self.full)
-            #expect(!consistency.isConsistent && (fault != nil) == isFault)
+            #expect(!consistency.isConsistent)
+            expectEqual((fault != nil), isFault)
             let text: String = fault?.message ?? consistency.notes.joined()
             #expect(text.contains(Self.full.message))
         }
         let (off, fault) = Self.plan(freeze: false).inconsistent(nil)
-        #expect(!off.isConsistent && fault == nil)
+        #expect(!off.isConsistent)
+        expectEqual(fault, nil)
     }
 
     @Test func `a database without its other volume is not consistent, and a managed one is frozen briefly`() {
         var plan = Self.plan(.postgres, freeze: true)
-        #expect(plan.consistent(frozenMilliseconds: 5) == CopyConsistency(isConsistent: true, frozenMilliseconds: 5))
+        expectEqual(plan.consistent(frozenMilliseconds: 5), CopyConsistency(isConsistent: true, frozenMilliseconds: 5))
         (plan.separate, plan.isManaged) = (ObjectKey(name: "wal"), true)
         #expect(!plan.consistent(frozenMilliseconds: 5).isConsistent)
-        #expect(plan.freezeLimit == .seconds(3))
+        expectEqual(plan.freezeLimit, .seconds(3))
     }
 }

@@ -2,6 +2,7 @@
 import BackupFormat
 import Crypto
 import DatabasePlan
+import Expectations
 import FeatureAPI
 import Foundation
 import Model
@@ -98,18 +99,23 @@ import Testing
             #expect(try await backend.state.read { try $0.apps() }.isEmpty)
 
             let report = try await importer.run()
-            #expect(report == planned && report.apps.map(\.key.name).sorted() == ["db", "other", "web"])
+            expectEqual(report, planned)
+            expectEqual(report.apps.map(\.key.name).sorted(), ["db", "other", "web"])
             let web = try #require(report.apps.first { $0.key == Self.web })
-            #expect(web.volumes == ["files"] && web.databases == ["db"] && !web.staysStopped)
-            #expect(web.images.map(\.name) == ["web:1"])
-            #expect(report.volumes.map(\.hasData) == [true] && report.databases.map(\.id) == ["old-id"])
+            expectEqual(web.volumes, ["files"])
+            expectEqual(web.databases, ["db"])
+            #expect(!web.staysStopped)
+            expectEqual(web.images.map(\.name), ["web:1"])
+            expectEqual(report.volumes.map(\.hasData), [true])
+            expectEqual(report.databases.map(\.id), ["old-id"])
             #expect(try await importedURL(in: "shop", node).contains("@db.shop.hive.internal"))
             let record = try #require(try await backend.state.read { try $0.get(DatabaseState.records, Self.pattern) })
-            #expect(record.value.lost == .imported && record.value.holder == nil)
-            #expect(try backend.seal.files.clusterKey()?.open(record.sealed ?? "") == "replication")
+            expectEqual(record.value.lost, .imported)
+            expectEqual(record.value.holder, nil)
+            try expectEqual(backend.seal.files.clusterKey()?.open(record.sealed ?? ""), "replication")
 
-            #expect(try await importer.run().apps == report.apps)
-            #expect(try await backend.state.read { try $0.namespacesHeldByImport() } == ["shop"])
+            try await expectEqual(importer.run().apps, report.apps)
+            try await expectEqual(backend.state.read { try $0.namespacesHeldByImport() }, ["shop"])
             for _ in 0..<2 { try await ClusterRestores(backend).releaseImport("r1") }
             #expect(try await backend.state.read { try $0.namespacesHeldByImport() }.isEmpty)
         }
@@ -120,12 +126,13 @@ import Testing
             let (backend, old) = (node.backend, try await oldState(in: node.directory))
             let scope = StateImporter.Scope.app(Self.web, into: "drill")
             let report = try await StateImporter(backend: backend, old: old, key: key, scope: scope, id: "r1").run()
-            #expect(report.apps.map(\.key.description).sorted() == ["drill/db", "drill/web"])
+            expectEqual(report.apps.map(\.key.description).sorted(), ["drill/db", "drill/web"])
             let database = try #require(report.databases.first)
             #expect(database.sourceId == "old-id" && database.id != "old-id" && database.source.namespace == "shop")
             #expect(try await importedURL(in: "drill", node).contains("@db.drill.hive.internal"))
             let stored = try await backend.state.read { try $0.list(DatabaseState.records).complete() }
-            #expect(stored.map(\.key.namespace) == ["drill"] && stored.map(\.value.id) == [database.id])
+            expectEqual(stored.map(\.key.namespace), ["drill"])
+            expectEqual(stored.map(\.value.id), [database.id])
 
             let again = StateImporter(backend: backend, old: old, key: key, scope: scope, id: "r2")
             await #expect(throws: Problem.self) { _ = try await again.check() }

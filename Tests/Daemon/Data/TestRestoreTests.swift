@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Store
@@ -39,8 +40,9 @@ import Testing
         let original = Self.summary(one, two)
         let label = Self.member("pax", "25 SCHILY.xattr.user.a=b\n", kind: "x")
         let later = Self.summary(label, Self.member("a", "1", time: "2"), two, piece: 7)
-        #expect(original.entries == 2 && later.entries == 2)
-        #expect(later.digest == original.digest)
+        expectEqual(original.entries, 2)
+        expectEqual(later.entries, 2)
+        expectEqual(later.digest, original.digest)
         let others: [TarSummary] = [
             Self.summary(two), Self.summary(Self.member("a", "x"), two), Self.summary(Self.member("c", "1"), two),
             Self.summary(Self.member("a", "1", mode: "0000600"), two),
@@ -60,10 +62,10 @@ import Testing
                 return try await volumes.usedBytesInTurn(busy)
             }
             try await eventually("the measurement waits") { VolumeData.NodeVolumes.walks.waitingCount > 0 }
-            #expect(try await volumes.usedBytesInTurn(other) == 0)
+            try await expectEqual(volumes.usedBytesInTurn(other), 0)
             #expect(!hasEnded.value)
             slot.release()
-            #expect(try await waiting.value == 0)
+            try await expectEqual(waiting.value, 0)
         }
     }
 
@@ -89,7 +91,7 @@ import Testing
         let staged: String = try await volumes.stage(key)
         try Data("restored".utf8).write(to: URL(fileURLWithPath: staged + "/file"))
         await #expect(throws: Problem.self) { try await restorer.commitStaged(key, as: DataLabel(DataID("d1"))) }
-        #expect(try await volumes.inspect(key)?.hasFiles == true)
+        try await expectEqual(volumes.inspect(key)?.hasFiles, true)
         return (restorer, volumes)
     }
 
@@ -108,7 +110,7 @@ import Testing
             faults.fail(.deleteVolume, with: Reason(.volumeFailed, "input/output error"))
             volumes.setFaults(faults)
             await restorer.abandon(Self.key)
-            #expect(try await volumes.list() == [Self.key])
+            try await expectEqual(volumes.list(), [Self.key])
             _ = try await restorer.tidy()
             #expect(try await volumes.list().isEmpty)
         }
@@ -122,10 +124,10 @@ import Testing
                 let change = RestoreVolume(volume: Self.key, node: node.backend.identity.id, step: step)
                 try await node.write(.restoreVolume(change))
                 _ = try await restorer.tidy()
-                #expect(try await volumes.inspect(Self.key)?.hasFiles == true)
+                try await expectEqual(volumes.inspect(Self.key)?.hasFiles, true)
             }
             await restorer.abandon(Self.key)
-            #expect(try await volumes.inspect(Self.key)?.hasFiles == true)
+            try await expectEqual(volumes.inspect(Self.key)?.hasFiles, true)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -19,14 +20,14 @@ import Testing
             let broken = try await VolumeFile.make(Self.name, in: directory.path)
             try await broken.write(Array("half".utf8))
             await broken.discard()
-            #expect(try names(directory) == [Self.name])
-            #expect(try directory.read(Self.name) == "good")
+            try expectEqual(names(directory), [Self.name])
+            try expectEqual(directory.read(Self.name), "good")
             let whole = try await VolumeFile.make(Self.name, in: directory.path)
             try await whole.write(Array("new".utf8))
             try await whole.finish()
-            #expect(whole.path == good)
-            #expect(try directory.read(Self.name) == "new")
-            #expect(try names(directory) == [Self.name])
+            expectEqual(whole.path, good)
+            try expectEqual(directory.read(Self.name), "new")
+            try expectEqual(names(directory), [Self.name])
         }
     }
 
@@ -39,7 +40,7 @@ import Testing
             await first.discard()
             #expect(try !names(directory).contains(Self.name))
             try await second.finish()
-            #expect(try directory.read(Self.name) == "half")
+            try expectEqual(directory.read(Self.name), "half")
         }
     }
 
@@ -59,7 +60,7 @@ import Testing
                 await file.discard()
             }
             await task.value
-            #expect(try names(directory) == [other, young].sorted())
+            try expectEqual(names(directory), [other, young].sorted())
         }
     }
 
@@ -78,7 +79,7 @@ import Testing
         #expect(!isDeleted(2, "team"))
         try await eventually("the other namespace's copy is deleted") { isDeleted(3, "shop") }
         #expect(isDeleted(3, "shop"))
-        #expect(started.value == [1, 3])
+        expectEqual(started.value, [1, 3])
         await deletions.end(except: [])
     }
 }

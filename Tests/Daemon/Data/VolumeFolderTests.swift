@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Glibc
 import Model
 import Store
@@ -24,8 +25,9 @@ import Testing
     @Test func `a directory is listed by name, with kinds and sizes`() async throws {
         try await makeVolume { folder, _ in
             let top = try await folder.list("/")
-            #expect(top.items.map(\.name) == ["a", "file", "top", "up"] && top.count == 4)
-            #expect(top.items.map(\.kind) == [.directory, .link, .link, .link])
+            expectEqual(top.items.map(\.name), ["a", "file", "top", "up"])
+            expectEqual(top.count, 4)
+            expectEqual(top.items.map(\.kind), [.directory, .link, .link, .link])
             for path in ["a", "/a/", "/a/f", "top/a", "a/../../../a"] {
                 let view = try await folder.list(path)
                 #expect(view.items.map(\.name) == ["f"] && view.items[0].sizeBytes == 5, "\(path): \(view)")
@@ -41,7 +43,7 @@ import Testing
         let session = try await edit.replace(if: condition) {}
         _ = try await session.write(Array(text.utf8), within: .seconds(1))
         try await session.endInput()
-        #expect(try await session.read() == .ended(code: 0))
+        try await expectEqual(session.read(), .ended(code: 0))
         await session.close()
     }
 
@@ -53,11 +55,12 @@ import Testing
             try await put("new", file, if: .version(first.version))
             for condition in [Precondition.version(first.version), .absent] {
                 let problem = await #expect(throws: Problem.self) { try await put("lost", file, if: condition) }
-                #expect(problem?.code == .preconditionFailed)
+                expectEqual(problem?.code, .preconditionFailed)
             }
             var info = stat()
-            #expect(stat(directory.file("data/a/f"), &info) == 0 && info.st_mode & 0o7777 == 0o750)
-            #expect(try await file.read().data == "bmV3")
+            expectEqual(stat(directory.file("data/a/f"), &info), 0)
+            expectEqual(info.st_mode & 0o7777, 0o750)
+            try await expectEqual(file.read().data, "bmV3")
         }
     }
 
@@ -66,9 +69,9 @@ import Testing
             let session = try await edit("a/f", folder).replace(if: .none) {}
             _ = try await session.write([1], within: .seconds(1))
             await session.close()
-            #expect(try await folder.list("a").items.map(\.sizeBytes) == [5])
+            try await expectEqual(folder.list("a").items.map(\.sizeBytes), [5])
             try await put("", try edit("b/c/empty", folder), if: .absent)
-            #expect(try await folder.list("b/c").items.map(\.name) == ["empty"])
+            try await expectEqual(folder.list("b/c").items.map(\.name), ["empty"])
         }
     }
 
@@ -84,10 +87,10 @@ import Testing
         try await makeVolume { folder, _ in
             for path in ["up", "up/key", "../outside", "../../outside/key", "none"] {
                 let problem = await #expect(throws: Problem.self, "\(path)") { try await folder.list(path) }
-                #expect(problem?.code == .notFound, "\(path)")
+                expectEqual(problem?.code, .notFound, "\(path)")
             }
             let top = try await folder.list("../..")
-            #expect(top.items.count == 4, "the volume is the top")
+            expectEqual(top.items.count, 4, "the volume is the top")
         }
     }
 
@@ -95,13 +98,14 @@ import Testing
         try await makeVolume { folder, directory in
             for number in 0..<VolumeFolder.itemsMax + 5 { try directory.write("", to: "data/a/g\(number)") }
             let view = try await folder.list("a")
-            #expect(view.items.count == VolumeFolder.itemsMax && view.count == VolumeFolder.itemsMax + 6)
+            expectEqual(view.items.count, VolumeFolder.itemsMax)
+            expectEqual(view.count, VolumeFolder.itemsMax + 6)
         }
     }
 
     @Test func `a file's time stays within the years that the API can write`() {
-        #expect(VolumeFolder.fileTime(seconds: .max, nanoseconds: 0).description == "9999-12-31T23:59:59.000Z")
-        #expect(VolumeFolder.fileTime(seconds: .min, nanoseconds: 0).description == "0000-01-01T00:00:00.000Z")
-        #expect(VolumeFolder.fileTime(seconds: 5, nanoseconds: 7_000_000).milliseconds == 5_007)
+        expectEqual(VolumeFolder.fileTime(seconds: .max, nanoseconds: 0).description, "9999-12-31T23:59:59.000Z")
+        expectEqual(VolumeFolder.fileTime(seconds: .min, nanoseconds: 0).description, "0000-01-01T00:00:00.000Z")
+        expectEqual(VolumeFolder.fileTime(seconds: 5, nanoseconds: 7_000_000).milliseconds, 5_007)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import Testing
@@ -41,29 +42,30 @@ import Testing
                 let spec = AppSpec(key: ObjectKey(name: "shop"), services: [service("shop")])
                 try await server.node.write(.putApp(PutApp(spec: spec)))
             } else {
-                #expect(try await up("shop", server).status == 202)
+                try await expectEqual(up("shop", server).status, 202)
             }
-            #expect(try await up("shop-test", server).status == 409)
+            try await expectEqual(up("shop-test", server).status, 409)
             try await delete("shop", server)
-            #expect(try await up("shop-test", plan: true, server).status == 409)
+            try await expectEqual(up("shop-test", plan: true, server).status, 409)
             let refusal = try await up("shop-test", server)
-            #expect(refusal.problem?.detail.contains("belongs to Compose project `shop`") == true, "\(refusal.text)")
-            #expect(try await up("shop-test", claims: false, server).status == 202, "sharing by name is allowed")
-            #expect(try await up("shop-test", server).status == 200, "an app keeps what it mounts")
-            #expect(try await up("shop", server).status == 202)
-            #expect(try await server.node.features.volumes.volume(ObjectKey(name: Self.volume)).project == "shop")
+            expectEqual(refusal.problem?.detail.contains("belongs to Compose project `shop`"), true, "\(refusal.text)")
+            try await expectEqual(up("shop-test", claims: false, server).status, 202, "sharing by name is allowed")
+            try await expectEqual(up("shop-test", server).status, 200, "an app keeps what it mounts")
+            try await expectEqual(up("shop", server).status, 202)
+            try await expectEqual(server.node.features.volumes.volume(ObjectKey(name: Self.volume)).project, "shop")
         }
     }
 
     @Test func `a deleted volume has no owner`() async throws {
         try await withServer { server async throws in
-            #expect(try await up("shop", server).status == 202)
+            try await expectEqual(up("shop", server).status, 202)
             try await delete("shop", server)
             try await server.expect([
                 ("DELETE", "/v1/volumes/\(Self.volume)", "", 204), ("PUT", "/v1/volumes/\(Self.volume)", "", 201),
             ])
-            #expect(try await up("shop-test", server).status == 202)
-            #expect(try await server.node.features.volumes.volume(ObjectKey(name: Self.volume)).project == "shop-test")
+            try await expectEqual(up("shop-test", server).status, 202)
+            try await expectEqual(
+                server.node.features.volumes.volume(ObjectKey(name: Self.volume)).project, "shop-test")
         }
     }
 
@@ -85,15 +87,15 @@ import Testing
             try await deploy("named", mounting: "named-a-data")
             try await deploy("image")
             let volumes = try await server.node.features.volumes.volumes(namespace: nil).items
-            #expect(volumes.map(\.name) == ["earlier-a-data", "image-a-data", "named-a-data"])
-            #expect(volumes.map(\.anonymous) == [nil, true, nil])
+            expectEqual(volumes.map(\.name), ["earlier-a-data", "image-a-data", "named-a-data"])
+            expectEqual(volumes.map(\.anonymous), [nil, true, nil])
 
             var project = service("shop", mounting: "shop-b-a-data")
             project.name = "web"
             _ = try await Deployer(backend).putApp(
                 AppSpec(key: ObjectKey(name: "shop"), services: [project]))
             let refusal = await #expect(throws: Problem.self) { try await deploy("shop-b") }
-            #expect(refusal?.detail.contains("belongs to Compose project `shop`") == true)
+            expectEqual(refusal?.detail.contains("belongs to Compose project `shop`"), true)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -24,10 +25,10 @@ import Testing
             }
             return nil
         }
-        #expect(try fault(home, on: "n1") == nil)
-        #expect(try fault(home, on: "n2") == .conflict)
-        #expect(try fault(unused, on: "n2") == nil)
-        #expect(try fault(gone, on: "n1") == .notFound)
-        #expect(try fault(ObjectKey(name: "never"), on: "n1") == .notFound)
+        try expectEqual(fault(home, on: "n1"), nil)
+        try expectEqual(fault(home, on: "n2"), .conflict)
+        try expectEqual(fault(unused, on: "n2"), nil)
+        try expectEqual(fault(gone, on: "n1"), .notFound)
+        try expectEqual(fault(ObjectKey(name: "never"), on: "n1"), .notFound)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -39,7 +40,7 @@ import struct Store.WeightsSource
             waiting: { reason, time in noted.desk.wait(for: time, with: Noted.volume, because: reason) },
             spanBytes: spanBytes
         ).run(files)
-        #expect(noted.bytes.withLock { $0 } == files.reduce(0) { $0 + $1.sizeBytes }, "what is told adds up")
+        expectEqual(noted.bytes.withLock { $0 }, files.reduce(0) { $0 + $1.sizeBytes }, "what is told adds up")
     }
 
     final class Noted: Sendable {
@@ -82,21 +83,23 @@ import struct Store.WeightsSource
                 : TestHub.Reply(status: 302, headers: ["Location": "\(other.url)/signed?key=1"])
         } _: { hub, directory in
             try await Self.fetch(from: hub, into: directory, token: "hf_secret")
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
-            #expect(Self.bytes(directory, "config.json") == Self.small)
-            #expect(
-                try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted() == ["config.json", "sub"])
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
+            expectEqual(Self.bytes(directory, "config.json"), Self.small)
+            try expectEqual(
+                FileManager.default.contentsOfDirectory(atPath: directory.path).sorted(), ["config.json", "sub"])
             #expect(hub.requests.allSatisfy { $0.headers["authorization"] == "Bearer hf_secret" })
             #expect(hub.requests.contains { $0.path == "/a/m/resolve/c0ffee/sub/model.bin" })
             #expect(other.requests.count == 1 && other.requests[0].headers["authorization"] == nil)
 
             try await Self.fetch(from: hub, into: directory)
-            #expect(hub.requests.count == 2 && other.requests.count == 1)
+            expectEqual(hub.requests.count, 2)
+            expectEqual(other.requests.count, 1)
             // Of the right size, but something else.
             try directory.write(String(repeating: "x", count: 23), to: "config.json")
             try await Self.fetch(from: hub, into: directory)
-            #expect(Self.bytes(directory, "config.json") == Self.small)
-            #expect(hub.requests.count == 3 && other.requests.count == 1)
+            expectEqual(Self.bytes(directory, "config.json"), Self.small)
+            expectEqual(hub.requests.count, 3)
+            expectEqual(other.requests.count, 1)
         }
     }
 
@@ -105,8 +108,8 @@ import struct Store.WeightsSource
             .file(Self.large, request, breaksAfter: (request.offset ?? 0) < 6_000 ? 3_000 : nil)
         } _: { hub, directory in
             try await Self.fetch([Self.files[0]], from: hub, into: directory)
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
-            #expect(hub.requests.map(\.offset) == [nil, 3_000, 6_000])
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
+            expectEqual(hub.requests.map(\.offset), [nil, 3_000, 6_000])
         }
     }
 
@@ -117,9 +120,10 @@ import struct Store.WeightsSource
             return .file(Self.large, request, breaksAfter: isFirst && request.offset == 3_000 ? 100 : nil)
         } _: { hub, directory in
             try await Self.fetch([Self.files[0]], from: hub, into: directory, spanBytes: 1_000)
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
-            #expect(
-                hub.requests.compactMap(\.offset).sorted() == [
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
+            expectEqual(
+                hub.requests.compactMap(\.offset).sorted(),
+                [
                     0, 1_000, 2_000, 3_000, 3_100, 4_000, 5_000, 6_000, 7_000,
                 ])
         }
@@ -128,7 +132,7 @@ import struct Store.WeightsSource
             TestHub.Reply(body: Self.large)
         } _: { hub, directory in
             try await Self.fetch([Self.files[0]], from: hub, into: directory, spanBytes: 1_000)
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
         }
     }
 
@@ -146,8 +150,8 @@ import struct Store.WeightsSource
             let well = try TestHub { .file(bytes, $0) }
             defer { well.stop() }
             try await Self.fetch([file], from: well, into: directory, spanBytes: 1_000_000)
-            #expect(Self.bytes(directory, "big.bin") == bytes)
-            #expect(well.requests.count == 1)
+            expectEqual(Self.bytes(directory, "big.bin"), bytes)
+            expectEqual(well.requests.count, 1)
         }
     }
 
@@ -161,13 +165,14 @@ import struct Store.WeightsSource
             } _: { hub, directory in
                 if status == 200 {
                     try await Self.fetch([Self.files[0]], from: hub, into: directory)
-                    #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
+                    expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
                 } else {
                     // It breaks off each time: with nothing gained in the end, that is said.
                     let fault = await #expect(throws: HubFault.self) {
                         try await Self.fetch([Self.files[0]], from: hub, into: directory)
                     }
-                    #expect(fault?.isTransient == true && hub.requests.count == WeightsFetch.triesMax)
+                    expectEqual(fault?.isTransient, true)
+                    expectEqual(hub.requests.count, WeightsFetch.triesMax)
                 }
             }
         }
@@ -189,8 +194,8 @@ import struct Store.WeightsSource
                     try await Self.fetch([Self.files[0]], from: hub, into: directory)
                 }
                 try await Self.fetch([Self.files[0]], from: hub, into: directory)
-                #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
-                #expect(hub.requests.map(\.offset) == [1_000, 1_000] + (isDamaged ? [nil, 5_000] : []))
+                expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
+                expectEqual(hub.requests.map(\.offset), [1_000, 1_000] + (isDamaged ? [nil, 5_000] : []))
             }
         }
     }
@@ -203,8 +208,9 @@ import struct Store.WeightsSource
             let fault = await #expect(throws: HubFault.self) {
                 try await Self.fetch([Self.files[0]], from: hub, into: directory)
             }
-            #expect(fault?.message.contains("digest") == true && fault?.isTransient == false)
-            #expect(Self.bytes(directory, "sub/model.bin") == nil)
+            expectEqual(fault?.message.contains("digest"), true)
+            expectEqual(fault?.isTransient, false)
+            expectEqual(Self.bytes(directory, "sub/model.bin"), nil)
         }
     }
 
@@ -220,14 +226,14 @@ import struct Store.WeightsSource
             _ = try directory.subdirectory("sub")
             try directory.write(String(decoding: Self.large, as: UTF8.self), to: "sub/model.bin")
             await #expect(throws: HubFault.self) { try await Self.fetch(files, from: hub, into: directory) }
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large, "another token may bring the rest")
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large, "another token may bring the rest")
             isGone.withLock { $0 = true }
             await #expect(throws: HubFault.self) { try await Self.fetch(files, from: hub, into: directory) }
             #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
 
             try await Self.fetch([Self.files[0]], from: hub, into: directory)
             await #expect(throws: HubFault.self) { try await Self.fetch(files, from: hub, into: directory) }
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
             #expect(!FileManager.default.fileExists(atPath: directory.file(".hivemind")))
         }
     }
@@ -259,7 +265,8 @@ import struct Store.WeightsSource
             let before = hub.requests.count
             let first = try directory.subdirectory("first")
             try await Self.fetch(from: hub, into: first, copies: Self.copies(in: other))
-            #expect(Self.bytes(first, "sub/model.bin") == Self.large && hub.requests.count == before)
+            expectEqual(Self.bytes(first, "sub/model.bin"), Self.large)
+            expectEqual(hub.requests.count, before)
 
             // Of the right size.
             try other.write(String(repeating: "x", count: 23), to: "config.json")
@@ -267,10 +274,12 @@ import struct Store.WeightsSource
             let damage = await #expect(throws: DamagedCopy.self) {
                 try await Self.fetch(from: hub, into: second, copies: Self.copies(in: other), asksHub: false)
             }
-            #expect(damage?.reason.message.contains("`config.json` is corrupt in volume `v`") == true)
-            #expect(Self.bytes(second, "config.json") == nil && hub.requests.count == before)
+            expectEqual(damage?.reason.message.contains("`config.json` is corrupt in volume `v`"), true)
+            expectEqual(Self.bytes(second, "config.json"), nil)
+            expectEqual(hub.requests.count, before)
             try await Self.fetch(from: hub, into: second, copies: Self.copies(in: other))
-            #expect(Self.bytes(second, "config.json") == Self.small && hub.requests.count == before + 1)
+            expectEqual(Self.bytes(second, "config.json"), Self.small)
+            expectEqual(hub.requests.count, before + 1)
         }
     }
 
@@ -286,12 +295,12 @@ import struct Store.WeightsSource
             await #expect(throws: HubFault.self) {
                 try await Self.fetch([Self.files[0]], from: hub, into: own, copies: copies)
             }
-            #expect(Self.bytes(own, "sub/model.bin") == nil)
+            expectEqual(Self.bytes(own, "sub/model.bin"), nil)
             isOpen.withLock { $0 = true }
             let before = hub.requests.count
             try await Self.fetch([Self.files[0]], from: hub, into: own, copies: copies)
-            #expect(Self.bytes(own, "sub/model.bin") == Self.large)
-            #expect(hub.requests.dropFirst(before).map(\.last) == [0], "one byte was asked for")
+            expectEqual(Self.bytes(own, "sub/model.bin"), Self.large)
+            expectEqual(hub.requests.dropFirst(before).map(\.last), [0], "one byte was asked for")
         }
     }
 
@@ -312,8 +321,8 @@ import struct Store.WeightsSource
                 }
                 try await group.waitForAll()
             }
-            for volume in volumes { #expect(Self.bytes(volume, "sub/model.bin") == Self.large) }
-            #expect(hub.requests.count { $0.path.hasSuffix("model.bin") } == 1)
+            for volume in volumes { expectEqual(Self.bytes(volume, "sub/model.bin"), Self.large) }
+            expectEqual(hub.requests.count { $0.path.hasSuffix("model.bin") }, 1)
             #expect(!desk.isFetching(Self.files[0], from: hub.url))
         }
     }
@@ -342,21 +351,24 @@ import struct Store.WeightsSource
             busy.begin(other)
             _ = busy.coming(15_000, to: other)
             let early = await #expect(throws: Problem.self) { try await fetch([30_000], busy) }
-            #expect(early?.code == .noSpace && hub.requests.isEmpty)
-            #expect(busy.coming(nil, to: other) == WeightsDesk.Coming(own: 15_000, others: 0))
+            expectEqual(early?.code, .noSpace)
+            #expect(hub.requests.isEmpty)
+            expectEqual(busy.coming(nil, to: other), WeightsDesk.Coming(own: 15_000, others: 0))
 
             let late = await #expect(throws: Problem.self) { try await fetch([30_000, 7_000], WeightsDesk()) }
-            #expect(late?.code == .noSpace && hub.requests.count == 1)
+            expectEqual(late?.code, .noSpace)
+            expectEqual(hub.requests.count, 1)
             #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty, "space is given back")
 
             _ = try directory.subdirectory(".hivemind")
             let part = ".hivemind/\(WeightsPart.name(of: Self.files[0]))"
             try directory.write(String(decoding: Self.large.prefix(1_000), as: UTF8.self), to: part)
             let resumed = await #expect(throws: Problem.self) { try await fetch([7_000], WeightsDesk()) }
-            #expect(resumed?.code == .noSpace && hub.requests.count == 1)
-            #expect(Self.bytes(directory, part)?.count == 1_000, "what is refused at once keeps what it had")
+            expectEqual(resumed?.code, .noSpace)
+            expectEqual(hub.requests.count, 1)
+            expectEqual(Self.bytes(directory, part)?.count, 1_000, "what is refused at once keeps what it had")
             try await fetch([30_000], WeightsDesk())
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
         }
     }
 
@@ -375,7 +387,8 @@ import struct Store.WeightsSource
                 copies: copies, asksHub: false, room: { DiskRoom(freeBytes: 90_000, totalBytes: 100_000) })
             let problem = await #expect(throws: Problem.self) { try await fetch.run(Self.files) }
             let left: [String] = try FileManager.default.contentsOfDirectory(atPath: own.path)
-            #expect(problem?.code == .noSpace && left.isEmpty)
+            expectEqual(problem?.code, .noSpace)
+            #expect(left.isEmpty)
         }
     }
 
@@ -391,8 +404,8 @@ import struct Store.WeightsSource
                 let fault = await #expect(throws: HubFault.self) {
                     try await Self.fetch([Self.files[0]], from: hub, into: directory)
                 }
-                #expect(fault?.message.contains(word) == true, "\(String(describing: fault))")
-                #expect(hub.requests.count == 1)
+                expectEqual(fault?.message.contains(word), true, "\(String(describing: fault))")
+                expectEqual(hub.requests.count, 1)
             }
         }
     }
@@ -408,7 +421,8 @@ import struct Store.WeightsSource
             let fault = await #expect(throws: HubFault.self) {
                 try await Self.fetch([file], from: hub, into: directory)
             }
-            #expect(fault?.isFinal == true && fault?.message.contains("LFS pointer") == true)
+            expectEqual(fault?.isFinal, true)
+            expectEqual(fault?.message.contains("LFS pointer"), true)
             #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
             try directory.write(text, to: file.path)
             let isWhole: Bool = try await WeightsFolder(path: directory.path).isWhole(file) { _ in }
@@ -427,8 +441,9 @@ import struct Store.WeightsSource
             let fault = await #expect(throws: HubFault.self) {
                 try await Self.fetch([Self.files[0]], from: hub, into: directory)
             }
-            #expect(fault?.isFinal == true && fault?.message.contains("has only 4000 of 8000 bytes") == true)
-            #expect(hub.requests.count == 2)
+            expectEqual(fault?.isFinal, true)
+            expectEqual(fault?.message.contains("has only 4000 of 8000 bytes"), true)
+            expectEqual(hub.requests.count, 2)
             let left = try FileManager.default.contentsOfDirectory(atPath: directory.path)
             #expect(left.isEmpty)
         }
@@ -448,8 +463,9 @@ import struct Store.WeightsSource
             let noted = Noted()
             try await Self.fetch([Self.files[0]], from: hub, into: directory, spanBytes: spanBytes, noted)
             let pauses: [Duration] = noted.pauses.withLock { $0 }
-            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
-            #expect(hub.requests.count == 32 && pauses.isEmpty)
+            expectEqual(Self.bytes(directory, "sub/model.bin"), Self.large)
+            expectEqual(hub.requests.count, 32)
+            #expect(pauses.isEmpty)
         }
     }
 
@@ -462,8 +478,8 @@ import struct Store.WeightsSource
             let noted = Noted()
             noted.desk.begin(Noted.volume)
             try await Self.fetch([Self.files[1]], from: hub, into: directory, noted)
-            #expect(noted.pauses.withLock { $0 } == [.seconds(70)])
-            #expect(noted.desk.work.first?.delay?.message.contains("70 s") == true, "whoever asks is told")
+            expectEqual(noted.pauses.withLock { $0 }, [.seconds(70)])
+            expectEqual(noted.desk.work.first?.delay?.message.contains("70 s"), true, "whoever asks is told")
         }
         try await Self.withHub { _ in
             TestHub.Reply(status: 503)
@@ -471,7 +487,8 @@ import struct Store.WeightsSource
             let fault = await #expect(throws: HubFault.self) {
                 try await Self.fetch([Self.files[1]], from: hub, into: directory)
             }
-            #expect(fault?.isTransient == true && hub.requests.count == WeightsFetch.triesMax)
+            expectEqual(fault?.isTransient, true)
+            expectEqual(hub.requests.count, WeightsFetch.triesMax)
         }
     }
 
@@ -484,10 +501,10 @@ import struct Store.WeightsSource
             let noted = Noted()
             noted.desk.begin(Noted.volume)
             try await Self.fetch([Self.files[1]], from: hub, into: directory, noted)
-            #expect(noted.pauses.withLock { $0 } == [.seconds(240)])
-            #expect(noted.desk.work.first?.delay?.message.contains("240 s") == true)
+            expectEqual(noted.pauses.withLock { $0 }, [.seconds(240)])
+            expectEqual(noted.desk.work.first?.delay?.message.contains("240 s"), true)
         }
-        #expect(HubClient.resetSeconds(["", #""a";r=0;t=-1"#, #""b";r=0;t=soon"#]) == nil)
+        expectEqual(HubClient.resetSeconds(["", #""a";r=0;t=-1"#, #""b";r=0;t=soon"#]), nil)
     }
 
     @Test func `a link in the volume leads nowhere`() async throws {

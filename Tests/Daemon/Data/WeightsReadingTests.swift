@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Store
@@ -49,9 +50,9 @@ import Testing
             }
             let reading = WeightsReading(node: "n1", state: try Self.state(isReady: true), volumes: volumes)
             let session = try await reading.open(Self.file, of: Self.volume, at: 2)
-            #expect(try await session.read() == .output(Array("cdef".utf8)))
-            #expect(try await session.read() == .ended(code: 0))
-            #expect(try await session.read() == nil)
+            try await expectEqual(session.read(), .output(Array("cdef".utf8)))
+            try await expectEqual(session.read(), .ended(code: 0))
+            try await expectEqual(session.read(), nil)
 
             let other = WeightsFile(path: "secret", sizeBytes: 6, digest: nil)
             await #expect(throws: Problem.self) { _ = try await reading.open(other, of: Self.volume, at: 0) }
@@ -74,18 +75,18 @@ import Testing
             func refusal() async -> Problem.Code? {
                 await #expect(throws: Problem.self) { _ = try await reading.open(file, of: Self.volume, at: 0) }?.code
             }
-            #expect(await refusal() == .conflict)
+            await expectEqual(refusal(), .conflict)
             #expect(desk.beginFetching(file, from: "https://other.example"))
-            #expect(await refusal() == .conflict, "another hub may never deliver the file")
+            await expectEqual(refusal(), .conflict, "another hub may never deliver the file")
             let hub = "https://hub.example"
             #expect(desk.beginFetching(file, from: hub) && !desk.beginFetching(file, from: hub))
-            #expect(await refusal() == .busy)
+            await expectEqual(refusal(), .busy)
             desk.endFetching(file, from: hub)
             // What another revision left under that name.
             try Data("abc".utf8).write(to: URL(fileURLWithPath: "\(path)/a.bin"))
-            #expect(await refusal() == .conflict)
+            await expectEqual(refusal(), .conflict)
             try Data("abcdef".utf8).write(to: URL(fileURLWithPath: "\(path)/a.bin"))
-            #expect(try await reading.open(file, of: Self.volume, at: 0).read() == .output(Array("abcdef".utf8)))
+            try await expectEqual(reading.open(file, of: Self.volume, at: 0).read(), .output(Array("abcdef".utf8)))
         }
     }
 }

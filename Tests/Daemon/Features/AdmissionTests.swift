@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import Admission
+import Expectations
 import Model
 import Projects
 import Testing
@@ -39,7 +40,7 @@ struct AdmissionTests {
         for (rules, passes) in cases {
             let policy: AdmissionPolicy = try policy(rules)
             let found: [Bool] = [known, .init()].map { policy.violation(by: AdmissionRequest(installing: $0)) == nil }
-            #expect(found == passes, "\(rules)")
+            expectEqual(found, passes, "\(rules)")
         }
     }
 
@@ -54,7 +55,7 @@ struct AdmissionTests {
         for (rule, hub, passes) in cases {
             let request: AdmissionRequest = AdmissionRequest(installing: .init(hub: hub))
             let isAllowed: Bool = try policy("hubs: {\(rule)}").violation(by: request) == nil
-            #expect(isAllowed == passes, "\(rule) \(hub)")
+            expectEqual(isAllowed, passes, "\(rule) \(hub)")
         }
     }
 
@@ -68,7 +69,7 @@ struct AdmissionTests {
             let request: AdmissionRequest = AdmissionRequest(
                 running: ServiceSpec(name: "a", image: "a", options: options), installed: [], fullName: { $0 })
             let isAllowed: Bool = try policy("max_gpus: 1").violation(by: request) == nil
-            #expect(isAllowed == passes, "\(devices)")
+            expectEqual(isAllowed, passes, "\(devices)")
         }
     }
 
@@ -85,7 +86,7 @@ struct AdmissionTests {
         for (rules, message) in cases {
             var found: String?
             do { _ = try policy(rules) } catch { found = (error as? CLIError)?.message }
-            #expect(found == message)
+            expectEqual(found, message)
         }
     }
 }

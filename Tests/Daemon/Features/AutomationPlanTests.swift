@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import AutomationPlan
+import Expectations
 import FeatureAPI
 import Model
 import Raft
@@ -56,9 +57,9 @@ struct AutomationPlanTests {
         }
         for _ in 0..<3 { Self.pass(&plan) }
         #expect(plan.items(now: Self.now).allSatisfy { $0.view.state == .active && $0.step == nil })
-        #expect(Set(plan.existing.keys) == Set(plan.declarations.map(\.id) + [manual]))
-        #expect(plan.existing[manual] == object)
-        #expect(plan.existing[Self.tidy]?.isPaused == (isPausedByUser || isStopped))
+        expectEqual(Set(plan.existing.keys), Set(plan.declarations.map(\.id) + [manual]))
+        expectEqual(plan.existing[manual], object)
+        expectEqual(plan.existing[Self.tidy]?.isPaused, (isPausedByUser || isStopped))
     }
 
     @Test func `a schedule that is due is updated after its run`() {
@@ -68,7 +69,7 @@ struct AutomationPlanTests {
         plan.declarations = Self.release(2)
         for (due, isWritten) in [(Int64(-500), false), (500, false), (60_000, true)] {
             plan.existing[Self.tidy]?.nextAt = Self.now + due
-            #expect(plan.items(now: Self.now).contains { $0.view.id == Self.tidy && $0.step != nil } == isWritten)
+            expectEqual(plan.items(now: Self.now).contains { $0.view.id == Self.tidy && $0.step != nil }, isWritten)
         }
     }
 
@@ -77,6 +78,6 @@ struct AutomationPlanTests {
         second.app.name = "other"
         plan.declarations = [Self.release(0)[0], second]
         Self.pass(&plan)
-        #expect(plan.items(now: Self.now).map(\.view.state) == [.active, .failed])
+        expectEqual(plan.items(now: Self.now).map(\.view.state), [.active, .failed])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dockerfiles
+import Expectations
 import FeatureAPI
 import HTTPAPI
 import Model
@@ -21,18 +22,18 @@ struct BuildTests {
         var quota = NamespaceQuota()
         (quota.memoryBytes, quota.cpuMillis) = (1 << 30, 1_000)
         let use = NamespaceUse(services: [.init(app: "a", name: "a", tasks: 1, cpuMillis: 250, memoryBytes: 256 << 20)])
-        #expect(
-            try BuildJob.resources(Self.request(), quota: nil, use: use)
-                == Resources(cpuMillis: 2_000, memoryBytes: (2 << 30) + BuildJob.overheadBytes))
-        #expect(
-            try BuildJob.resources(Self.request(), quota: quota, use: use)
-                == Resources(cpuMillis: 561, memoryBytes: 576 << 20)
+        try expectEqual(
+            BuildJob.resources(Self.request(), quota: nil, use: use),
+            Resources(cpuMillis: 2_000, memoryBytes: (2 << 30) + BuildJob.overheadBytes))
+        try expectEqual(
+            BuildJob.resources(Self.request(), quota: quota, use: use),
+            Resources(cpuMillis: 561, memoryBytes: 576 << 20)
         )
-        #expect(
-            try BuildJob.resources(Self.request(memory: 4 << 30), quota: quota, use: use).memoryBytes
-                == (4 << 30) + BuildJob.overheadBytes)
+        try expectEqual(
+            BuildJob.resources(Self.request(memory: 4 << 30), quota: quota, use: use).memoryBytes,
+            (4 << 30) + BuildJob.overheadBytes)
         quota.memoryBytes = 300 << 20
-        #expect(try BuildJob.resources(Self.request(), quota: quota, use: use).memoryBytes == 256 << 20)
+        try expectEqual(BuildJob.resources(Self.request(), quota: quota, use: use).memoryBytes, 256 << 20)
     }
 
     @Test func `the job is valid at feature level 6, has no host path, and stays closed to limited tokens`() throws {
@@ -41,9 +42,11 @@ struct BuildTests {
             node: NodeID("abcdefghijkl"), now: 0)
         let service = try Validation.job(spec, named: BuildJob.name).service
         #expect(service.level <= .level6)
-        #expect(service.options?.privileged == nil && service.isInCluster)
+        expectEqual(service.options?.privileged, nil)
+        #expect(service.isInCluster)
         #expect(service.mounts.allSatisfy { $0.emptyDirectory != nil })
-        #expect(service.capabilitiesAdd == ["CAP_SYS_ADMIN"] && Authorization.reachesNode(service))
+        expectEqual(service.capabilitiesAdd, ["CAP_SYS_ADMIN"])
+        #expect(Authorization.reachesNode(service))
     }
 
     @Test func `stages and the lines of scripts are no base images`() {
@@ -57,7 +60,7 @@ struct BuildTests {
             from os import path
             FROM scratch
             """
-        #expect(Dockerfile.images(in: text, arguments: ["V": "3"]) == ["composer:2", "node:22", "ruby:3"])
+        expectEqual(Dockerfile.images(in: text, arguments: ["V": "3"]), ["composer:2", "node:22", "ruby:3"])
     }
 
     @Test func `arguments, defaults and continued lines give the base images`() {
@@ -72,8 +75,8 @@ struct BuildTests {
             RUN --mount=type=secret,id=token \\
                 --mount=type=secret,target=/root/.npmrc --mount=type=cache,id=other,target=/c true
             """
-        #expect(Dockerfile.images(in: text, arguments: [:]) == ["example.com/base:1"])
-        #expect(Dockerfile.secrets(in: text) == [".npmrc", "token"])
+        expectEqual(Dockerfile.images(in: text, arguments: [:]), ["example.com/base:1"])
+        expectEqual(Dockerfile.secrets(in: text), [".npmrc", "token"])
     }
 
     @Test(arguments: [
@@ -83,18 +86,18 @@ struct BuildTests {
         ("*\n!src", "src/a", false), ("*\n!src\nsrc/a", "src/a", true), ("temp?\r\n", "temp1", true),
     ])
     func `ignore files have the meaning that Docker gives them`(text: String, path: String, isExcluded: Bool) {
-        #expect(IgnoreRules(text).excludes(path) == isExcluded)
+        expectEqual(IgnoreRules(text).excludes(path), isExcluded)
     }
 
     @Test func `only the flags that Buildah lacks are rewritten`() {
         let same = "FROM a\r\nRUN --mount=type=secret,id=a \\\n  # note\n  true\nCOPY --exclude=*.md . /\n"
-        #expect(Dockerfile.adaptedForBuildah(same, buildID: "1") == same)
-        #expect(
-            Dockerfile.adaptedForBuildah("COPY --exclude=*.md \\\n ./docs/ /d", buildID: "1")
-                == "COPY --exclude=*.md --exclude=docs/*.md ./docs/ /d")
-        #expect(
-            Dockerfile.adaptedForBuildah("RUN --mount=type=secret,id=a,env=A make", buildID: "1")
-                == "RUN --mount=type=secret,id=a,target=/run/secrets/.env-A,mode=0444 :; "
+        expectEqual(Dockerfile.adaptedForBuildah(same, buildID: "1"), same)
+        expectEqual(
+            Dockerfile.adaptedForBuildah("COPY --exclude=*.md \\\n ./docs/ /d", buildID: "1"),
+            "COPY --exclude=*.md --exclude=docs/*.md ./docs/ /d")
+        expectEqual(
+            Dockerfile.adaptedForBuildah("RUN --mount=type=secret,id=a,env=A make", buildID: "1"),
+            "RUN --mount=type=secret,id=a,target=/run/secrets/.env-A,mode=0444 :; "
                 + #"[ ! -e /run/secrets/.env-A ] || export A="$(cat /run/secrets/.env-A)"; make"#)
     }
 
@@ -117,15 +120,15 @@ struct BuildTests {
     func `a step whose mounted files are not in its cache key differs in each build`(marked: String) {
         let text = marked.replacing("@", with: "")
         let expected = marked.replacing("@", with: "--mount=type=secret,id=no-cache-x7 ")
-        #expect(Dockerfile.adaptedForBuildah(text, buildID: "x7") == expected)
-        #expect(Dockerfile.hasUncacheableStep(text) == (marked != text))
+        expectEqual(Dockerfile.adaptedForBuildah(text, buildID: "x7"), expected)
+        expectEqual(Dockerfile.hasUncacheableStep(text), (marked != text))
     }
 
     @Test func `a base image gets a history entry for each layer`() throws {
         let config = #"{"rootfs":{"diff_ids":["a","b"]},"history":[{"empty_layer":true},{"created_by":"x"}]}"#
         let completed = try #require(ImageHistory.completed(config))
         #expect(completed.contains("imported") && completed.contains("created_by"))
-        #expect(ImageHistory.completed(completed) == nil)
+        expectEqual(ImageHistory.completed(completed), nil)
     }
 
     @Test func `an excluded directory is read only if an exception can match below it`() {
@@ -146,9 +149,10 @@ struct BuildTests {
             #expect(throws: Problem.self) { try Self.request(build) }
         }
         let bare = ImageBuild(image: "web:1", context: "https://example.com/a.git#v1:web", arguments: ["HOME", "A="])
-        #expect(try Self.request(bare).build.arguments == ["A="])
-        #expect(
-            GitContext(bare.context).map { [$0.url, $0.reference, $0.folder] } == [
+        try expectEqual(Self.request(bare).build.arguments, ["A="])
+        expectEqual(
+            GitContext(bare.context).map { [$0.url, $0.reference, $0.folder] },
+            [
                 "https://example.com/a.git", "v1", "web",
             ])
     }

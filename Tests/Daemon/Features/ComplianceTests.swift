@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import Model
 import Raft
@@ -53,7 +54,7 @@ struct ComplianceTests {
         let cases: [String: String] = [
             "a-b": #""a-b""#, "=1": #""'=1""#, " +1": #"" '+1""#, "@a,\"b": #""'@a,""b""#, "a;-1": #""a;'-1""#,
         ]
-        for (text, field) in cases { #expect(AuditEntry.field(text) == field) }
+        for (text, field) in cases { expectEqual(AuditEntry.field(text), field) }
     }
 
     @Test func `missing facts make a check unknown, and a long list keeps its most severe findings`() {
@@ -64,7 +65,7 @@ struct ComplianceTests {
         facts.workloads = [Workload(kind: .app, key: ObjectKey(name: "web"), spec: spec)]
         let report: ComplianceReport = facts.report()
         let unknown: [String] = report.checks.filter { $0.status == .unknown }.map(\.id)
-        #expect(unknown == ["privileges.root", "backups.cluster", "scans.vulnerabilities"])
+        expectEqual(unknown, ["privileges.root", "backups.cluster", "scans.vulnerabilities"])
         #expect(report.omittedFindings == 1 && report.findings[0].evidence.hasSuffix("CAP_SYS_ADMIN"))
     }
 }

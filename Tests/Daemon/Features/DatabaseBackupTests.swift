@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -20,13 +21,14 @@ import Testing
         var request = DatabaseBackupRequest(repository: nil, everySeconds: nil, keep: nil)
         request.schedule = "0  */6 * * *"
         let timed = try request.rule(replacing: Self.rule("s3://b/own"))
-        #expect(timed.schedule == "0 */6 * * *" && timed.everySeconds == 21_600)
+        expectEqual(timed.schedule, "0 */6 * * *")
+        expectEqual(timed.everySeconds, 21_600)
         #expect(
             try DatabaseBackupRequest(repository: nil, everySeconds: nil, keep: 3).rule(replacing: timed).schedule
                 != nil)
-        #expect(
-            try DatabaseBackupRequest(repository: nil, everySeconds: 600, keep: nil).rule(replacing: timed).schedule
-                == nil)
+        try expectEqual(
+            DatabaseBackupRequest(repository: nil, everySeconds: 600, keep: nil).rule(replacing: timed).schedule,
+            nil)
         request.everySeconds = 600
         #expect(throws: Problem.self) { try request.rule(replacing: timed) }
     }
@@ -65,35 +67,40 @@ import Testing
     @Test func `a database is lost only when no replica can have its data`() throws {
         var scene = Scene()
         for replica in 1...2 { scene.hear(replica, hasData: false) }
-        #expect(scene.state.lost == nil)
+        expectEqual(scene.state.lost, nil)
         let before = scene.view
         #expect(throws: Problem.self) { try scene.state.startEmpty(id: "y", before) }
         scene.replicas[2].nodeState = .removed
         scene.hear(1, hasData: false)
         let view = scene.view
-        #expect(scene.state.lost == .detected && view.status == .unavailable)
-        #expect(view.problems.first?.hint?.contains("database restore db") == true)
+        expectEqual(scene.state.lost, .detected)
+        expectEqual(view.status, .unavailable)
+        expectEqual(view.problems.first?.hint?.contains("database restore db"), true)
         #expect(throws: Problem.self) { try scene.state.requestClusterBackup(view) }
         scene.hear(2, hasData: true)
-        #expect(scene.state.lost == nil)
+        expectEqual(scene.state.lost, nil)
     }
 
     @Test func `an imported database stays lost until a restore, whose epoch no old state can repeat`() throws {
         var scene = Scene()
         (scene.state.holder, scene.state.standby, scene.state.epoch) = (2, 3, 4)
         let copy = scene.state.imported(asCopy: "y")
-        #expect(copy.id == "y" && !copy.hasBackups && copy.lost == .imported)
+        expectEqual(copy.id, "y")
+        #expect(!copy.hasBackups)
+        expectEqual(copy.lost, .imported)
         scene.state = scene.state.imported()
         #expect(scene.state.id == "x" && scene.state.backup != nil && scene.state.holder == nil)
         scene.hear(1, hasData: true)
-        #expect(scene.state.lost == .imported)
+        expectEqual(scene.state.lost, .imported)
 
         let source = Self.rule("s3://b/all/databases/old/x", .ofCluster).repository, view = scene.view
         try scene.state.restore(from: source, microseconds: nil, view, now: Self.now)
-        #expect(scene.state.access(of: 1, to: source.url) == false && scene.state.access(of: 2, to: source.url) == nil)
+        expectEqual(scene.state.access(of: 1, to: source.url), false)
+        expectEqual(scene.state.access(of: 2, to: source.url), nil)
         scene.hear(1, hasData: false, .init(kind: .finish, systemId: "7", job: scene.state.job?.id))
-        #expect(scene.state.lost == nil && scene.state.epoch == 1_800_000_000)
-        #expect(scene.state.access(of: 1, to: source.url) == nil)
+        expectEqual(scene.state.lost, nil)
+        expectEqual(scene.state.epoch, 1_800_000_000)
+        expectEqual(scene.state.access(of: 1, to: source.url), nil)
     }
 
     @Test func `an empty start is new data with a new ID`() throws {
@@ -102,7 +109,9 @@ import Testing
         let view = scene.view
         try scene.state.startEmpty(id: "y", view)
         #expect(scene.state.id == "y" && scene.state.systemId == nil && scene.state.epoch > 0)
-        #expect(scene.state.lost == nil && scene.state.clusterBackup == nil && scene.state.order == nil)
+        expectEqual(scene.state.lost, nil)
+        expectEqual(scene.state.clusterBackup, nil)
+        expectEqual(scene.state.order, nil)
     }
 
     @Test func `each target has its own list and results, which only the primary reports`() throws {
@@ -114,18 +123,21 @@ import Testing
         scene.hear(2, hasData: true, catalog)
         #expect(scene.state.targets.allSatisfy { $0.backups.isEmpty })
         scene.hear(1, hasData: true, catalog)
-        #expect(scene.state.targets.map(\.backups) == [[], [file]])
-        #expect(scene.state.access(of: 1, to: Self.place) == true && scene.state.access(of: 2, to: Self.place) == false)
+        expectEqual(scene.state.targets.map(\.backups), [[], [file]])
+        expectEqual(scene.state.access(of: 1, to: Self.place), true)
+        expectEqual(scene.state.access(of: 2, to: Self.place), false)
 
         let view = scene.view, ticket = try scene.state.requestClusterBackup(view)
         var end = ReplicaHeartbeat.Action(kind: .clusterBackupEnded, job: ticket, error: "is full")
         end.url = Self.place
         scene.hear(1, hasData: true, end)
-        #expect(scene.state.clusterBackup?.ended == ticket && scene.state.clusterBackup?.error == "is full")
+        expectEqual(scene.state.clusterBackup?.ended, ticket)
+        expectEqual(scene.state.clusterBackup?.error, "is full")
 
         scene.state.clusterBackup?.rule.schedule = "0 9 * * *"
         try scene.state.scheduleBackups { _ in .utc }
-        #expect(scene.state.clusterBackup?.dueAt == Timestamp("2027-01-15T09:00:00Z") && scene.state.backupDueAt == nil)
+        expectEqual(scene.state.clusterBackup?.dueAt, Timestamp("2027-01-15T09:00:00Z"))
+        expectEqual(scene.state.backupDueAt, nil)
     }
 
     @Test func `a verification avoids the primary, and a failure stands until one passes`() throws {
@@ -136,9 +148,11 @@ import Testing
         for error in ["damaged", nil] {
             try scene.state.requestVerification(view, now: Self.now)
             let test = try #require(scene.state.verification)
-            #expect(test.replica == 3 && test.failure == (error == nil ? "damaged" : nil))
+            expectEqual(test.replica, 3)
+            expectEqual(test.failure, (error == nil ? "damaged" : nil))
             scene.hear(3, hasData: true, .init(kind: .verificationEnded, job: test.id, error: error))
-            #expect(scene.state.verification?.running == false && scene.state.verification?.failure == error)
+            expectEqual(scene.state.verification?.running, false)
+            expectEqual(scene.state.verification?.failure, error)
         }
     }
 
@@ -148,7 +162,7 @@ import Testing
         var declared = DatabaseBackupRule(repository: own.repository, schedule: "0 3 * * *", zone: nil, keep: 7)
         declared.declared = true
         for rule in [declared, nil] { scene.state.declare(rule, grant: nil) }
-        #expect(scene.state.backup == own)
+        expectEqual(scene.state.backup, own)
         declared.keep = 3
         scene.state.declare(declared, grant: nil)
         #expect(throws: Problem.self) { try scene.state.endBackups(view) }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -11,8 +12,9 @@ import Testing
         beat.report.fault = "syntax error near 'primary'"
         beat.action = ReplicaHeartbeat.Action(kind: .finish, error: "wrong password primary")
         let shown = beat.hidingSecrets(with: SecretFilter(SecretBytes(Array("primary".utf8))))
-        #expect(shown.report.fault == "syntax error near '<redacted>'" && shown.report.state == "primary")
-        #expect(shown.action?.error == "wrong password <redacted>")
+        expectEqual(shown.report.fault, "syntax error near '<redacted>'")
+        expectEqual(shown.report.state, "primary")
+        expectEqual(shown.action?.error, "wrong password <redacted>")
     }
 
     /// A primary and its synchronous standby, which both report the findings.
@@ -39,32 +41,34 @@ import Testing
     @Test(arguments: ["commits", "connections", "unknown"])
     func `a broken promise degrades a database whose replicas all serve`(kind: String) {
         let view = Self.view(Self.plan([.init(kind: kind, text: "the cause")]))
-        #expect(view.status == .degraded && view.isComplete)
-        #expect(view.problems.map { $0.message.hasSuffix("the cause") } == [true])
+        expectEqual(view.status, .degraded)
+        #expect(view.isComplete)
+        expectEqual(view.problems.map { $0.message.hasSuffix("the cause") }, [true])
     }
 
     @Test func `a failing archive degrades only a database with backups`() {
         let plan = Self.plan([.init(kind: "archive", text: "WAL cannot be archived")])
-        #expect(Self.view(plan).status == .healthy)
+        expectEqual(Self.view(plan).status, .healthy)
         var state = plan.state
         let repository = DatabaseRepository(
             url: "s3://backups", bucket: BucketAccess(credentials: "keys"), authority: nil)
         state.backup = DatabaseBackupRule(repository: repository, everySeconds: 3_600, keep: 1)
         let view = Self.view(RolePlan(state: state, members: plan.members))
-        #expect(view.status == .degraded && view.problems.first?.message == "backups fail: WAL cannot be archived")
+        expectEqual(view.status, .degraded)
+        expectEqual(view.problems.first?.message, "backups fail: WAL cannot be archived")
     }
 
     @Test func `a pending setting is named once with its replicas, and an unknown kind is ignored`() {
         let view = Self.view(
             Self.plan([.init(kind: "pending", text: "x is pending"), .init(kind: "later", text: "y")]))
         #expect(view.status == .healthy && view.problems.allSatisfy(\.isAboutDatabaseSetting))
-        #expect(view.problems.map(\.message) == ["x is pending (`db.1`, `db.2`)"])
+        expectEqual(view.problems.map(\.message), ["x is pending (`db.1`, `db.2`)"])
     }
 
     @Test func `a replica that names no tools has the old ones`() {
         #expect(Self.view(Self.plan([])).members.allSatisfy { $0.hasOldTools == nil })
         let plan = Self.plan([], standbyTools: nil)
-        #expect(Self.view(plan).members.map(\.hasOldTools) == [nil, true])
+        expectEqual(Self.view(plan).members.map(\.hasOldTools), [nil, true])
     }
 
     @Test(arguments: [
@@ -79,7 +83,7 @@ import Testing
 
     @Test(arguments: ["9999-12-31T23:59:59-01:00", "9999-12-31T23:59:60Z", "0000-01-01T00:00:00+01:00"])
     func `a time that could not be read again is rejected`(text: String) {
-        #expect(Timestamp(text) == nil)
+        expectEqual(Timestamp(text), nil)
     }
 
     @Test func `no backup is scheduled for a time that cannot be stored`() throws {
@@ -91,6 +95,6 @@ import Testing
         state.backup?.schedule = "0 9 * * *"
         state.backups = [DatabaseBackupFile(name: "F", type: "full", finishedAt: time, sizeBytes: 1)]
         try state.scheduleBackups { _ in .utc }
-        #expect(state.backupDueAt == nil)
+        expectEqual(state.backupDueAt, nil)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -74,7 +75,7 @@ import Testing
         var group = Group(["a", "b", "c"], seed: 1)
         let before = group.state
         group.run(rounds: 1)
-        #expect(group.state == before)
+        expectEqual(group.state, before)
         group.keeper.rename("second")
         group.run(rounds: 1)
         #expect(group.state != before && group.state.holder == before.holder)
@@ -98,15 +99,16 @@ import Testing
         counts.append(admitted(2))
         pass(1)
         counts.append(admitted(2))
-        #expect(counts == [limit, limit, 0, limit])
+        expectEqual(counts, [limit, limit, 0, limit])
 
         // The standby has used up a window when the lease expires.
         for _ in 0..<2 { pass(DatabaseKeeper.writeWindowMilliseconds) }
         counts = [admitted(2)]
-        #expect(state.holder == 1)
+        expectEqual(state.holder, 1)
         pass(1)
         counts.append(admitted(2))
-        #expect(state.holder == nil && counts == [limit, limit])
+        expectEqual(state.holder, nil)
+        expectEqual(counts, [limit, limit])
     }
 
     /// Replicas that follow the operator as Patroni does, in a random order, and an orchestrator that stops released tasks.
@@ -172,7 +174,8 @@ import Testing
         var group = Group(["a", "b", "c"], seed: seed)
         group.replicas[0].nodeState = .drained
         group.run()
-        #expect(group.replicas[0].task == nil && Relocation(group.plan) == .move(1))
+        expectEqual(group.replicas[0].task, nil)
+        expectEqual(Relocation(group.plan), .move(1))
         group.replicas[1].nodeState = .drained
         group.run()
         #expect(group.state.holder == 3 && group.state.standby == 2 && group.replicas[1].task != nil)
@@ -184,20 +187,23 @@ import Testing
         var group = Group(["a", "b", "c"], seed: seed)
         group.fullDisk = 1
         group.run()
-        #expect(Set([group.state.holder, group.state.standby]) == [2, 3])
+        expectEqual(Set([group.state.holder, group.state.standby]), [2, 3])
         (group.fullDisk, group.replicas[1].isSurplus, group.replicas[2].isSurplus) = (nil, true, true)
         group.run()
-        #expect(group.state.holder == 1 && !group.state.needsStandby && group.replicas.compactMap(\.task).count == 1)
+        expectEqual(group.state.holder, 1)
+        #expect(!group.state.needsStandby)
+        expectEqual(group.replicas.compactMap(\.task).count, 1)
     }
 
     @Test(arguments: [["a", "b"], ["a", "a", "b"], ["a", "b", "c"]])
     func `commits wait for a lost standby only with three nodes, and the primary's node does not count`(nodes: [String])
     {
         var group = Group(nodes, seed: 1)
-        #expect(group.state.standby.map { nodes[$0 - 1] != "a" } == true)
+        expectEqual(group.state.standby.map { nodes[$0 - 1] != "a" }, true)
         for index in nodes.indices where nodes[index] != "a" { group.replicas[index].task = nil }
         group.run()
-        #expect(group.state.standby == nil && group.state.needsStandby == nodes.contains("c"))
+        expectEqual(group.state.standby, nil)
+        expectEqual(group.state.needsStandby, nodes.contains("c"))
     }
 
     @Test func `commits stop waiting when the nodes of all standbys are removed`() {
@@ -206,7 +212,7 @@ import Testing
         for index in 1...2 {
             group.replicas[index].nodeState = .removed
             group.run()
-            #expect(group.state.needsStandby == (index == 1))
+            expectEqual(group.state.needsStandby, (index == 1))
         }
     }
 
@@ -223,7 +229,7 @@ import Testing
         for index in 1...2 { group.replicas[index].isOutdated = true }
         for second in Int64(1)...65 {
             _ = group.keeper.step(&group.state, group.replicas, hearing: nil, now: group.now + second * 1_000)
-            #expect(group.plan.roles(after: ServiceRoles()).released.isEmpty == (second < 60))
+            expectEqual(group.plan.roles(after: ServiceRoles()).released.isEmpty, (second < 60))
         }
     }
 
@@ -234,7 +240,9 @@ import Testing
             report: .init(epoch: 0, state: "streaming", responsive: true),
             action: .init(kind: .finish, systemId: "restored", job: 1))
         _ = group.keeper.step(&group.state, group.replicas, hearing: (2, beat), now: group.now)
-        #expect(group.state.systemId == "restored" && group.state.epoch == 1 && group.state.lastPrimary == 2)
+        expectEqual(group.state.systemId, "restored")
+        expectEqual(group.state.epoch, 1)
+        expectEqual(group.state.lastPrimary, 2)
     }
 
     @Test func `a forced switchover is suggested only if no replica can take over`() throws {
@@ -263,12 +271,12 @@ import Testing
         var group = Group(["a", "b"], seed: 1)
         group.state.synchronous = false
         group.run()
-        #expect(group.state.followers == [2])
+        expectEqual(group.state.followers, [2])
         group.replicas[1].task = nil
         group.run()
         (group.replicas[0].task, group.replicas[1].task) = (nil, TaskID("back"))
         group.run()
-        #expect(group.state.holder == nil)
+        expectEqual(group.state.holder, nil)
     }
 
     @Test func `a restore takes times as PostgreSQL prints them, to the microsecond`() {
@@ -278,10 +286,10 @@ import Testing
         for text in [
             "2001-09-09 01:46:40.000123+00", "2001-09-09T07:16:40.000123999+05:30", "2001-09-09 01:46:40.000123",
         ] {
-            #expect(time(text) == 1_000_000_000_000_123)
+            expectEqual(time(text), 1_000_000_000_000_123)
         }
         for text in ["", "yesterday", "2026-02-30T00:00:00Z", "2026-01-01 00:00:00 CET", "2026-01-01T00:00:00Z'"] {
-            #expect(time(text) == nil)
+            expectEqual(time(text), nil)
         }
     }
 }

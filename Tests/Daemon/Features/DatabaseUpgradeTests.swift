@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -70,7 +71,7 @@ import Testing
 
         mutating func advance(to last: DatabaseUpgrade.Phase) throws {
             try ask(DatabaseUpgradeRequest(image: Self.new.name))
-            #expect(step(with: Self.old, job: nil) == .startJob)
+            expectEqual(step(with: Self.old, job: nil), .startJob)
             state.upgrade?.job = "job"
             state.upgrade?.target = Self.new
             guard last != .checking else { return }
@@ -95,9 +96,10 @@ import Testing
         scene.run(Scene.old, wanted: Scene.new)
         for _ in 0..<20 {
             let accepted = (1...3).filter { scene.hear($0, "not streaming", .acquire) }
-            #expect(accepted.isEmpty && scene.released == 0)
+            #expect(accepted.isEmpty)
+            expectEqual(scene.released, 0)
         }
-        #expect(scene.phase == phase)
+        expectEqual(scene.phase, phase)
     }
 
     @Test func `after a failed copy the old data is served again`() throws {
@@ -105,16 +107,20 @@ import Testing
         try scene.advance(to: .copying)
         scene.hear(1, "upgrading", .copied, error: "no space")
         scene.hear(1, "starting", .acquire)
-        #expect(scene.phase == .failed && scene.state.holder == 1)
-        #expect(scene.state.epoch == 0 && scene.state.systemId == "15" && scene.state.oldData == nil)
-        #expect(scene.step(with: Scene.old) == .removeJob("job"))
+        expectEqual(scene.phase, .failed)
+        expectEqual(scene.state.holder, 1)
+        expectEqual(scene.state.epoch, 0)
+        expectEqual(scene.state.systemId, "15")
+        expectEqual(scene.state.oldData, nil)
+        expectEqual(scene.step(with: Scene.old), .removeJob("job"))
     }
 
     @Test func `the standby takes over if the primary is lost during the copy`() throws {
         var scene = Scene()
         try scene.advance(to: .copying)
         for _ in 0..<70 { scene.hear(2, "not streaming", .acquire) }
-        #expect(scene.phase == .failed && scene.state.holder == 2)
+        expectEqual(scene.phase, .failed)
+        expectEqual(scene.state.holder, 2)
     }
 
     @Test func `a failover during the checks ends the upgrade`() throws {
@@ -122,14 +128,14 @@ import Testing
         try scene.advance(to: .checking)
         scene.state.holder = 2
         scene.hear(1, "streaming", .checked)
-        #expect(scene.phase == .failed)
+        expectEqual(scene.phase, .failed)
     }
 
     @Test func `a job that ends or never starts fails the upgrade, and a long copy does not`() throws {
         var scene = Scene()
         try scene.advance(to: .copying)
-        #expect(scene.step(with: Scene.old, after: 86_400_000) == nil)
-        #expect(scene.step(with: Scene.old, job: .queued) == nil)
+        expectEqual(scene.step(with: Scene.old, after: 86_400_000), nil)
+        expectEqual(scene.step(with: Scene.old, job: .queued), nil)
         for step in [
             scene.step(with: Scene.old, job: .failed), scene.step(with: Scene.old, job: nil),
             scene.step(with: Scene.old, job: .queued, after: 3_600_000), scene.step(with: nil),
@@ -142,13 +148,15 @@ import Testing
     @Test func `the data changes only after the deploy, and is served only once a standby runs the image`() throws {
         var scene = Scene()
         try scene.advance(to: .switching)
-        #expect(scene.step(with: Scene.old) == .deploy(Scene.new) && scene.step(with: Scene.new) == .enterEpoch)
+        expectEqual(scene.step(with: Scene.old), .deploy(Scene.new))
+        expectEqual(scene.step(with: Scene.new), .enterEpoch)
         scene.state.enterUpgradeEpoch(earlier: [], now: Scene.start)
         scene.run(Scene.old, wanted: Scene.new)
-        #expect(scene.released == 3 && scene.state.systemId == "18")
+        expectEqual(scene.released, 3)
+        expectEqual(scene.state.systemId, "18")
         scene.run(Scene.new, wanted: Scene.new)
         scene.hear(1, "starting", .acquire)
-        #expect(scene.state.holder == nil)
+        expectEqual(scene.state.holder, nil)
         scene.hear(3, "waiting for a primary")
         scene.hear(1, "starting", .acquire)
         #expect(scene.state.holder == 1 && scene.phase == .finished && scene.state.nextID > scene.state.epoch)
@@ -163,12 +171,14 @@ import Testing
             return
         }
         scene.state.goBack(reason)
-        #expect(scene.step(with: Scene.old) == .enterEpoch)
+        expectEqual(scene.step(with: Scene.old), .enterEpoch)
         scene.state.enterUpgradeEpoch(earlier: [], now: Scene.start)
         scene.run(Scene.old, wanted: Scene.old)
         scene.hear(1, "starting", .acquire)
         #expect(scene.phase == .failed && scene.state.holder == 1 && scene.state.epoch > upgraded)
-        #expect(scene.state.systemId == "15" && scene.state.version == 15 && scene.step(with: Scene.old) == nil)
+        expectEqual(scene.state.systemId, "15")
+        expectEqual(scene.state.version, 15)
+        expectEqual(scene.step(with: Scene.old), nil)
     }
 
     @Test func `a rollback after the first write keeps the replicas, and the image is deployed again`() throws {
@@ -176,10 +186,11 @@ import Testing
         try scene.advance(to: .finished)
         scene.run(Scene.new, wanted: Scene.old)
         for _ in 0..<15 { scene.hear(1, "primary") }
-        #expect(scene.released == 0 && scene.state.switchoverTo == nil)
-        #expect(scene.step(with: Scene.old) == .deploy(Scene.new))
+        expectEqual(scene.released, 0)
+        expectEqual(scene.state.switchoverTo, nil)
+        expectEqual(scene.step(with: Scene.old), .deploy(Scene.new))
         scene.state.upgrade?.redeployedAt = Scene.start
-        #expect(scene.step(with: Scene.old, after: 60_000) == nil)
+        expectEqual(scene.step(with: Scene.old, after: 60_000), nil)
     }
 
     @Test func `deploys of images that cannot run the data are rejected`() throws {
@@ -208,13 +219,14 @@ import Testing
         scene.view.members[1].oldData = kept
         var deleted = scene
         try scene.ask(undo, running: Scene.new)
-        #expect(scene.state.upgrade?.replica == 2 && scene.step(with: Scene.new) == .deploy(Scene.old))
+        expectEqual(scene.state.upgrade?.replica, 2)
+        expectEqual(scene.step(with: Scene.new), .deploy(Scene.old))
         scene.state.enterUpgradeEpoch(earlier: [], now: Scene.start)
         #expect(throws: Problem.self, "the undo still needs it") {
             try scene.ask(DatabaseUpgradeRequest(deleteOld: true))
         }
         try deleted.ask(DatabaseUpgradeRequest(deleteOld: true), running: Scene.new)
-        #expect(deleted.state.deletedOldData == kept[0])
+        expectEqual(deleted.state.deletedOldData, kept[0])
         #expect(throws: Problem.self) { try deleted.ask(undo, running: Scene.new) }
     }
 
@@ -227,9 +239,11 @@ import Testing
         scene.state.enterUpgradeEpoch(earlier: [], now: Scene.start)
         scene.run(Scene.old, wanted: Scene.old)
         for _ in 0..<12 { scene.hear(3, "not streaming", .acquire) }
-        #expect(scene.state.holder == nil && scene.phase == .starting)
+        expectEqual(scene.state.holder, nil)
+        expectEqual(scene.phase, .starting)
         scene.hear(1, "starting", .acquire)
-        #expect(scene.state.holder == 1 && scene.phase == .finished)
+        expectEqual(scene.state.holder, 1)
+        expectEqual(scene.phase, .finished)
     }
 
     @Test func `a repeated request joins the running upgrade, and other work waits for it`() throws {
@@ -237,10 +251,10 @@ import Testing
         try scene.advance(to: .copying)
         let before = scene.state
         try scene.ask(DatabaseUpgradeRequest(image: Scene.new.name))
-        #expect(scene.state == before)
+        expectEqual(scene.state, before)
         #expect(throws: Problem.self) { try scene.ask(DatabaseUpgradeRequest(image: "postgres:17")) }
         #expect(throws: Problem.self) { try before.check(Scene.old, replacing: Scene.old, name: "db") }
         try scene.ask(DatabaseUpgradeRequest(undo: true))
-        #expect(scene.phase == .failed)
+        expectEqual(scene.phase, .failed)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import DaemonSupport
+import Expectations
 import Replication
 import Testing
 
@@ -24,6 +25,6 @@ import Testing
             step.change(&addresses)
             dialled += addresses.peers.map { $0.address.host }
         }
-        #expect(dialled == steps.map { $0.expected })
+        expectEqual(dialled, steps.map { $0.expected })
     }
 }

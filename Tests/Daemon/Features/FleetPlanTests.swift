@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import FleetProtocol
 import Model
@@ -126,7 +127,7 @@ struct FleetPlanTests {
         if world.started.count < 10 { faults.append("too few commands started") }
         if !world.plan.isHealthy { faults.append("the link did not recover") }
         if world.calls > 2500 { faults.append("\(world.calls) calls") }
-        #expect(faults == [], "seed \(seed)")
+        expectEqual(faults, [], "seed \(seed)")
     }
 
     @Test func `pauses double up to a limit, and are longest for a rejected token`() {
@@ -156,7 +157,7 @@ struct FleetPlanTests {
             "https://", "https://hub.example:0", "https://hub.example?a", "ftp://localhost", "",
         ]
         let passing: [String] = (accepted + rejected).filter { (try? HubAddress.checked($0)) != nil }
-        #expect(passing == accepted)
+        expectEqual(passing, accepted)
     }
 
     @Test func `work ends at the payload's timeout or before the expiry, whichever is first`() {
@@ -169,7 +170,7 @@ struct FleetPlanTests {
             (offer.payload, offer.hasDeadline) = ("{\"timeout\": \(seconds * 1_000_000_000)}", hasDeadline)
             return offer.timeLimitMilliseconds(hubNow: now) / 1000
         }
-        #expect(limits == [300, 598, 900, 598, 9])
+        expectEqual(limits, [300, 598, 900, 598, 9])
     }
 
     @Test func `the record of a command that never expires is obsolete a day after its delivery`() {
@@ -178,13 +179,14 @@ struct FleetPlanTests {
         var answers: [Bool] = [record.isObsolete(age: 2 * day, hubNow: now)]
         record.isDelivered = true
         answers += [1000, 2 * day].map { record.isObsolete(age: $0, hubNow: now) }
-        #expect(answers == [false, false, true])
+        expectEqual(answers, [false, false, true])
     }
 
     @Test func `the hub's clock is read from its Date header`() throws {
         let time: Timestamp = try #require(Timestamp("2026-03-02T12:30:05Z"))
         let header: String = HubClock.header(at: time)
         let skews: [Int64?] = [time + 900, time + 60_000].map { HubClock.skew(header: header, now: $0) }
-        #expect(header == "Mon, 02 Mar 2026 12:30:05 GMT" && skews == [0, -59_500])
+        expectEqual(header, "Mon, 02 Mar 2026 12:30:05 GMT")
+        expectEqual(skews, [0, -59_500])
     }
 }

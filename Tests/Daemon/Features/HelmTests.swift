@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import HelmCommands
 import Model
@@ -16,7 +17,7 @@ struct HelmTests {
             ("{{ \"unclosed \\", nil),
         ]
         for (template, expected) in cases {
-            #expect(String(decoding: HelmLookup.rewrite(Array(template.utf8)), as: UTF8.self) == expected ?? template)
+            expectEqual(String(decoding: HelmLookup.rewrite(Array(template.utf8)), as: UTF8.self), expected ?? template)
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Backend
 import Controllers
+import Expectations
 import Model
 import Testing
 
@@ -28,6 +29,6 @@ struct ModelEventTests {
             }
         }
         walk(from: nil, open: nil, [], depth: 3)
-        #expect(faults.first == nil)
+        expectEqual(faults.first, nil)
     }
 }

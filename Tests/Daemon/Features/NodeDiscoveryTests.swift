@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Discovery
+import Expectations
 import FeatureAPI
 import Model
 import Raft
@@ -25,7 +26,7 @@ struct NodeDiscoveryTests {
                 result = try ClusterChoice.choose(candidates, clusterID: item.id, faults: []).addresses.joined(
                     separator: " ")
             } catch { result = error.code.rawValue }
-            #expect(result == item.result)
+            expectEqual(result, item.result)
         }
     }
 
@@ -37,7 +38,7 @@ struct NodeDiscoveryTests {
         let bytes: [UInt8] = try #require(records.answer(to: query, isOneShot: true)?.bytes)
         var lookup = MDNSLookup()
         lookup.take(bytes)
-        #expect(lookup.addresses == [api])
+        expectEqual(lookup.addresses, [api])
         var random = SplitMix64(seed: 1)
         for _ in 0..<2_000 {
             var damaged: [UInt8] = bytes
@@ -51,6 +52,7 @@ struct NodeDiscoveryTests {
     @Test func `a reported label replaces only an earlier reported one`() {
         var status = DiscoveryStatus(reported: ["zone": "b", "region": "eu"], owned: ["zone": "a", "region": "us"])
         let changes: [String: String] = status.claim(from: ["zone": "a", "region": "mine"])
-        #expect(changes == ["zone": "b"] && status.owned == ["zone": "b"])
+        expectEqual(changes, ["zone": "b"])
+        expectEqual(status.owned, ["zone": "b"])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Admission
+import Expectations
 import FeatureAPI
 import HTTPAPI
 import Model
@@ -10,11 +11,11 @@ import Testing
 @Suite struct OutsideServiceTests {
     @Test func `the default scanner is pinned by its digest, also in settings that name only its tag`() throws {
         var settings = ScannerSettings()
-        #expect(try settings.validated().image?.hasPrefix(ScannerSettings.defaultTag + "@sha256:") == true)
+        try expectEqual(settings.validated().image?.hasPrefix(ScannerSettings.defaultTag + "@sha256:"), true)
         settings.image = ScannerSettings.defaultTag
-        #expect(settings.pinnedImage == ScannerSettings.defaultImage)
+        expectEqual(settings.pinnedImage, ScannerSettings.defaultImage)
         settings.database = "volume:trivy-db"
-        #expect(settings.pinnedImage == ScannerSettings.defaultTag)
+        expectEqual(settings.pinnedImage, ScannerSettings.defaultTag)
     }
 
     @Test func `the AWS regions of China have their own domain`() throws {
@@ -22,13 +23,13 @@ import Testing
             var request = SecretSourceRequest(kind: .aws, path: "db")
             (request.region, request.credentials) = (region, Secret("id\nkey"))
             let source = try SecretSource(request, by: Caller(kind: .socket, name: "root", role: .admin))
-            #expect(source.url == "https://secretsmanager.\(region).\(domain)")
+            expectEqual(source.url, "https://secretsmanager.\(region).\(domain)")
         }
     }
 
     @Test func `a refresh without a caller counts against the namespace of its secret`() throws {
         let request = SecretSourceRequest(kind: .url, url: "https://store.test/db")
         let source = try SecretSource(request, by: Caller(kind: .socket, name: "root", role: .admin))
-        #expect(StoreClient(source: source, key: ObjectKey(namespace: "team", name: "db")).share == "team")
+        expectEqual(StoreClient(source: source, key: ObjectKey(namespace: "team", name: "db")).share, "team")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -22,20 +23,20 @@ import Testing
             (#"A.load(from: A.(Event in _0F)) -> () with unmangled suffix ".1""#, "A.load"),
             ("a;b\n", "a_b_"), ("(((", "((("), ("[libc.so.6]", "[libc.so.6]"),
         ]
-        for (full, short) in cases { #expect(FunctionName.short(full) == short) }
+        for (full, short) in cases { expectEqual(FunctionName.short(full), short) }
     }
 
     @Test func `a flame graph escapes names, and its folded stacks keep the total within their limit`() {
         let graph = FlameGraph(names: ["main", "<a&b>"], stacks: [[0]: 1, [0, 1]: 3], unit: "samples")
-        #expect(graph.folded() == "main;<a&b> 3\nmain 1\n")
-        #expect(graph.folded(bytesMax: 1) == "main;<a&b> 3\n[other] 1\n")
+        expectEqual(graph.folded(), "main;<a&b> 3\nmain 1\n")
+        expectEqual(graph.folded(bytesMax: 1), "main;<a&b> 3\n[other] 1\n")
         #expect(graph.svg(title: "t").contains("<title>&lt;a&amp;b&gt; (3 samples, 75.0%)</title>"))
     }
 
     @Test func `tracing settings of a route are not proposed while the cluster has released nodes`() throws {
         var put = PutWebRoute(address: try WebAddress("a.test"), namespace: "default", spec: WebRouteSpec(app: "a"))
-        #expect(Change.putWebRoute(put).level == FeatureLevel.level5)
+        expectEqual(Change.putWebRoute(put).level, FeatureLevel.level5)
         put.spec.traceSampleRate = 0.5
-        #expect(Change.putWebRoute(put).level == FeatureLevel.level6)
+        expectEqual(Change.putWebRoute(put).level, FeatureLevel.level6)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -24,7 +25,7 @@ import Testing
                 """
             let found = try await Shell.run(["sh", "-ec", script], directory: volume.path).checked()
             let expected = "link notes pipe rows sparse twin kept 640:70:71:2 fifo 9999 last end 8388612 marked"
-            #expect(found.lines.joined(separator: " ") == expected)
+            expectEqual(found.lines.joined(separator: " "), expected)
         }
     }
 
@@ -37,7 +38,7 @@ import Testing
             let state = try #require(try store.state(of: id))
             let file = URL(filePath: directory.file("source/indexes/\(id)/\(state.name)"))
             let index = try SourceIndex(decoding: Array(try Data(contentsOf: file)))
-            #expect(Set(index.names.keys) == Set(try StoredCopy(id, in: store).manifest().keys))
+            expectEqual(Set(index.names.keys), Set(try StoredCopy(id, in: store).manifest().keys))
             #expect(index.names.keys.contains(Array("./rows".utf8)))
         }
     }

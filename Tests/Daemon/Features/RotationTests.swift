@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import HTTPAPI
 import Model
 import Testing
@@ -22,7 +23,7 @@ import Testing
         ]
         for (rotation, hash, time, expected) in cases {
             let found: TokenRotation.Standing? = rotation.standing(of: hash, now: Self.at(time))
-            #expect(found == expected, "\(hash) at \(time)")
+            expectEqual(found, expected, "\(hash) at \(time)")
         }
     }
 
@@ -32,13 +33,13 @@ import Testing
             let link = RefreshPlan.Link(key: ObjectKey(name: "db"), source: source, writtenAt: Self.at(written))
             return RefreshPlan.wait(for: link, refreshedAt: refreshed.map(Self.at), now: Self.at(now)) / 1_000
         }
-        #expect(wait(written: 0, refreshed: nil, now: 100) == 200)
-        #expect(wait(written: 0, refreshed: nil, now: 400) == 0)
-        #expect(wait(written: 0, refreshed: 400, now: 410) == 290)
-        #expect(wait(written: 9_000, refreshed: nil, now: 100) == 0)
-        #expect(wait(written: 9_000, refreshed: 100, now: 100) == 300)
-        #expect(wait(written: 101, refreshed: nil, now: 100) == 301)
+        expectEqual(wait(written: 0, refreshed: nil, now: 100), 200)
+        expectEqual(wait(written: 0, refreshed: nil, now: 400), 0)
+        expectEqual(wait(written: 0, refreshed: 400, now: 410), 290)
+        expectEqual(wait(written: 9_000, refreshed: nil, now: 100), 0)
+        expectEqual(wait(written: 9_000, refreshed: 100, now: 100), 300)
+        expectEqual(wait(written: 101, refreshed: nil, now: 100), 301)
         source.error = "the store is down"
-        #expect(wait(written: 0, refreshed: nil, now: 10) == 50)
+        expectEqual(wait(written: 0, refreshed: nil, now: 10), 50)
     }
 }

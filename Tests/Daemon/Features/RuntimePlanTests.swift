@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import ModelWeights
 import Projects
@@ -84,6 +85,6 @@ struct RuntimePlanTests {
         let gpus: [Int?] = [nil, 2].map { (copies: Int?) in
             RuntimePlan(Self.chat, files: Self.weights(1), name: "m", copies: copies).proposal(on: nodes)?.gpus
         }
-        #expect(gpus == [1, 0])
+        expectEqual(gpus, [1, 0])
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Admission
 import DaemonSupport
+import Expectations
 import Model
 import Programs
 import Raft
@@ -58,7 +59,7 @@ struct ScanTests {
             let isWell: Bool = all.allSatisfy { $0.usedBy.isEmpty || $0.status == .clean }
             if plan.alerts(now: now).isEmpty != isWell { faults.append("\(step): wrong alerts") }
         }
-        #expect(faults == [], "seed \(seed)")
+        expectEqual(faults, [], "seed \(seed)")
     }
 
     @Test func `an outdated scan proves findings but not their absence`() {
@@ -75,7 +76,7 @@ struct ScanTests {
             rule.unscanned = item.unscanned
             let scan: ScannedImage = ScannedImage(image: "a", result: result, isOutdated: item.isOutdated)
             let action: String? = rule.judge(scan)?.action.rawValue
-            #expect(action == item.action, "\(item)")
+            expectEqual(action, item.action, "\(item)")
         }
     }
 
@@ -97,6 +98,6 @@ struct ScanTests {
             }
             return served
         }
-        #expect(order == ["team", "shop", "team", "team"])
+        expectEqual(order, ["team", "shop", "team", "team"])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import Expectations
 import FeatureAPI
 import Model
 import OIDCPlan
@@ -13,7 +14,7 @@ import Testing
             ("a-c", "a*b*c", false), ("x:main:y", "*:main", false), ("abc", "a**c", true), ("abc", "a.c", false),
         ]
         for (text, pattern, expected) in cases {
-            #expect(Grant.matches(text, pattern: pattern) == expected, "\(text) \(pattern)")
+            expectEqual(Grant.matches(text, pattern: pattern), expected, "\(text) \(pattern)")
         }
     }
 
@@ -33,7 +34,7 @@ import Testing
                 var rule = TrustRule(issuer: issuer, audience: "a")
                 rule.claims = [claim: pattern]
                 let isAccepted: Bool = (try? rule.checked(name: "ci")) != nil
-                #expect(isAccepted == namesOwner, "\(issuer) \(claim)=\(pattern)")
+                expectEqual(isAccepted, namesOwner, "\(issuer) \(claim)=\(pattern)")
             }
         }
     }
@@ -53,7 +54,7 @@ import Testing
             let grant: Grant? = try? Grant(
                 Claims(["sub": "s", "groups": groups]), from: provider, namespace: namespace)
             let found: String? = grant.map { "\($0.role.rawValue) \($0.namespace ?? "all")" }
-            #expect(found == expected, "\(groups.jsonText)")
+            expectEqual(found, expected, "\(groups.jsonText)")
         }
     }
 
@@ -61,9 +62,9 @@ import Testing
         var provider = OIDCProvider(
             issuer: "https://login.test", clientId: "c", mappings: [GroupMapping(group: "staff", role: .viewer)])
         provider.scopes = ["groups"]
-        #expect(try provider.checked().scopes == ["openid", "profile", "email", "groups"])
+        try expectEqual(provider.checked().scopes, ["openid", "profile", "email", "groups"])
         provider.scopes = ["groups", "openid"]
-        #expect(try provider.checked().checked().scopes == ["openid", "groups"])
+        try expectEqual(provider.checked().checked().scopes, ["openid", "groups"])
     }
 
     @Test func `a user whose groups are a link or object IDs is told to use app roles`() {
@@ -78,7 +79,7 @@ import Testing
             let problem: Problem? = #expect(throws: Problem.self) {
                 try Grant(Claims(claims), from: provider, namespace: nil)
             }
-            #expect(problem?.hint?.hasSuffix("--groups-claim roles") == suggestsRoles, "\(claims.jsonText)")
+            expectEqual(problem?.hint?.hasSuffix("--groups-claim roles"), suggestsRoles, "\(claims.jsonText)")
         }
     }
 
@@ -88,13 +89,14 @@ import Testing
             ("http://[::1]:80", true), ("http://127.0.0.1.login.test", false), ("http://localhost:x@login.test", false),
             ("http://login.test", false), ("file:///etc/hosts", false), ("https://", false), ("https://a b", false),
         ]
-        for (url, expected) in cases { #expect(SettingsChecks.isSecure(url, allowHttp: false) == expected, "\(url)") }
+        for (url, expected) in cases { expectEqual(SettingsChecks.isSecure(url, allowHttp: false), expected, "\(url)") }
     }
 
     @Test func `one address cannot use up the login requests of another`() {
         var rate = LoginRate()
         let admitted: Int = (0..<500).count { _ in rate.admits("a", now: 0) }
         let others: [Bool] = [rate.admits("b", now: 0), rate.admits("a", now: LoginRate.windowMilliseconds)]
-        #expect(admitted == LoginRate.requestsMaxPerWindow && others == [true, true])
+        expectEqual(admitted, LoginRate.requestsMaxPerWindow)
+        expectEqual(others, [true, true])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import Model
 import Raft
@@ -25,7 +26,7 @@ import Testing
     ])
     func `the URL of a submodule is resolved or rejected`(parent: String, written: String, expected: String) throws {
         let url: GitURL = try GitURL(parent)
-        #expect(((try? url.submodule(at: written, root: url))?.text ?? "") == expected)
+        expectEqual(((try? url.submodule(at: written, root: url))?.text ?? ""), expected)
     }
 
     @Test func `submodules get their settings by path`() {
@@ -33,8 +34,8 @@ import Testing
         let settings: String =
             "submodule.a.b.url\n../a\0submodule.a.b.path\nmy lib\0submodule.d.path\ndocs\0submodule.d.update\nnone\0"
         let found: [Submodule] = Submodule.all(gitlinks: links, settings: settings)
-        #expect(found.map(\.url) == ["../a", nil, nil])
-        #expect(found.map(\.isDisabled) == [false, true, false])
+        expectEqual(found.map(\.url), ["../a", nil, nil])
+        expectEqual(found.map(\.isDisabled), [false, true, false])
     }
 
     private static func commit(_ number: Int) -> String {
@@ -54,16 +55,16 @@ import Testing
     @Test func `a build memory of 0 removes the setting`() throws {
         var (stored, request) = (SourceSettings(git: "https://git.test/shop"), SourceSettings())
         stored.buildMemoryBytes = 64 << 20
-        #expect(try stored.applying(request).buildMemoryBytes == stored.buildMemoryBytes)
+        try expectEqual(stored.applying(request).buildMemoryBytes, stored.buildMemoryBytes)
         request.buildMemoryBytes = 0
-        #expect(try stored.applying(request).buildMemoryBytes == nil)
+        try expectEqual(stored.applying(request).buildMemoryBytes, nil)
     }
 
     @Test func `only addresses of servers and absolute paths are git URLs`() throws {
         for text in ["https://a.test/b%20c.git", "git://[::1]:9418/b", "git@a.test:b/c.git", "ssh://git@a.test:22/~b"] {
             _ = try GitURL(text)
         }
-        for text in ["/srv/a b.git", "/a:b", "file:///a"] { #expect(try GitURL(text).scheme == .file) }
+        for text in ["/srv/a b.git", "/a:b", "file:///a"] { try expectEqual(GitURL(text).scheme, .file) }
         let bad = [
             "", "--help", "./a", "~/a", "/a\n", "a", "file://a/b", "FILE:///a", "a/b:c", "file::/a", "ext::a",
             "ssh://-v/a", "ssh://-v@a/b", "a:-v", "https://u:p@a/b",
@@ -93,25 +94,27 @@ import Testing
         let now = Timestamp(milliseconds: 0)
         source.observe(.success(Self.branches(["main": Self.commit(1)])), revision: 1, now: now)
         source[Self.shop]?.begin("run", revision: 1)
-        #expect(source.view(current: nil, pause: nil, now: now).deployingCommit == Self.commit(1))
+        expectEqual(source.view(current: nil, pause: nil, now: now).deployingCommit, Self.commit(1))
         source.observe(.failure(SourceFailure("away")), revision: 1, now: now)
         let view = source.view(current: nil, pause: nil, now: now)
-        #expect(view.deployingCommit == nil && view.error?.message == "away")
-        #expect(view.notes == ["the deploy of commit 000000000000 has not finished"])
+        expectEqual(view.deployingCommit, nil)
+        expectEqual(view.error?.message, "away")
+        expectEqual(view.notes, ["the deploy of commit 000000000000 has not finished"])
     }
 
     @Test func `patterns match branch names`() {
         let matching = ["*", "feature/*", "*/a*b", "feature/ab"], others = ["feature", "*a", "fix/*", "feature/ab*b"]
-        #expect((matching + others).filter { Branches.matches("feature/ab", $0) } == matching)
+        expectEqual((matching + others).filter { Branches.matches("feature/ab", $0) }, matching)
     }
 
     @Test func `a partial listing knows the branch of HEAD, and takes no other for the only one`() {
         let commit = String(repeating: "a", count: 40)
         let head = Branches(listing: "ref: refs/heads/trunk\tHEAD\n\(commit)\tHEAD\n", isComplete: false)
-        #expect(head.defaultBranch == "trunk" && head.commits == ["trunk": commit])
+        expectEqual(head.defaultBranch, "trunk")
+        expectEqual(head.commits, ["trunk": commit])
         let line = "\(commit)\trefs/heads/feature\n"
-        #expect(Branches(listing: line, isComplete: false).defaultBranch == nil)
-        #expect(Branches(listing: line).defaultBranch == "feature")
+        expectEqual(Branches(listing: line, isComplete: false).defaultBranch, nil)
+        expectEqual(Branches(listing: line).defaultBranch, "feature")
     }
 
     @Test func `previews are limited, and similar branches get different names`() throws {
@@ -119,7 +122,8 @@ import Testing
         let names = ["main", "A/b", "a-b", "_", String(repeating: "b-", count: 99)] + (1...9).map { "x\($0)" }
         let heads = Dictionary(uniqueKeysWithValues: names.map { ($0, Self.commit(1)) })
         source.observe(.success(Self.branches(heads)), revision: 1, now: Timestamp(milliseconds: 0))
-        #expect(Set(source.deployments.compactMap(\.domain)).count == 10 && source.skippedBranches == 3)
+        expectEqual(Set(source.deployments.compactMap(\.domain)).count, 10)
+        expectEqual(source.skippedBranches, 3)
         for preview in source.deployments.dropFirst() {
             try Validation.key(preview.app, kind: "app")
             _ = try WebAddress(preview.domain ?? "")
@@ -131,17 +135,17 @@ import Testing
         func step(_ now: Int64) -> [SourceSchedule.Slot] {
             schedule.step([source], paused: [], now: now).start.map(\.slot)
         }
-        #expect(step(0) == [.check(Self.shop)])
-        #expect(schedule.wakeAt == nil)
+        expectEqual(step(0), [.check(Self.shop)])
+        expectEqual(schedule.wakeAt, nil)
         source.observe(.success(Self.branches(["main": Self.commit(1)])), revision: 1, now: Timestamp(milliseconds: 0))
         schedule.end(.check(Self.shop), now: 100)
-        #expect(step(100) == [.change(Self.shop)])
-        #expect(schedule.wakeAt == 2_100)
+        expectEqual(step(100), [.change(Self.shop)])
+        expectEqual(schedule.wakeAt, 2_100)
         schedule.requestCheck(of: Self.shop)
         #expect(step(200).isEmpty)
-        #expect(schedule.wakeAt == 1_100)
-        #expect(step(1_100) == [.check(Self.shop)])
-        #expect(schedule.wakeAt == 30_100)
+        expectEqual(schedule.wakeAt, 1_100)
+        expectEqual(step(1_100), [.check(Self.shop)])
+        expectEqual(schedule.wakeAt, 30_100)
     }
 
     @Test func `the webhook of a deleted source is forgotten`() {
@@ -168,11 +172,11 @@ import Testing
             return schedule.step(all, paused: [], now: 0).start.count
         }
         // A check, production and two previews.
-        #expect(add(sources(in: "hung", count: 1, branches: ["main", "a", "b", "c"])) == 4)
+        expectEqual(add(sources(in: "hung", count: 1, branches: ["main", "a", "b", "c"])), 4)
         // The other 7 checks, and the last deploy.
-        #expect(add(sources(in: "stuck", count: 9, branches: ["main"])) == 8)
+        expectEqual(add(sources(in: "stuck", count: 9, branches: ["main"])), 8)
         // A check and a deploy.
-        #expect(add(sources(in: "shop", count: 1, branches: ["main"])) == 2)
+        expectEqual(add(sources(in: "shop", count: 1, branches: ["main"])), 2)
 
         // Production is up to date in this namespace, so only its check and its preview are due.
         var blog = sources(in: "blog", count: 1, branches: ["main", "a"])[0]
@@ -181,7 +185,7 @@ import Testing
         )
         blog[key]?.begin("run", revision: 1)
         blog[key]?.end("run", .success(success))
-        #expect(add([blog]) == 2)
+        expectEqual(add([blog]), 2)
     }
 
     /// Work of a former leader keeps running and reports late.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FeatureAPI
 import Model
 import StandbyPlan
@@ -86,31 +87,31 @@ import Testing
             try apply(.changeRecords(try #require(change)))
         }
         let large = #expect(throws: Problem.self) { try request("large", volumes: 257, in: "other") }
-        #expect(large?.detail.contains("at most 256 volumes") == true)
+        expectEqual(large?.detail.contains("at most 256 volumes"), true)
 
         try apply(.putQuota(PutQuota(namespace: "team", limits: NamespaceQuota(apps: 10))))
         for number in 1...4 { try request("app\(number)", volumes: 250, in: "team") }
         let full = #expect(throws: Problem.self) { try request("more", volumes: 1, in: "team") }
-        #expect(full?.detail == "limit of 1000 standbys reached in namespace `team`")
+        expectEqual(full?.detail, "limit of 1000 standbys reached in namespace `team`")
         try request("small", volumes: 1, in: "other")
     }
 
     @Test func `all volumes fail over after the lease, and the direction reverses`() throws {
         try set("n1", .down)
-        #expect(try all().map { $0.allowsLease(for: "n1") } == [false, false])
-        #expect(try takeover(after: 15_000) == nil)
+        try expectEqual(all().map { $0.allowsLease(for: "n1") }, [false, false])
+        try expectEqual(takeover(after: 15_000), nil)
         try apply(.changeRecords(try #require(try takeover(after: 18_000))))
         #expect(try all().allSatisfy { $0.home == "n2" && $0.record.target == "n1" && $0.record.copy == nil })
-        #expect(try state.read { try $0.pendingOldCopies(on: "n1").count } == 2)
+        try expectEqual(state.read { try $0.pendingOldCopies(on: "n1").count }, 2)
         try plan { group, _ in group.edit { $0.isArriving = false } }
-        #expect(try all().map(\.record.target) == ["n3", "n3"])
+        try expectEqual(all().map(\.record.target), ["n3", "n3"])
     }
 
     @Test func `a lost volume with manual failover raises an alert with the age of its copy`() throws {
         try plan { try $0.setRule(StandbyRule(failover: .manual), of: key, $1) }
         try set("n1", .down)
         let views = try state.read { try StandbyGroup(of: key, $0).views($0, clocks: [:], now: clock.wall + 5_000) }
-        #expect(views[0].alert?.message.contains("is 5s old") == true)
+        expectEqual(views[0].alert?.message.contains("is 5s old"), true)
     }
 
     @Test func `a delayed takeover fails if the node has had a lease since`() throws {
@@ -120,7 +121,7 @@ import Testing
         #expect(try all()[0].allowsLease(for: "n1"))
         try set("n1", .down)
         try apply(.changeRecords(late))
-        #expect(try all().map(\.home) == ["n1", "n1"])
+        try expectEqual(all().map(\.home), ["n1", "n1"])
     }
 
     @Test(arguments: ["may still run", "no complete standby copy", "is down", "cannot run"])
@@ -132,16 +133,18 @@ import Testing
         default: try apply(.setNode(SetNode(node: "n2", availability: .cordoned)))
         }
         try set("n1", .down)
-        #expect(try takeover(after: 60_000) == nil)
+        try expectEqual(takeover(after: 60_000), nil)
         let views = try state.read { try StandbyGroup(of: key, $0).views($0, clocks: [:], now: clock.wall + 600_000) }
-        #expect(views[0].alert?.message.contains(cause) == true)
+        expectEqual(views[0].alert?.message.contains(cause), true)
     }
 
     @Test func `a replaced standby keeps its copy, and neither standby grants a lease meanwhile`() throws {
         try set("n2", .down)
-        #expect(try all()[0].record.grantor == "n2")
+        try expectEqual(all()[0].record.grantor, "n2")
         try plan(absent: ["n2"]) { _, _ in }
         let record = try all()[0].record
-        #expect(record.target == "n3" && record.copy?.node == "n2" && record.grantor == nil)
+        expectEqual(record.target, "n3")
+        expectEqual(record.copy?.node, "n2")
+        expectEqual(record.grantor, nil)
     }
 }

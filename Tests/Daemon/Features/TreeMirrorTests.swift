@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -81,7 +82,7 @@ import VolumeDelta
             try mirror.update(isFrozen: false) {}
             page.storeBytes(of: 2, as: UInt8.self)
             try mirror.update(isFrozen: true) {}
-            #expect(FileManager.default.contents(atPath: "\(mirror.path)/file")?.first == 2)
+            expectEqual(FileManager.default.contents(atPath: "\(mirror.path)/file")?.first, 2)
         }
     }
 
@@ -97,7 +98,7 @@ import VolumeDelta
                 try FileManager.default.createDirectory(atPath: "\(source)/\(path)", withIntermediateDirectories: true)
             }
             let found = try DatabaseFiles.find(in: source)
-            #expect(found == expected)
+            expectEqual(found, expected)
         }
     }
 }

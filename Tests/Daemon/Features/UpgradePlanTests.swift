@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FeatureAPI
 import Model
 import Synchronization
@@ -42,7 +43,7 @@ import Testing
             (.wait(reason: "the feature level has not risen to 7 yet"), { Self.upgradeAll(&$0, newestLevel: 7) }),
             (.done, { Self.upgradeAll(&$0, newestLevel: 6) }),
         ]
-        for (step, change) in cases { #expect(UpgradePlan.next(Self.cluster(change), targets: Self.targets) == step) }
+        for (step, change) in cases { expectEqual(UpgradePlan.next(Self.cluster(change), targets: Self.targets), step) }
     }
 
     /// A cluster whose nodes install a package at once. The restart of `b` ends the process that runs the sequence.
@@ -83,8 +84,9 @@ import Testing
         await #expect(throws: Steps.Restart.self) { try await sequence.perform() }
         let stored = try JSON.encode(steps.state.withLock { $0.saved })
         let result = try await sequence.resume(try JSON.decode(UpgradeSequence.Checkpoint.self, from: stored))
-        #expect(steps.state.withLock { $0.started } == ["d", "b", "c", "a"])
-        #expect(result.nodes.map(\.name) == ["d", "b", "c", "a"] && result.snapshot == "snapshot")
+        expectEqual(steps.state.withLock { $0.started }, ["d", "b", "c", "a"])
+        expectEqual(result.nodes.map(\.name), ["d", "b", "c", "a"])
+        expectEqual(result.snapshot, "snapshot")
         #expect(result.nodes.allSatisfy { $0.status == .upgraded && $0.version == "0.4.0" })
     }
 
@@ -102,7 +104,7 @@ import Testing
                 }
                 (view.leader, rest) = (voters[rest % 3], rest / 3)
             }
-            #expect(upgraded.sorted() == ["a", "b", "c", "d"], "sequence \(sequence)")
+            expectEqual(upgraded.sorted(), ["a", "b", "c", "d"], "sequence \(sequence)")
         }
     }
 
@@ -119,7 +121,7 @@ import Testing
             (.wait, Self.cluster { $0.nodes[2].report?.phase = .restarting }),
         ]
         let earlier: UpgradeView = locked(idle: 0, renewals: 1)
-        for (access, view) in cases { #expect(UpgradePlan.access(view, earlier: earlier) == access) }
+        for (access, view) in cases { expectEqual(UpgradePlan.access(view, earlier: earlier), access) }
     }
 
     @Test func `a node gets the package of its architecture and installation`() {
@@ -135,7 +137,7 @@ import Testing
         for (architecture, needsDeb, expected) in cases {
             let report = UpgradeReport(architecture: architecture, needsDeb: needsDeb, newestLevel: 6)
             let chosen: String? = try? UpgradePlan.choose(from: packages, for: "a", report).sha256
-            #expect(chosen == expected)
+            expectEqual(chosen, expected)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -62,7 +63,7 @@ import VolumeDelta
             guard round % 5 == 4 else { continue }
             for (id, expected) in zip(ids, committed) {
                 _ = try store.moveTree(of: id, to: "\(root)/\(id)\(round)")
-                #expect(try Self.contents("\(root)/\(id)\(round)") == expected, "round \(round)")
+                try expectEqual(Self.contents("\(root)/\(id)\(round)"), expected, "round \(round)")
             }
         }
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -47,9 +48,9 @@ import Testing
             let replaced = await #expect(throws: Problem.self) {
                 try await Self.request(by: Self.team) { try await scene.backend.write(.putVolumeBackup(change)) }
             }
-            #expect(replaced?.code == .forbidden)
-            #expect(try await scene.team.send("DELETE", "/v1/volumes/data/backups?namespace=team").status == 403)
-            #expect(try await scene.takeOver("backup", "data", by: scene.team) == 403)
+            expectEqual(replaced?.code, .forbidden)
+            try await expectEqual(scene.team.send("DELETE", "/v1/volumes/data/backups?namespace=team").status, 403)
+            try await expectEqual(scene.takeOver("backup", "data", by: scene.team), 403)
             #expect(try await scene.admin.send("DELETE", "/v1/volumes/data/backups?namespace=team").status < 300)
         }
     }
@@ -75,10 +76,10 @@ import Testing
             try await Self.prepare(scene)
             let first = try await Self.schedule(scene, by: Self.team, before: "echo team")
             let edited = try await Self.schedule(scene, by: .root, before: "echo admin")
-            #expect(try await Self.limit(of: edited, scene) == "team")
+            try await expectEqual(Self.limit(of: edited, scene), "team")
             #expect(try await scene.takeOver("backup", "data", by: scene.admin) < 300)
-            #expect(try await Self.limit(of: edited, scene) == nil)
-            #expect(try await Self.limit(of: first, scene) == "team")
+            try await expectEqual(Self.limit(of: edited, scene), nil)
+            try await expectEqual(Self.limit(of: first, scene), "team")
         }
     }
 
@@ -94,8 +95,8 @@ import Testing
             let problem = await #expect(throws: Problem.self) {
                 try await Self.request(by: .root) { try await scene.backend.write(rename) }
             }
-            #expect(problem?.detail.contains("more permissions") == true)
-            #expect(try await Self.limit(of: earlier, scene) == "team")
+            expectEqual(problem?.detail.contains("more permissions"), true)
+            try await expectEqual(Self.limit(of: earlier, scene), "team")
         }
     }
 
@@ -103,8 +104,8 @@ import Testing
         try await WorkScene.run { scene in
             try await Self.prepare(scene)
             _ = try await Self.access(scene, by: Self.team, Self.teams)
-            #expect(try await Self.access(scene, by: Self.team, isSchedule: true) == Self.teams)
-            #expect(try await Self.access(scene, by: .root, to: "s3://backups/once") == Self.teams)
+            try await expectEqual(Self.access(scene, by: Self.team, isSchedule: true), Self.teams)
+            try await expectEqual(Self.access(scene, by: .root, to: "s3://backups/once"), Self.teams)
             await #expect(throws: Problem.self) { try await Self.access(scene, by: .root, isSchedule: true) }
 
             try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
@@ -120,7 +121,7 @@ import Testing
             #expect(unused.isEmpty)
 
             _ = try await Self.access(scene, by: .root, Self.teams)
-            #expect(try await Self.access(scene, by: .root, isSchedule: true) == Self.teams)
+            try await expectEqual(Self.access(scene, by: .root, isSchedule: true), Self.teams)
         }
     }
 
@@ -129,12 +130,12 @@ import Testing
             try await Self.prepare(scene)
             let admins = BucketAccess(credentials: "keys", endpoint: "http://127.0.0.1:2")
             _ = try await Self.access(scene, by: .root, admins, to: "s3://backups/admin")
-            #expect(try await Self.access(scene, by: Self.team, to: "s3://backups/team", isSchedule: true) == admins)
+            try await expectEqual(Self.access(scene, by: Self.team, to: "s3://backups/team", isSchedule: true), admins)
             let rule = VolumeBackupRule(schedule: "@yearly", directory: "s3://backups/team", bucket: admins)
             try CoreWork(Self.volume, .backup(rule)).judgeContent(Self.team)
 
             _ = try await Self.access(scene, by: Self.team, Self.teams)
-            #expect(try await Self.access(scene, by: .root, isSchedule: true) == admins)
+            try await expectEqual(Self.access(scene, by: .root, isSchedule: true), admins)
         }
     }
 
@@ -150,10 +151,10 @@ import Testing
                         nextAt: Clock.now() + milliseconds, place: Self.place))
             }
             _ = try await Self.request(by: Self.team) { try await scene.backend.write(try store(dueIn: 86_400_000)) }
-            #expect(try await scene.grant("backup", "data").state == .active)
+            try await expectEqual(scene.grant("backup", "data").state, .active)
             for onNode in [false, true] {
                 let answer = try await scene.admin.deploy(WorkScene.web(onNode: onNode), query: "?namespace=team")
-                #expect((answer.headers["hivemind-warning"] ?? "").contains("pauses backup `data`") == onNode)
+                expectEqual((answer.headers["hivemind-warning"] ?? "").contains("pauses backup `data`"), onNode)
                 try await scene.settle("web")
             }
 
@@ -166,7 +167,7 @@ import Testing
             // A single backup to the same target would run the schedule's hook.
             let manual = try await scene.admin.send(
                 "POST", "/v1/volumes/data/backups?namespace=team", #"{"directory":"\#(Self.place)"}"#)
-            #expect(manual.status == 403, "\(manual.text)")
+            expectEqual(manual.status, 403, "\(manual.text)")
         }
     }
 
@@ -224,7 +225,7 @@ import Testing
             service.mounts = [MountSpec(source: .volume("clone"), target: "/data")]
             if changesTarget { service.automation?.backups?[0].rule.directory += "/other" }
             try await scene.deploy(service, by: scene.admin)
-            #expect(try await scene.grant("backup", "clone").storedBy == "ci")
+            try await expectEqual(scene.grant("backup", "clone").storedBy, "ci")
         }
     }
 
@@ -234,11 +235,11 @@ import Testing
             var endpoints: Set<String> = []
             while endpoints.count < 2 { endpoints.insert(try StoredWorkCase.closedURL()) }
             for endpoint in endpoints { try await scene.deploy(Self.declaring(endpoint: endpoint), by: scene.team) }
-            #expect(try await scene.takeOver("backup", "data", by: scene.admin) == 200)
-            #expect(try await scene.grant("backup", "data").storedBy == "boss")
+            try await expectEqual(scene.takeOver("backup", "data", by: scene.admin), 200)
+            try await expectEqual(scene.grant("backup", "data").storedBy, "boss")
             try await scene.send(scene.admin, "POST", "/v1/apps/web/rollback", #"{"to":2}"#)
             try await scene.settle("web")
-            #expect(try await scene.grant("backup", "data").storedBy == "ci")
+            try await expectEqual(scene.grant("backup", "data").storedBy, "ci")
         }
     }
 
@@ -252,7 +253,7 @@ import Testing
                 .changeRecords(ChangeRecords([try StoredGrant.records.put(declared, grant)])))
             (rule.bucket, rule.declared) = (Self.teams, true)
             let stored = CoreWork(WorkScene.key("part-1"), .backup(rule))
-            #expect(try await scene.backend.state.read { try stored.grantKey(in: $0) } == declared)
+            try await expectEqual(scene.backend.state.read { try stored.grantKey(in: $0) }, declared)
         }
     }
 
@@ -268,7 +269,7 @@ import Testing
             for (name, isCovered) in [("pg16-12-data", true), ("pg17-12-data", false), ("pg16-0-data", false)] {
                 let item = work(name)
                 let key = try await scene.backend.state.read { try item.grantKey(in: $0) }
-                #expect(key == (isCovered ? declared : item.ownKey), "\(name)")
+                expectEqual(key, (isCovered ? declared : item.ownKey), "\(name)")
             }
         }
     }

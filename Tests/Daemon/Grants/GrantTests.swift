@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -35,7 +36,7 @@ import Testing
             service.secrets = [FileSpec(name: "pw", target: "/run/secrets/pw")]
             try await scene.deploy(service, by: scene.admin)
             #expect(try await !scene.runsAutoscalingCommand(of: "web"))
-            #expect(try await scene.team.send("DELETE", "/v1/apps/web/autoscale").status == 403)
+            try await expectEqual(scene.team.send("DELETE", "/v1/apps/web/autoscale").status, 403)
         }
     }
 
@@ -47,8 +48,8 @@ import Testing
             }
             let host = MountSpec(source: .bind("/tmp"), target: "/host")
             try await scene.send(scene.admin, "PUT", "/v1/crons/report", try body([host]))
-            #expect(try await scene.team.send("PUT", "/v1/crons/report", try body([])).status == 403)
-            #expect(try await scene.team.send("DELETE", "/v1/crons/report").status == 403)
+            try await expectEqual(scene.team.send("PUT", "/v1/crons/report", try body([])).status, 403)
+            try await expectEqual(scene.team.send("DELETE", "/v1/crons/report").status, 403)
             try await scene.send(scene.admin, "DELETE", "/v1/crons/report")
         }
     }
@@ -59,13 +60,13 @@ import Testing
             try await scene.send(scene.team, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
             let wider = WorkScene.autoscaling.replacing(#""max":2"#, with: #""max":3"#)
             let edit = try await scene.send(scene.admin, "PUT", "/v1/apps/web/autoscale", wider)
-            #expect(edit.headers["hivemind-warning"]?.contains("keeps") == true, "\(edit.headers)")
+            expectEqual(edit.headers["hivemind-warning"]?.contains("keeps"), true, "\(edit.headers)")
             try await scene.send(scene.team, "POST", "/v1/apps/web/rename", #"{"name":"shop"}"#)
-            #expect(try await scene.grant("autoscale", "shop").storedBy == "ci")
+            try await expectEqual(scene.grant("autoscale", "shop").storedBy, "ci")
 
             let other = WorkScene.autoscaling.replacing(#""0""#, with: #""1""#)
             try await scene.send(scene.admin, "PUT", "/v1/apps/shop/autoscale", other)
-            #expect(try await scene.grant("autoscale", "shop").storedBy == "boss")
+            try await expectEqual(scene.grant("autoscale", "shop").storedBy, "boss")
         }
     }
 
@@ -73,7 +74,7 @@ import Testing
         try await WorkScene.run { scene in
             try await scene.deploy(Self.declaring(), by: scene.team)
             try await scene.deploy(Self.declaring(onNode: true), by: scene.admin)
-            #expect(try await scene.grant("autoscale", "web").state == .paused)
+            try await expectEqual(scene.grant("autoscale", "web").state, .paused)
             try await scene.deploy(WorkScene.web(), by: scene.admin)
             try await eventually("the rule is removed") {
                 try await GrantReports(scene.backend).grantViews(namespace: "team").items.isEmpty
@@ -85,7 +86,8 @@ import Testing
             try await scene.send(scene.admin, "POST", "/v1/apps/web/rollback", #"{"to":2}"#)
             try await scene.settle("web")
             let restored = try await scene.grant("autoscale", "web")
-            #expect(restored.storedBy == "ci" && restored.state == .paused)
+            expectEqual(restored.storedBy, "ci")
+            expectEqual(restored.state, .paused)
         }
     }
 
@@ -104,11 +106,11 @@ import Testing
             try await scene.deploy(service("first", "/a", "report"), by: scene.team)
             let privileged = service("second", "/b", "report", onNode: true)
             let rejected = try await scene.admin.deploy(privileged, query: "?namespace=team")
-            #expect(try rejected.json(Problem.self).hint?.contains("take schedule/first") == true)
+            try expectEqual(rejected.json(Problem.self).hint?.contains("take schedule/first"), true)
             try await scene.deploy(service("second", "/b", "report"), by: scene.admin)
-            #expect(try await scene.grant("schedule", "second").storedBy == "ci")
+            try await expectEqual(scene.grant("schedule", "second").storedBy, "ci")
             try await scene.deploy(service("third", "/b", "other"), by: scene.admin)
-            #expect(try await scene.grant("schedule", "third").storedBy == "boss")
+            try await expectEqual(scene.grant("schedule", "third").storedBy, "boss")
         }
     }
 
@@ -119,7 +121,7 @@ import Testing
             try await scene.send(other, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
             try await scene.send(scene.team, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
             try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
-            #expect(try await scene.grant("autoscale", "web").state == .paused)
+            try await expectEqual(scene.grant("autoscale", "web").state, .paused)
         }
     }
 
@@ -129,14 +131,15 @@ import Testing
             try await scene.revokeTeam()
             try await scene.deploy(Self.declaring(), by: try await scene.server.client("next", namespace: "team"))
             let renewed = try await scene.grant("autoscale", "web")
-            #expect(renewed.storedBy == "next" && renewed.state == .active)
+            expectEqual(renewed.storedBy, "next")
+            expectEqual(renewed.state, .active)
         }
     }
 
     @Test func `work without a grant is listed, and the grant of deleted work is swept`() async throws {
         try await WorkScene.run { scene in
             try await scene.server.node.putVolumeWithBackup(WorkScene.key("old"))
-            #expect(try await scene.grant("backup", "old").state == .unlimited)
+            try await expectEqual(scene.grant("backup", "old").state, .unlimited)
             #expect(try await GrantReports(scene.backend).grantAlerts().isEmpty)
 
             let body = #"{"schedule":"@yearly","spec":{"service":{"name":"report","image":"x"}}}"#
@@ -147,10 +150,10 @@ import Testing
                     try GrantSweeper.unused(in: $0, namespace: "team", now: now)
                 }.count
             }
-            #expect(try await unused(after: 3_600_000) == 0)
+            try await expectEqual(unused(after: 3_600_000), 0)
             try await scene.send(scene.team, "DELETE", "/v1/crons/report")
-            #expect(try await unused(after: 0) == 0)
-            #expect(try await unused(after: 3_600_000) == 1)
+            try await expectEqual(unused(after: 0), 0)
+            try await expectEqual(unused(after: 3_600_000), 1)
         }
     }
 
@@ -163,11 +166,11 @@ import Testing
             // A duty stores no grant, like any caller below feature level 7.
             try await scene.server.node.putVolumeWithBackup(WorkScene.key("old"))
             let found: [Finding] = try await listed(in: "team")
-            #expect(found.map(\.object) == [Finding.Object("backup", WorkScene.key("old"))])
-            #expect(found.first?.severity == .note)
-            #expect(found.first?.advice?.contains("auth grant take backup/old") == true)
+            expectEqual(found.map(\.object), [Finding.Object("backup", WorkScene.key("old"))])
+            expectEqual(found.first?.severity, .note)
+            expectEqual(found.first?.advice?.contains("auth grant take backup/old"), true)
             #expect(try await listed(in: "other").isEmpty)
-            #expect(try await scene.takeOver("backup", "old", by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver("backup", "old", by: scene.admin), 200)
             #expect(try await listed(in: "team").isEmpty)
         }
     }
@@ -186,7 +189,7 @@ import Testing
                 ("DELETE", "/v1/volumes/data/backups?forget=true", nil),
             ] as [(String, String, String?)] {
                 let answer = try await scene.team.send(method, target, body)
-                #expect(answer.status == 403, "\(method) \(target) \(body ?? ""): \(answer.text)")
+                expectEqual(answer.status, 403, "\(method) \(target) \(body ?? ""): \(answer.text)")
             }
             let caller = Caller(kind: .token, name: "ci", role: .operator, namespace: "team")
             let workloads = try await scene.backend.state.read { try Workloads($0, namespace: "team", caller: caller) }
@@ -203,13 +206,13 @@ import Testing
             service.mounts = []
             let spec = AppSpec(key: WorkScene.key("web"), services: [service])
             _ = try await Deployer(scene.backend).putApp(spec, canary: "1")
-            #expect(try await scene.team.send("POST", "/v1/apps/web/rollout", #"{"step":"abort"}"#).status == 403)
+            try await expectEqual(scene.team.send("POST", "/v1/apps/web/rollout", #"{"step":"abort"}"#).status, 403)
         }
     }
 
     @Test func `the key of a grant is the SHA-256 of its words and their lengths`() {
         func part(_ words: [String]) -> String { WorkKind.hook.grantKey(of: WorkScene.key("web"), content: words).part }
-        #expect(part(["a", "b"]) == "hook/facdde7abf1eac5b301273ab2e282f79bab0100f058833a7b8bdf9f80741e149")
+        expectEqual(part(["a", "b"]), "hook/facdde7abf1eac5b301273ab2e282f79bab0100f058833a7b8bdf9f80741e149")
         #expect(part(["a", "b"]) != part(["a\0b"]))
     }
 
@@ -225,7 +228,7 @@ import Testing
             var service = WorkScene.web()
             service.identity = .operator
             try await scene.deploy(service, by: scene.admin)
-            #expect(try await end() == nil)
+            try await expectEqual(end(), nil)
             try await scene.deploy(WorkScene.web(), by: scene.admin)
             #expect(try await end() != nil)
         }
@@ -241,11 +244,11 @@ import Testing
             change(&changed)
             return LoginGrants.limits(of: grant, under: changed)
         }
-        #expect(limits { $0.subject = "repo:*" } == GrantLimits(role: .operator, namespace: nil))
-        #expect(limits { $0.without = [.exec] }?.without == [.exec])
-        #expect(limits { $0.subject = "repo:shop:main" } == nil)
-        #expect(limits { $0.claims = ["ref": "main"] } == nil)
-        #expect(limits { $0.audience = "test" } == nil)
+        expectEqual(limits { $0.subject = "repo:*" }, GrantLimits(role: .operator, namespace: nil))
+        expectEqual(limits { $0.without = [.exec] }?.without, [.exec])
+        expectEqual(limits { $0.subject = "repo:shop:main" }, nil)
+        expectEqual(limits { $0.claims = ["ref": "main"] }, nil)
+        expectEqual(limits { $0.audience = "test" }, nil)
     }
 
     /// A grant without limits, whose trust rule has since lost the permission `secret`.
@@ -266,11 +269,12 @@ import Testing
             let source = Source(key, id: "id", settings: settings, grant: grant)
             try await scene.server.node.write(.changeRecords(ChangeRecords([try SourceStore.records.put(key, source)])))
             let edit = try await scene.send(scene.admin, "PUT", "/v1/apps/web/source", #"{"branch":"release"}"#)
-            #expect(edit.headers["hivemind-warning"]?.contains("keeps") == true, "\(edit.headers)")
-            #expect(try await scene.grant("source", "web").storedBy == "ci:shop")
-            #expect(try await scene.takeOver("source", "web", by: scene.admin) == 200)
+            expectEqual(edit.headers["hivemind-warning"]?.contains("keeps"), true, "\(edit.headers)")
+            try await expectEqual(scene.grant("source", "web").storedBy, "ci:shop")
+            try await expectEqual(scene.takeOver("source", "web", by: scene.admin), 200)
             let taken = try await SourceStore(backend: scene.backend).source(key)
-            #expect(taken?.grant.name == "boss" && taken?.grant.without == [.secret])
+            expectEqual(taken?.grant.name, "boss")
+            expectEqual(taken?.grant.without, [.secret])
         }
     }
 
@@ -282,7 +286,7 @@ import Testing
             let key = try #require(keys.first)
             try await scene.server.node.write(.changeRecords(ChangeRecords([try StoredGrant.records.put(key, grant)])))
             try await scene.deploy(Self.declaring(onNode: true), by: scene.admin)
-            #expect(try await scene.grant("autoscale", "web").storedBy == "ci:shop")
+            try await expectEqual(scene.grant("autoscale", "web").storedBy, "ci:shop")
         }
     }
 
@@ -300,7 +304,8 @@ import Testing
                 }
             }
             let found = try await scene.grant("autoscale", "web")
-            #expect(found.storedBy == "ci" && found.state == .paused)
+            expectEqual(found.storedBy, "ci")
+            expectEqual(found.state, .paused)
         }
     }
 
@@ -312,7 +317,8 @@ import Testing
             let caller: Caller = try await scene.backend.state.read { [grants = scene.backend.grants] in
                 try PreviewRemoval.remover(of: preview, source, grants, in: $0)
             }
-            #expect(caller.without == [.secret] && caller.namespace == "preview")
+            expectEqual(caller.without, [.secret])
+            expectEqual(caller.namespace, "preview")
         }
     }
 
@@ -325,8 +331,8 @@ import Testing
         var grant = StoredGrant(kind: "token", name: "oidc:ann", role: .operator, namespace: "team")
         grant.terms = LoginGrants.terms(of: provider([shop, admins]), for: grant)
         #expect(LoginGrants.limits(of: grant, under: provider([shop])) != nil)
-        #expect(LoginGrants.limits(of: grant, under: provider([admins])) == nil)
+        expectEqual(LoginGrants.limits(of: grant, under: provider([admins])), nil)
         let viewers = GroupMapping(group: "shop", role: .viewer, namespace: "team")
-        #expect(LoginGrants.limits(of: grant, under: provider([viewers, admins])) == nil)
+        expectEqual(LoginGrants.limits(of: grant, under: provider([viewers, admins])), nil)
     }
 }

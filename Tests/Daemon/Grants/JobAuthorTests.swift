@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -37,9 +38,9 @@ import Testing
     {
         try await WorkScene.run { scene in
             try await Self.store(origin, by: byTeam ? scene.team : scene.admin, scene)
-            #expect(try await Self.retry(scene) == 201)
+            try await expectEqual(Self.retry(scene), 201)
             try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
-            #expect(try await Self.retry(scene) == (byTeam ? 403 : 201))
+            try await expectEqual(Self.retry(scene), (byTeam ? 403 : 201))
             let later = Clock.now() + 3_600_000
             let unused = try await scene.backend.state.read {
                 try GrantSweeper.unused(in: $0, namespace: "team", now: later)
@@ -52,9 +53,9 @@ import Testing
         try await WorkScene.run { scene in
             try await Self.store("schedule", by: scene.team, scene)
             try await scene.revokeTeam()
-            #expect(try await Self.retry(scene) == 403)
-            #expect(try await scene.takeOver("schedule", "report", by: scene.admin) == 200)
-            #expect(try await Self.retry(scene) == 201)
+            try await expectEqual(Self.retry(scene), 403)
+            try await expectEqual(scene.takeOver("schedule", "report", by: scene.admin), 200)
+            try await expectEqual(Self.retry(scene), 201)
         }
     }
 
@@ -62,7 +63,7 @@ import Testing
         try await WorkScene.run { scene in
             for onNode in [false, true] {
                 try await scene.deploy(WorkScene.web(onNode: onNode), by: scene.admin)
-                #expect(try await scene.team.send("GET", "/v1/volumes/data/files").status == (onNode ? 403 : 200))
+                try await expectEqual(scene.team.send("GET", "/v1/volumes/data/files").status, (onNode ? 403 : 200))
             }
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import Model
 import Store
 import Testing
@@ -49,7 +50,7 @@ import Testing
                 #expect(release < 6 ? answer.status == 200 : answer.text.contains("more than 10 MiB"))
             }
             #expect(try await scene.team.send("GET", path).text.contains("first release"))
-            #expect(try await scene.admin.send("GET", path + "&specs=true").status == 200)
+            try await expectEqual(scene.admin.send("GET", path + "&specs=true").status, 200)
         }
     }
 
@@ -101,7 +102,8 @@ import Testing
         var labels = ["com.docker.compose.project": "shop"]
         for number in 0..<900 { labels["long\(number)"] = String(repeating: "a", count: 4_000) }
         let kept = DockerEvent.limited(labels)
-        #expect(kept.count == 5 && kept["com.docker.compose.project"] == "shop")
+        expectEqual(kept.count, 5)
+        expectEqual(kept["com.docker.compose.project"], "shop")
     }
 
     @Test func `a request patches each service at most once`() {

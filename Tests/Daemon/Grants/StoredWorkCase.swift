@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -54,7 +55,7 @@ struct StoredWorkCase: Sendable, CustomTestStringConvertible {
             }
             let isSkipped = job.reason?.message.contains("is paused") == true
             let manual = try await scene.admin.send("POST", "/v1/crons/report/trigger?namespace=team")
-            #expect((manual.status == 403) == isSkipped, "\(manual.text)")
+            expectEqual((manual.status == 403), isSkipped, "\(manual.text)")
             return !isSkipped
         })
 

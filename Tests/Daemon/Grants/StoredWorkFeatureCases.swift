@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FeatureAPI
 import Foundation
 import Model
@@ -229,8 +230,8 @@ extension WorkScene {
                 #expect(answer.status == 403 && answer.text.contains("fewer permissions"), "\(answer.text)")
             }
             // One more backup changes no rule, and fails only for lack of a primary.
-            #expect(try await scene.team.send("POST", Self.path, "{}").status == 409)
-            #expect(try await scene.admin.send("DELETE", Self.path).status == 204)
+            try await expectEqual(scene.team.send("POST", Self.path, "{}").status, 409)
+            try await expectEqual(scene.admin.send("DELETE", Self.path).status, 204)
         }
     }
 
@@ -270,9 +271,9 @@ extension WorkScene {
             try await scene.revokeTeam()
             let next = try await scene.server.client("next", namespace: "team")
             #expect(try await next.deploy(service, query: "?namespace=team").status < 300)
-            #expect(try await holder() == "next")
-            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
-            #expect(try await holder() == "boss")
+            try await expectEqual(holder(), "next")
+            try await expectEqual(scene.takeOver("database", "db", by: scene.admin), 200)
+            try await expectEqual(holder(), "boss")
         }
     }
 
@@ -286,10 +287,10 @@ extension WorkScene {
                 if !keepsBucket { rule?.repository.url = "s3://b/other" }
                 (state.order, state.orderGrant) = (DatabaseState.Order(rule: rule), grant)
             }
-            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver("database", "db", by: scene.admin), 200)
             let state: DatabaseState = try await scene.database().state
-            #expect(state.backupGrant?.name == "boss")
-            #expect(state.orderGrant?.name == (keepsBucket ? "boss" : "ci"))
+            expectEqual(state.backupGrant?.name, "boss")
+            expectEqual(state.orderGrant?.name, (keepsBucket ? "boss" : "ci"))
         }
     }
 
@@ -306,9 +307,9 @@ extension WorkScene {
                     try stored.state.grant(for: rule, by: admin, of: stored.volume, grants, in: $0)?.name
                 }
             }
-            #expect(try await holder { $0.bucket.credentials = "rotated" } == "ci")
-            #expect(try await holder { $0.bucket.endpoint = "https://s3.localhost" } == "boss")
-            #expect(try await holder { $0.url = "s3://b/other" } == "boss")
+            try await expectEqual(holder { $0.bucket.credentials = "rotated" }, "ci")
+            try await expectEqual(holder { $0.bucket.endpoint = "https://s3.localhost" }, "boss")
+            try await expectEqual(holder { $0.url = "s3://b/other" }, "boss")
         }
     }
 
@@ -316,10 +317,10 @@ extension WorkScene {
         try await WorkScene.run { scene in
             try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
             try await scene.revokeTeam()
-            #expect(try await GrantReports(scene.backend).grantAlerts().map(\.name) == ["database/db"])
+            try await expectEqual(GrantReports(scene.backend).grantAlerts().map(\.name), ["database/db"])
             try await scene.deleteDatabase()
             #expect(try await GrantReports(scene.backend).grantAlerts().isEmpty)
-            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver("database", "db", by: scene.admin), 200)
         }
     }
 
@@ -338,16 +339,16 @@ extension WorkScene {
             }
             let next = try await scene.server.client("next", namespace: "team")
             try await scene.send(next, "POST", "/v1/grants/take", #"{"kind":"database","name":"db","part":"backups"}"#)
-            #expect(try await holders() == ["next", "ci"])
-            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
-            #expect(try await holders() == ["boss", "boss"])
+            try await expectEqual(holders(), ["next", "ci"])
+            try await expectEqual(scene.takeOver("database", "db", by: scene.admin), 200)
+            try await expectEqual(holders(), ["boss", "boss"])
         }
     }
 
     @Test func `a team can end its own backups of a database`() async throws {
         try await WorkScene.run { scene in
             try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
-            #expect(try await scene.team.send("DELETE", Self.path).status == 204)
+            try await expectEqual(scene.team.send("DELETE", Self.path).status, 204)
         }
     }
 }
@@ -365,9 +366,9 @@ extension WorkScene {
                         try await GrantReports(scene.backend).takeOver(wanted, in: "team", by: caller)
                     }
                 }
-                #expect(problem?.detail.contains("may not take over") == true)
+                expectEqual(problem?.detail.contains("may not take over"), true)
             }
-            #expect(try await scene.grant("source", "web").storedBy == "ci")
+            try await expectEqual(scene.grant("source", "web").storedBy, "ci")
         }
     }
 
@@ -375,11 +376,12 @@ extension WorkScene {
         try await WorkScene.run(namespace: nil) { scene in
             let settings = #"{"git":"\#(try StoredWorkCase.closedURL())/web.git"}"#
             try await scene.send(scene.team, "PUT", "/v1/apps/web/source", settings)
-            #expect(try await scene.takeOver("source", "web", by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver("source", "web", by: scene.admin), 200)
             let store = SourceStore(backend: scene.backend)
             let source = try #require(try await store.source(WorkScene.key("web")))
             let owner: Caller = try await store.owner(of: source)
-            #expect(owner.name == "boss" && owner.role == .operator)
+            expectEqual(owner.name, "boss")
+            expectEqual(owner.role, .operator)
         }
     }
 }
@@ -406,10 +408,10 @@ extension WorkScene {
             var release: HelmRelease = record.value
             release.history[0].grant = grant
             try await scene.write([try record.replaced(by: release)])
-            #expect(try await scene.takeOver("helm", "shop", by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver("helm", "shop", by: scene.admin), 200)
             let earlier = try await scene.admin.send("POST", path + "/content?namespace=team&revision=1")
                 .json(HelmContent.self)
-            #expect(earlier.limits == CallerLimits(role: .operator, without: [.secret]))
+            expectEqual(earlier.limits, CallerLimits(role: .operator, without: [.secret]))
         }
     }
 
@@ -418,13 +420,14 @@ extension WorkScene {
             let path = "/v1/helm-releases/shop"
             try await Self.storeTwoRevisions(at: path, in: scene)
             try await scene.revokeTeam()
-            #expect(try await scene.takeOver("helm", "shop", by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver("helm", "shop", by: scene.admin), 200)
             let earlier = try await scene.admin.send("POST", path + "/content?namespace=team&revision=1")
                 .json(HelmContent.self)
             let installed = try await scene.admin.send("POST", path + "/content?namespace=team&revision=2")
                 .json(HelmContent.self)
-            #expect(earlier.limits == CallerLimits(role: .operator, namespace: "team", without: [.exec]))
-            #expect(earlier.hooksPaused == nil && installed.limits == nil)
+            expectEqual(earlier.limits, CallerLimits(role: .operator, namespace: "team", without: [.exec]))
+            expectEqual(earlier.hooksPaused, nil)
+            expectEqual(installed.limits, nil)
         }
     }
 }
@@ -448,10 +451,10 @@ extension WorkScene {
             // The invalid domain ends a permitted edit before its files are read.
             edit.domains = ["shop.example.com=web:0"]
             let path = "/v1/apps/web/project/edit?namespace=team"
-            #expect(try await scene.team.send("POST", path, json: edit).status == (isTeams ? 400 : 403))
-            #expect(try await scene.admin.send("POST", path, json: edit).status == 400)
+            try await expectEqual(scene.team.send("POST", path, json: edit).status, (isTeams ? 400 : 403))
+            try await expectEqual(scene.admin.send("POST", path, json: edit).status, 400)
             edit.variables = [KeptProject.Variable(name: "NPM_TOKEN", value: Secret("y"))]
-            #expect(try await scene.team.send("POST", path, json: edit).status == 400)
+            try await expectEqual(scene.team.send("POST", path, json: edit).status, 400)
         }
     }
 }

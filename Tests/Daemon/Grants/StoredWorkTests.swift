@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Store
@@ -46,8 +47,8 @@ import Testing
         let kinds = (StoredWorkTable.records + StoredWorkTable.commands).flatMap { row -> [String] in
             if case .work(let kinds) = row.verdict { kinds } else { [] }
         }
-        #expect(Set(kinds) == Set(StoredWorkCase.all.map(\.kind)))
-        try await withSimulatedNode { node in #expect(Set(node.backend.grants.kinds) == Set(kinds)) }
+        expectEqual(Set(kinds), Set(StoredWorkCase.all.map(\.kind)))
+        try await withSimulatedNode { node in expectEqual(Set(node.backend.grants.kinds), Set(kinds)) }
     }
 
     @Test(arguments: StoredWorkCase.all)
@@ -61,15 +62,15 @@ import Testing
             if let raise = work.raise {
                 #expect(try await work.runs(scene))
                 try await raise(scene)
-                #expect(try await scene.grant(work.kind, work.name).state == .paused)
+                try await expectEqual(scene.grant(work.kind, work.name).state, .paused)
                 let hints = try await GrantReports(scene.backend).grantAlerts().compactMap(\.hint)
                 #expect(hints.contains { $0.contains("auth grant take \(work.kind)/\(work.name)") }, "\(hints)")
-                #expect(try await scene.takeOver(work.kind, work.name, by: scene.team) == 403)
+                try await expectEqual(scene.takeOver(work.kind, work.name, by: scene.team), 403)
             }
             #expect(try await !work.runs(scene))
-            #expect(try await scene.takeOver(work.kind, work.name, by: scene.admin) == 200)
+            try await expectEqual(scene.takeOver(work.kind, work.name, by: scene.admin), 200)
             // The team can still push to a source, so that keeps its limits.
-            #expect(try await work.runs(scene) == (work.kind != "source"))
+            try await expectEqual(work.runs(scene), (work.kind != "source"))
             #expect(try await GrantReports(scene.backend).grantAlerts().isEmpty)
         }
     }
@@ -81,13 +82,13 @@ import Testing
         try await WorkScene.run(namespace: work.namespace, without: work.without) { scene in
             try await work.store(scene)
             try await scene.revokeTeam()
-            #expect(try await scene.grant(work.kind, work.name).state == (work.ending == .pauses ? .paused : .ended))
+            try await expectEqual(scene.grant(work.kind, work.name).state, (work.ending == .pauses ? .paused : .ended))
             let names = try await GrantReports(scene.backend).grantAlerts().map(\.name)
-            #expect(names.contains("\(work.kind)/\(work.name)") == (work.ending != .continuesSilently))
+            expectEqual(names.contains("\(work.kind)/\(work.name)"), (work.ending != .continuesSilently))
             // The stored limits still apply.
-            #expect(try await work.runs(scene) == (work.ending != .pauses && work.raise != nil))
-            #expect(try await scene.takeOver(work.kind, work.name, by: scene.admin) == 200)
-            #expect(try await scene.grant(work.kind, work.name).state == .active)
+            try await expectEqual(work.runs(scene), (work.ending != .pauses && work.raise != nil))
+            try await expectEqual(scene.takeOver(work.kind, work.name, by: scene.admin), 200)
+            try await expectEqual(scene.grant(work.kind, work.name).state, .active)
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -34,14 +35,15 @@ import Testing
             }
             for path in ["/v1/status", "/system/info", "/v1/findings", "/api/health/detailed"] {
                 let answer = try await other.send("GET", path)
-                #expect(answer.status == 200, "\(path): \(answer.text)")
+                expectEqual(answer.status, 200, "\(path): \(answer.text)")
                 #expect(!answer.text.contains("hidden.example") && !answer.text.contains("logins"), "\(path)")
                 #expect(try await admin.send("GET", path).text.contains("hidden.example"), "\(path)")
             }
             let ports = [PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)]
             let proxy = WebObstacle(reason: Reason(.portInUse, "port 80 is in use"))
             let seen = try await server.node.backend.state.read { try TrafficFaults([proxy], ports, in: "one", $0) }
-            #expect(seen.ports.isEmpty && seen.routes == [proxy.reason])
+            #expect(seen.ports.isEmpty)
+            expectEqual(seen.routes, [proxy.reason])
         }
     }
 
@@ -49,7 +51,7 @@ import Testing
         let fault = Reason(.networkFailed, "cannot load the certificate of a.example")
         let shared = WebPublisher.obstacles(for: fault, domains: ["a.example"]).filter { $0.domain == nil }
         #expect(shared.count == 1 && !shared[0].reason.description.contains("a.example"))
-        #expect(WebPublisher.obstacles(for: fault, domains: ["b.example"]) == [WebObstacle(reason: fault)])
+        expectEqual(WebPublisher.obstacles(for: fault, domains: ["b.example"]), [WebObstacle(reason: fault)])
     }
 
     @Test func `a token without secret cannot take a volume out of the cluster's backups`() async throws {
@@ -61,7 +63,7 @@ import Testing
             let limited = try await server.client("limited", namespace: "team", without: [.secret])
             let denial = try await limited.deploy(web)
             #expect(denial.status == 403 && denial.text.contains("cluster_backup"), "\(denial.text)")
-            #expect(try await server.client("owner", namespace: "team").deploy(web).status == 202)
+            try await expectEqual(server.client("owner", namespace: "team").deploy(web).status, 202)
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Synchronization
 import TestSupport
@@ -36,7 +37,8 @@ import Testing
             output.finish()
         }
         let lines: [TaskLogLine] = try await ObservationCall.shortLines(of: batches, SecretFilter())
-        #expect(lines.map(\.text.utf8.count) == [1_000, 1_000] && lines.first?.bytes == nil)
+        expectEqual(lines.map(\.text.utf8.count), [1_000, 1_000])
+        expectEqual(lines.first?.bytes, nil)
     }
 
     @Test func `the unread lines of a namespace have a share of memory`() async throws {
@@ -64,8 +66,8 @@ import Testing
         for try await lines in LastLines.last(2_500, of: Self.stream(Array(0..<6_000), by: 500), share: "tail") {
             batches.append(lines)
         }
-        #expect(batches.map(\.count) == [1_024, 1_024, 452])
-        #expect(batches.joined().map(\.text) == (3_500..<6_000).map { "\($0)" })
+        expectEqual(batches.map(\.count), [1_024, 1_024, 452])
+        expectEqual(batches.joined().map(\.text), (3_500..<6_000).map { "\($0)" })
     }
 
     @Test func `sources are merged by time, each opened once`() async throws {
@@ -74,7 +76,7 @@ import Testing
         }
         var seen: [String] = []
         for try await lines in LogMerger.merge(sources, follow: false) { seen += lines.map(\.text) }
-        #expect(seen == (1...7).map { "\($0)" })
+        expectEqual(seen, (1...7).map { "\($0)" })
     }
 
     @Test func `what is stored comes by time when it is followed, too, and then what is new`() async throws {
@@ -95,7 +97,7 @@ import Testing
                 two.finish()
             }
         }
-        #expect(seen == (1...7).map { "\($0)" })
+        expectEqual(seen, (1...7).map { "\($0)" })
     }
 
     @Test func `a node that has no task for a moment is not followed twice`() async throws {
@@ -110,7 +112,7 @@ import Testing
         for try await lines in LogMerger.merge([node], follow: true, later: { lists.withLock { $0.popFirst() } }) {
             seen += lines.map(\.text)
         }
-        #expect(seen == ["1"])
+        expectEqual(seen, ["1"])
     }
 
     private static func task(
@@ -135,10 +137,10 @@ import Testing
             LogSelection(targets: targets, isPrevious: isPrevious).choices(among: tasks)
                 .map { "\($0.task.id) \($0.containers)" }
         }
-        #expect(chosen([]) == ["kb all", "kc all", "kd all"])
-        #expect(chosen([.init(app: "shop", replica: 1), .init(task: "kd")]) == ["kb all", "kd all"])
-        #expect(chosen([.init(task: "ka")]) == ["ka all"])
-        #expect(chosen([.init(app: "shop")], true) == ["ka last", "kc beforeLast"])
+        expectEqual(chosen([]), ["kb all", "kc all", "kd all"])
+        expectEqual(chosen([.init(app: "shop", replica: 1), .init(task: "kd")]), ["kb all", "kd all"])
+        expectEqual(chosen([.init(task: "ka")]), ["ka all"])
+        expectEqual(chosen([.init(app: "shop")], true), ["ka last", "kc beforeLast"])
         #expect(chosen([.init(app: "other")]).isEmpty)
     }
 
@@ -172,7 +174,7 @@ import Testing
         command.service = ReleaseCommand.taskName(of: "db")
         let tasks = [command, Self.task("kb", 1, sequence: 2)]
         for target in [LogSelection.Target(app: "shop"), .init(app: "shop", service: "db")] {
-            #expect(LogSelection(targets: [target]).choices(among: tasks).map(\.task.id) == ["ka", "kb"])
+            expectEqual(LogSelection(targets: [target]).choices(among: tasks).map(\.task.id), ["ka", "kb"])
         }
         command.goal = .run
         #expect(!LogSelection(targets: [.init(app: "shop")]).isOver([command]), "replicas are to come")
@@ -189,15 +191,15 @@ import Testing
         func chosen(_ tasks: [TaskRow], _ targets: [LogSelection.Target], follow: Bool = false) -> [String] {
             LogSelection(targets: targets, follow: follow).choices(among: tasks).map(\.task.id.raw)
         }
-        #expect(chosen(stopped, [.init(app: "shop")]) == ["kb", "kc"])
+        expectEqual(chosen(stopped, [.init(app: "shop")]), ["kb", "kc"])
         #expect(chosen(stopped, []).isEmpty, "of all apps, those that run")
-        #expect(chosen(replaced, [.init(app: "shop")]) == ["ke"])
-        #expect(chosen(replaced, [.init(app: "shop")], follow: true) == ["kd", "ke"])
+        expectEqual(chosen(replaced, [.init(app: "shop")]), ["ke"])
+        expectEqual(chosen(replaced, [.init(app: "shop")], follow: true), ["kd", "ke"])
     }
 
     @Test func `a target is an app, a service or a replica`() throws {
         for text in ["web", "shop/db", "web.2", "shop/db.2"] {
-            #expect(try LogSelection.Target(text[...]).description == text)
+            try expectEqual(LogSelection.Target(text[...]).description, text)
         }
         for text in ["", "web.", "web.0", "web.x", "/db", "a/b/c", "Web"] {
             #expect(throws: Problem.self) { try LogSelection.Target(text[...]) }
@@ -214,7 +216,7 @@ import Testing
             seen += page.lines.map(\.text)
             if page.isEnd { break }
         }
-        #expect(seen == (1...5_000).map { "\($0)" })
+        expectEqual(seen, (1...5_000).map { "\($0)" })
         await #expect(throws: Problem.self) { _ = try await sessions.page(number, for: 7) }
     }
 
@@ -224,7 +226,7 @@ import Testing
         await #expect(throws: Problem.self) { _ = try await sessions.page(number, for: 8) }
         for _ in 1..<LogSessions.perNodeMax { _ = try await sessions.open(Self.stream([1]), for: 7) }
         let refused = await #expect(throws: Problem.self) { _ = try await sessions.open(Self.stream([1]), for: 7) }
-        #expect(refused?.code == .busy)
+        expectEqual(refused?.code, .busy)
         _ = try await sessions.open(Self.stream([1]), for: 8)
     }
 
@@ -248,12 +250,12 @@ import Testing
                 knocks: ["alpha": KnockAnswer(closed: closed, heard: there)])
             return Preflight.judge(answer, [address: here], ports: [4484, 4483]).map(\.check)
         }
-        #expect(judge(.all, .all) == [])
-        #expect(judge([], .all) == [.udpOut])
-        #expect(judge(.all, []) == [.udpIn])
-        #expect(judge([.small], .all) == [.mtu])
-        #expect(judge(.all, [.small]) == [.mtu])
-        #expect(judge([], [], closed: [4484: "no answer", 4483: "no answer"]) == [.tcpIn, .tcpIn, .udpOut, .udpIn])
+        expectEqual(judge(.all, .all), [])
+        expectEqual(judge([], .all), [.udpOut])
+        expectEqual(judge(.all, []), [.udpIn])
+        expectEqual(judge([.small], .all), [.mtu])
+        expectEqual(judge(.all, [.small]), [.mtu])
+        expectEqual(judge([], [], closed: [4484: "no answer", 4483: "no answer"]), [.tcpIn, .tcpIn, .udpOut, .udpIn])
     }
 
     @Test func `a node that became ready during the checks of a join is not judged`() {
@@ -263,7 +265,7 @@ import Testing
         let answer = PreflightAnswer(
             findings: [], ranges: .standard, nodes: [node], knocks: ["alpha": KnockAnswer(closed: [:], heard: [])])
         #expect(Preflight.judge(answer.limited(to: earlier), [:], ports: []).isEmpty)
-        #expect(Preflight.judge(answer.limited(to: answer), [:], ports: []).map(\.check) == [.udpOut, .udpIn])
+        expectEqual(Preflight.judge(answer.limited(to: answer), [:], ports: []).map(\.check), [.udpOut, .udpIn])
     }
 
     @Test func `several things in the way are one refusal that names them all`() {
@@ -272,10 +274,11 @@ import Testing
             JoinFinding(.name, .conflict, "the name is taken", hint: "choose another"),
         ]
         let problem = two.problem
-        #expect(problem?.detail.contains("2 problems") == true && problem?.detail.contains("the name is taken") == true)
-        #expect(problem?.hint == "set it\nchoose another")
-        #expect([JoinFinding]().problem == nil)
-        #expect([two[0]].problem?.detail == "the clock is wrong")
+        expectEqual(problem?.detail.contains("2 problems"), true)
+        expectEqual(problem?.detail.contains("the name is taken"), true)
+        expectEqual(problem?.hint, "set it\nchoose another")
+        expectEqual([JoinFinding]().problem, nil)
+        expectEqual([two[0]].problem?.detail, "the clock is wrong")
     }
 
     @Test func `all that is wrong with a machine is said, not the first of it`() throws {
@@ -284,20 +287,20 @@ import Testing
             subnet: AddressRanges.standard.containers, cpuMillis: 1, memoryBytes: 1, version: "1")
         let wrong = PreflightQuestion(name: "alpha", version: "0.0.0", now: Clock.now().milliseconds - 600_000)
         let found = JoinRequests.objections(to: wrong, [other], .level5)
-        #expect(found.map(\.check) == [.version, .clock, .name])
+        expectEqual(found.map(\.check), [.version, .clock, .name])
         #expect(found.allSatisfy { $0.hint != nil } && found[1].message.contains("behind"))
         let right = PreflightQuestion(name: "beta", version: BuildInfo.version, now: Clock.now().milliseconds)
         #expect(JoinRequests.objections(to: right, [other], .newest).isEmpty)
-        #expect(
+        expectEqual(
             JoinRequests.objections(
                 to: PreflightQuestion(name: "a b", version: BuildInfo.version, now: Clock.now().milliseconds), [],
                 .newest
-            ).map(\.check) == [.name])
+            ).map(\.check), [.name])
     }
 
     @Test func `clocks and versions are compared without arithmetic that ends the daemon`() {
-        #expect(LeaderDuties.clockFinding(Clock.now().milliseconds) == nil)
-        for time in [Int64.min, 0, .max] { #expect(LeaderDuties.clockFinding(time)?.check == .clock) }
-        #expect(LeaderDuties.versionFinding("0.0.0", .level5)?.check == .version)
+        expectEqual(LeaderDuties.clockFinding(Clock.now().milliseconds), nil)
+        for time in [Int64.min, 0, .max] { expectEqual(LeaderDuties.clockFinding(time)?.check, .clock) }
+        expectEqual(LeaderDuties.versionFinding("0.0.0", .level5)?.check, .version)
     }
 }

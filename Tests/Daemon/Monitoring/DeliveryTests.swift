@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Logging
 import Model
 import Store
@@ -113,7 +114,7 @@ import Testing
         try ground.begin("a")
         let taken = try await ground.look()
         let jobs: [String] = status == 400 ? ["ops job.failed bad"] : []
-        #expect(taken == ["ops alert.began a"] + jobs)
+        expectEqual(taken, ["ops alert.began a"] + jobs)
     }
 
     @Test(arguments: [400, 503])
@@ -122,11 +123,11 @@ import Testing
         try ground.begin("a")
         try ground.begin("b")
         let first = try await ground.look()
-        #expect(first == ["ops alert.began b"])
+        expectEqual(first, ["ops alert.began b"])
         for _ in 1..<Deliveries.refusedTriesMax { _ = try await ground.look(after: 600_000) }
         ground.hooks.refusals.withLock { $0 = [:] }
         let late = try await ground.look(after: 600_000)
-        #expect(late.isEmpty == (status == 400), "\(late)")
+        expectEqual(late.isEmpty, (status == 400), "\(late)")
     }
 
     @Test func `a beginning is told once over a restart, and an end to those alone who took the beginning`()
@@ -135,7 +136,7 @@ import Testing
         var ground = try Ground(["ill", "well"], refusals: ["ill": 503])
         try ground.begin("a")
         let first = try await ground.look()
-        #expect(first == ["well alert.began a"])
+        expectEqual(first, ["well alert.began a"])
         ground.deliveries = Ground.fresh()
         let again = try await ground.look()
         #expect(again.isEmpty)
@@ -143,7 +144,7 @@ import Testing
         try ground.add("new")
         ground.hooks.refusals.withLock { $0 = [:] }
         let last = try await ground.look(after: 600_000)
-        #expect(last == ["well alert.ended a"])
+        expectEqual(last, ["well alert.ended a"])
     }
 
     @Test func `who takes nothing for a minute is an alert, also for the next leader, until it does`() async throws {
@@ -153,10 +154,11 @@ import Testing
         #expect(try ground.failing().isEmpty)
         _ = try await ground.look(after: Deliveries.patienceMilliseconds)
         let alerts = try ground.failing()
-        #expect(alerts.map(\.id) == ["notify_failing/ill"] && alerts.first?.message.contains("503") == true)
+        expectEqual(alerts.map(\.id), ["notify_failing/ill"])
+        expectEqual(alerts.first?.message.contains("503"), true)
         try ground.apply(.changeAlerts(ChangeAlerts(present: alerts)))
         ground.deliveries = Ground.fresh()
-        #expect(try ground.failing() == alerts)
+        try expectEqual(ground.failing(), alerts)
         ground.hooks.refusals.withLock { $0 = [:] }
         _ = try await ground.look()
         #expect(try ground.failing().isEmpty)
@@ -167,6 +169,6 @@ import Testing
         try ground.end(job: "bad", .failed)
         let news = try ground.read { try JobMessenger.news(in: $0, beyond: JobMessenger.Memory()) }
         let end = try #require(news.first?.ends.first)
-        #expect(JobEndView(end).hint == "hivemind job logs \(end.key.name)")
+        expectEqual(JobEndView(end).hint, "hivemind job logs \(end.key.name)")
     }
 }

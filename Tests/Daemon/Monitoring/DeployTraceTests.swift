@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -27,7 +28,7 @@ import Testing
         #expect(DeployTrace.spans(of: rollout, tasks, nodes: [:]).isEmpty, "it goes on")
         rollout.endedAt = time(20)
         let spans = DeployTrace.spans(of: rollout, tasks, nodes: ["n1": "alpha"])
-        #expect(spans.map(\.name) == ["deploy web", "start web.1", "start web.1"])
+        expectEqual(spans.map(\.name), ["deploy web", "start web.1", "start web.1"])
         #expect(Set(spans.map(\.trace)).count == 1 && Set(spans.map(\.id)).count == 3 && spans[0].trace.count == 32)
         #expect(spans[0].failure == "it keeps ending" && spans[0].end - spans[0].start == 10_000_000_000)
         #expect(spans[1].parent == spans[0].id && spans[1].end - spans[1].start == 2_000_000_000)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import ContainerRuntime
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -79,10 +80,10 @@ import Testing
         runtime.write("nothing of that kind", by: "t2")
         runtime.write("::progress 99", by: "t3")
         let said = try await progress.look().map { "\($0.job) \($0.line)" }
-        #expect(said == ["\(first) ::progress 42 half", "\(third) ::progress 99"])
+        expectEqual(said, ["\(first) ::progress 42 half", "\(third) ::progress 99"])
         try ground.end(third)
         runtime.write("::progress 60", by: "t1")
-        #expect(try await progress.look().map(\.line) == ["::progress 60"])
+        try await expectEqual(progress.look().map(\.line), ["::progress 60"])
     }
 
     private struct Files: FileEndReading {
@@ -110,9 +111,9 @@ import Testing
                 let said = try await progress.look()
                 return said.count >= 2 ? said : nil
             }
-            #expect(said.map(\.job) == [first, second])
-            #expect(said.map { JobProgress($0.line)?.percent } == [70, 20])
-            #expect(said.first.flatMap { JobProgress($0.line)?.text } == "/state of t1")
+            expectEqual(said.map(\.job), [first, second])
+            expectEqual(said.map { JobProgress($0.line)?.percent }, [70, 20])
+            expectEqual(said.first.flatMap { JobProgress($0.line)?.text }, "/state of t1")
         }
     }
 
@@ -126,13 +127,13 @@ import Testing
         let first = try ground.start("a", task: "t1", host: 2)
         #expect(try ground.news().isEmpty)
         try ground.end(first)
-        #expect(try ground.news() == ["ci \(first.name)"])
+        try expectEqual(ground.news(), ["ci \(first.name)"])
         var memory = JobMessenger.Memory()
         memory.quietThrough = try ground.state.read { try $0.meta() }.appliedIndex
         #expect(try ground.news(beyond: memory).isEmpty)
         let second = try ground.start("b", task: "t2", host: 3)
         try ground.end(second)
-        #expect(try ground.news(beyond: memory) == ["ci \(second.name)"])
+        try expectEqual(ground.news(beyond: memory), ["ci \(second.name)"])
     }
 
     @Test func `a job that no node takes is listed as queued, with the reason`() throws {
@@ -153,8 +154,8 @@ import Testing
         }
         let job = try #require(try listed(nil).first)
         #expect(job.id == key.name && job.state == .queued && job.startedAt == nil && job.reason != nil, "\(job)")
-        #expect(try listed(.queued).map(\.id) == [key.name])
-        #expect(try listed(.running).map(\.id) == [placed.name])
+        try expectEqual(listed(.queued).map(\.id), [key.name])
+        try expectEqual(listed(.running).map(\.id), [placed.name])
     }
 
     @Test func `the lines of a job say what rotation cut off, and its name leads to its id`() async throws {
@@ -165,7 +166,7 @@ import Testing
         let (tasks, problem) = try await ground.state.read { view in
             (try view.tasks(app: key), try Apps.unknownApp(ObjectKey(name: "ex"), in: view))
         }
-        #expect(problem.hint?.contains(key.name) == true)
+        expectEqual(problem.hint?.contains(key.name), true)
         let sources = LocalLogs.sources(selection.choices(among: tasks), selection) { _ in
             AsyncThrowingStream { output in
                 output.yield(TaskLogBatch([], keptSince: Timestamp(milliseconds: 1_000)))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ContainerRuntime
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -23,11 +24,11 @@ import Testing
         func keepers(_ id: String) -> String {
             LogNeighbour.keepers(of: NodeID(id), among: nodes).map(\.id.raw).joined()
         }
-        #expect(keepers("a") == "bce")
-        #expect(keepers("c") == "eab")
-        #expect(keepers("d") == "eab", "it is down")
-        #expect(keepers("e") == "abc")
-        #expect(keepers("bb") == "cea", "it has left")
+        expectEqual(keepers("a"), "bce")
+        expectEqual(keepers("c"), "eab")
+        expectEqual(keepers("d"), "eab", "it is down")
+        expectEqual(keepers("e"), "abc")
+        expectEqual(keepers("bb"), "cea", "it has left")
         #expect(LogNeighbour.keepers(of: "a", among: [Self.node("a")]).isEmpty)
     }
 
@@ -38,7 +39,8 @@ import Testing
                 endedAt: number % 4 == 0 ? nil : Timestamp(milliseconds: Int64(number)))
         }
         let chosen = LogCopying.choice(tasks)
-        #expect(chosen.count == 256 && Set(chosen).count == 256)
+        expectEqual(chosen.count, 256)
+        expectEqual(Set(chosen).count, 256)
         #expect(chosen.contains("t0") && chosen.contains("t399") && !chosen.contains("t1"))
     }
 
@@ -86,10 +88,10 @@ import Testing
             let call = try JSON.decode(LogCopyCall.self, from: try JSON.encode(LogCopyCall(news)))
 
             let copies = LogCopies(dataDirectory: directory.path)
-            #expect(try await copies.take(call, from: "a") == [])
+            try await expectEqual(copies.take(call, from: "a"), [])
             let state = ground.state, selection = LogSelection(targets: [.init(app: "web")], showsEnded: true)
             let found = try await copies.read(selection, of: "a", state)
-            #expect(found.until == Timestamp("2026-03-01T12:30:10.250Z"))
+            expectEqual(found.until, Timestamp("2026-03-01T12:30:10.250Z"))
             var texts: [String] = []
             for try await lines in found.lines { texts += lines.map { "\($0.name) \($0.text)" } }
             #expect(texts.count == 2 && texts.last?.hasSuffix(" two") == true, "\(texts)")
@@ -115,10 +117,10 @@ import Testing
             let copies = LogCopies(dataDirectory: directory.path)
             var call = LogCopyCall(news)
             call.parts[0].isBeginning = false
-            #expect(try await copies.take(call, from: "a") == ["t"])
+            try await expectEqual(copies.take(call, from: "a"), ["t"])
             for bytes in [line.utf8.count - 1, -1, .max] as [Int] {
                 call.parts[0].bytes = bytes
-                #expect(call.additions == nil, "\(bytes)")
+                expectEqual(call.additions, nil, "\(bytes)")
             }
         }
     }

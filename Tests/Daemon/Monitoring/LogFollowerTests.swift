@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -27,12 +28,12 @@ import Testing
             }
             #expect(observer.core.isObserver)
             try await observer.put("own", "a")
-            #expect(try await observer.get("own") == "a", "applied here when it is answered")
-            #expect(try await leader.get("own") == "a")
+            try await expectEqual(observer.get("own"), "a", "applied here when it is answered")
+            try await expectEqual(leader.get("own"), "a")
             for number in 0..<20 {
                 try await leader.put("fresh", "\(number)")
                 try await observer.core.readBarrier()
-                #expect(try await observer.get("fresh") == "\(number)")
+                try await expectEqual(observer.get("fresh"), "\(number)")
             }
             await group.stop(9)
             try await leader.put("own", "b")
@@ -41,9 +42,10 @@ import Testing
             #expect(observer.core.isObserver && !observer.hasLog)
             let ours = try await observer.state.read { try $0.configs(namespace: nil, prefix: "") }
             let theirs = try await leader.state.read { try $0.configs(namespace: nil, prefix: "") }
-            #expect(ours == theirs && ours.count == 42)
-            #expect(
-                try await observer.state.read { try $0.meta().configuration.membership } == Membership(voters: [1]),
+            expectEqual(ours, theirs)
+            expectEqual(ours.count, 42)
+            try await expectEqual(
+                observer.state.read { try $0.meta().configuration.membership }, Membership(voters: [1]),
                 "also what no entry says")
         }
     }
@@ -85,7 +87,7 @@ import Testing
                 observer.core.status.consensus.leader == nil
             }
             await #expect(throws: Problem.self) { try await observer.core.readBarrier(deadline: .milliseconds(200)) }
-            #expect(try await observer.get("a") == "2", "what it knows it goes on to know")
+            try await expectEqual(observer.get("a"), "2", "what it knows it goes on to know")
             for member in [1, 2, 3] as [MemberID] { group.cut(member, false) }
             try await observer.put("a", "back")
         }
@@ -196,9 +198,9 @@ import Testing
             let again = try group.start(9)
             // The index of what is current here is one that was applied there, to another state.
             try await again.core.readBarrier(deadline: Self.patience)
-            #expect(try await again.get("a") == "kept")
+            try await expectEqual(again.get("a"), "kept")
             try await again.put("a", "on")
-            #expect(try await next.get("a") == "on")
+            try await expectEqual(next.get("a"), "on")
         }
     }
 
@@ -214,7 +216,7 @@ import Testing
             }
             try await compare()
             try await observer.put("own", "1")
-            #expect(observer.core.status.condition == nil)
+            expectEqual(observer.core.status.condition, nil)
             await group.stop(9)
             let path = "\(group.directory.path)/9/state.sqlite"
             try await Shell.run([
@@ -225,7 +227,7 @@ import Testing
             observer = try group.start(9)
             try await leader.put("c4", "newer")
             try await eventually("it goes on", within: Self.patience) { try await observer.get("c4") == "newer" }
-            #expect(try await observer.get("c3") == "wrong", "nobody knows yet")
+            try await expectEqual(observer.get("c3"), "wrong", "nobody knows yet")
             try await compare()
             try await eventually("it has what the others have", within: Self.patience) {
                 let both = (try await observer.get("c3"), try await observer.get("c4"))

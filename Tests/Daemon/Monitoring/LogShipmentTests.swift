@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import ContainerRuntime
+import Expectations
 import Foundation
 import HTTPClient
 import Logging
@@ -124,9 +125,9 @@ import Testing
             try await world.run { try await eventually("the first lines") { world.now.sentLines == 2 } }
             // What is sent is heard a moment later.
             try await eventually("they are heard") { heard.texts == ["1", "2"] }
-            #expect(
-                heard.messages.withLock { $0.first }
-                    == #"<30>1 2026-03-01T12:30:05.250Z a web one - "#
+            expectEqual(
+                heard.messages.withLock { $0.first },
+                #"<30>1 2026-03-01T12:30:05.250Z a web one - "#
                     + #"[hivemind@32473 namespace="default" service="web" replica="1" stream="stdout"] 1"#)
 
             try world.write(["3"])
@@ -140,15 +141,15 @@ import Testing
             try world.write((5...2_000).map { "\($0)" })
             let second = try await world.run {
                 try await eventually("it is away") { world.now.error != nil }
-                #expect(world.now.lagMilliseconds == 1_000)
+                expectEqual(world.now.lagMilliseconds, 1_000)
                 let second = try await LoopbackServer.start(port: port, answer: heard.syslog())
                 try await eventually("all lines") { world.now.sentLines >= 2_000 }
                 try await eventually("nothing waits") { world.now.error == nil && world.now.lagMilliseconds == 0 }
                 return second
             }
             try await eventually("the last one is heard") { heard.texts.last == "2000" }
-            #expect(heard.texts == (1...2_000).map { "\($0)" })
-            #expect(world.now.sentLines == 2_000)
+            expectEqual(heard.texts, (1...2_000).map { "\($0)" })
+            expectEqual(world.now.sentLines, 2_000)
             try await second.stop()
         }
     }
@@ -196,8 +197,8 @@ import Testing
 
         func json(_ number: Int, _ directory: TemporaryDirectory) async throws -> JSONValue {
             let request = requests.withLock { $0[number] }
-            #expect(
-                request.header("Content-Encoding") == "gzip" && request.header("Content-Type") == "application/json")
+            expectEqual(request.header("Content-Encoding"), "gzip")
+            expectEqual(request.header("Content-Type"), "application/json")
             let file = directory.file("body-\(number).gz")
             try Data(request.body).write(to: URL(fileURLWithPath: file))
             return try JSONValue(parsing: try await Shell.run(["gzip", "-dc", file]).checked().stdout)
@@ -220,24 +221,24 @@ import Testing
             try world.write(["a \"b\"", "a \"b\""])
             try await world.run {
                 try await eventually("they are taken") { world.now.sentLines == 2 }
-                #expect(world.now.error == nil)
+                expectEqual(world.now.error, nil)
                 try world.write(["refused"])
                 try await eventually("it is refused") { world.now.refusedLines == 1 }
-                #expect(world.now.error?.contains("entry too far behind") == true)
+                expectEqual(world.now.error?.contains("entry too far behind"), true)
                 try world.write(["good"])
                 try await eventually("others go on") { world.now.sentLines == 3 }
             }
             let requests = posted.requests.withLock { $0 }
             #expect(requests.count == 5 && requests[0].body == requests[2].body)
-            #expect(requests[0].head[0] == "POST /gateway/loki/api/v1/push HTTP/1.1")
-            #expect(requests[0].header("Authorization") == "Basic \(Data("me:pass".utf8).base64EncodedString())")
-            #expect(requests[0].header("X-Scope-OrgID") == "team")
+            expectEqual(requests[0].head[0], "POST /gateway/loki/api/v1/push HTTP/1.1")
+            expectEqual(requests[0].header("Authorization"), "Basic \(Data("me:pass".utf8).base64EncodedString())")
+            expectEqual(requests[0].header("X-Scope-OrgID"), "team")
             let stream = try await posted.json(0, directory)["streams"].array[0]
             let labels = ["namespace", "app", "service", "node", "stream", "replica"]
-            #expect(labels.map { stream["stream"][$0].string } == ["default", "web", "web", "a", "stdout", "1"])
-            #expect(stream["stream"].keys == labels.sorted())
+            expectEqual(labels.map { stream["stream"][$0].string }, ["default", "web", "web", "a", "stdout", "1"])
+            expectEqual(stream["stream"].keys, labels.sorted())
             let values = stream["values"].array.map { $0.array.compactMap(\.string) }
-            #expect(values.map { $0.last } == ["a \"b\"", "a \"b\""])
+            expectEqual(values.map { $0.last }, ["a \"b\"", "a \"b\""])
             // Loki takes two of the same time and text for one.
             #expect(
                 values[0][0] != values[1][0]
@@ -257,18 +258,21 @@ import Testing
             let world = try World(directory, "otlp+http://127.0.0.1:\(server.port)")
             try world.write(["ü", "b"])
             try await world.run { try await eventually("they are taken") { world.now.sentLines == 1 } }
-            #expect(world.now.refusedLines == 1 && world.now.error == "too old")
+            expectEqual(world.now.refusedLines, 1)
+            expectEqual(world.now.error, "too old")
             let all = try await posted.json(1, directory)["resourceLogs"].array[0]
             let attributes = all["resource"]["attributes"].array
             func attribute(_ name: String) -> String? {
                 attributes.first { $0["key"].string == name }?["value"]["stringValue"].string
             }
-            #expect(attribute("service.name") == "web" && attribute("service.namespace") == "default")
-            #expect(attribute("service.instance.id") == "one" && attribute("host.name") == "a")
+            expectEqual(attribute("service.name"), "web")
+            expectEqual(attribute("service.namespace"), "default")
+            expectEqual(attribute("service.instance.id"), "one")
+            expectEqual(attribute("host.name"), "a")
             let record = all["scopeLogs"].array[0]["logRecords"].array[0]
-            #expect(record["body"]["stringValue"].string == "ü")
-            #expect(record["timeUnixNano"].string?.hasPrefix("1772368205250") == true)
-            #expect(posted.requests.withLock { $0[0].head[0] } == "POST /v1/logs HTTP/1.1")
+            expectEqual(record["body"]["stringValue"].string, "ü")
+            expectEqual(record["timeUnixNano"].string?.hasPrefix("1772368205250"), true)
+            expectEqual(posted.requests.withLock { $0[0].head[0] }, "POST /v1/logs HTTP/1.1")
             try await server.stop()
         }
     }
@@ -289,13 +293,13 @@ import Testing
             answer("GET", 500)
             answer("GET", 200, client)
             try await world.run { try await eventually("they are taken") { world.now.sentLines == 3 } }
-            #expect(posted.requests.withLock { $0[0].head[0] } == "POST /v1/traces HTTP/1.1")
+            expectEqual(posted.requests.withLock { $0[0].head[0] }, "POST /v1/traces HTTP/1.1")
             let spans = try await posted.json(0, directory)["resourceSpans"][0]["scopeSpans"][0]["spans"].array
-            #expect(spans.map { $0["name"].string } == ["PUT", "GET", "GET"].map { "\($0) /v1/apps/{name}" })
+            expectEqual(spans.map { $0["name"].string }, ["PUT", "GET", "GET"].map { "\($0) /v1/apps/{name}" })
             #expect(spans[0]["traceId"].string?.count == 32 && spans[0]["spanId"].string?.count == 16)
             #expect(spans[0]["parentSpanId"].isNull && spans[1]["status"]["code"].int == 2)
-            #expect(spans[2]["parentSpanId"].string == "b7ad6b7169203331")
-            #expect(spans[2]["traceId"].string == "0af7651916cd43dd8448eb211c80319c")
+            expectEqual(spans[2]["parentSpanId"].string, "b7ad6b7169203331")
+            expectEqual(spans[2]["traceId"].string, "0af7651916cd43dd8448eb211c80319c")
             let times = ["startTimeUnixNano", "endTimeUnixNano"].compactMap {
                 spans[0][$0].string.flatMap { Int64($0) }
             }
@@ -304,7 +308,7 @@ import Testing
                 nil, "", "00-0-1-01",
                 client.replacing("0af7651916cd43dd8448eb211c80319c", with: String(repeating: "0", count: 32)),
             ] {
-                #expect(TraceParent(wrong) == nil)
+                expectEqual(TraceParent(wrong), nil)
             }
             for _ in 0..<5_000 { answer("PUT", 200) }
             let late = world.traces.spans(from: 3, max: 10_000)
@@ -332,22 +336,22 @@ import Testing
                     node: "a", task: "t", app: ObjectKey(namespace: "default", name: "web"), service: "web",
                     replica: nil))
             let client = try LogTargetClient(settings, http: HTTPClient(), roots: roots)
-            #expect(try await client.send(batch) == nil)
+            try await expectEqual(client.send(batch), nil)
             try await eventually("it comes") { heard.texts.first?.hasSuffix("ü… (195200 more bytes)") == true }
-            #expect(heard.messages.withLock { $0.first }?.hasPrefix("<27>1 1970") == true)
+            expectEqual(heard.messages.withLock { $0.first }?.hasPrefix("<27>1 1970"), true)
             let away = await #expect(throws: LogTargetClient.Away.self) {
                 try await LogTargetClient(settings, http: HTTPClient()).send(batch)
             }
-            #expect(away?.why.contains("cannot connect securely") == true)
+            expectEqual(away?.why.contains("cannot connect securely"), true)
             try await server.stop()
         }
     }
 
     @Test func `an address says what is spoken there, and none that is refused is repeated`() throws {
         func url(_ text: String) throws -> String? { try LogTargetAddress(Secret(text)).url?.text }
-        #expect(try url("loki+https://logs.example.com") == "https://logs.example.com:443/loki/api/v1/push")
-        #expect(try url("otlp+https://a:b@c/otlp/v1/logs") == "https://a:b@c:443/otlp/v1/logs")
-        #expect(try LogTargetAddress(Secret("syslog+tls://[::1]")).port == 6514)
+        try expectEqual(url("loki+https://logs.example.com"), "https://logs.example.com:443/loki/api/v1/push")
+        try expectEqual(url("otlp+https://a:b@c/otlp/v1/logs"), "https://a:b@c:443/otlp/v1/logs")
+        try expectEqual(LogTargetAddress(Secret("syslog+tls://[::1]")).port, 6514)
         for text in [
             "", "pass", "http://a", "syslog://", "syslog://a/b", "syslog://pass@a", "loki+http://a?x=pass",
             "loki+http://a:0",

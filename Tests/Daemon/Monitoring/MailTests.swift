@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -88,13 +89,14 @@ import Testing
                 server: "localhost:\(server.port)", to: ["ops@example.com", "b@example.com"], from: "hive@example.com",
                 user: "ü", password: Secret("pass word"))
             let reply = try await MailSender(roots: roots).send(Self.alert("..."), by: target, now: Self.now)
-            #expect(reply.text == "250 2.0.0 queued as 4711")
+            expectEqual(reply.text, "250 2.0.0 queued as 4711")
             let commands = heard.commands.withLock { $0 }
             #expect(commands.first?.hasPrefix("EHLO ") == true && commands[1] == "STARTTLS", "\(commands)")
-            #expect(commands[2] == commands[0], "what was offered in clear counts no more")
-            #expect(commands[3] == "AUTH PLAIN \(Data("\0ü\0pass word".utf8).base64EncodedString())")
-            #expect(
-                commands[4...7] == [
+            expectEqual(commands[2], commands[0], "what was offered in clear counts no more")
+            expectEqual(commands[3], "AUTH PLAIN \(Data("\0ü\0pass word".utf8).base64EncodedString())")
+            expectEqual(
+                commands[4...7],
+                [
                     "MAIL FROM:<hive@example.com>", "RCPT TO:<ops@example.com>", "RCPT TO:<b@example.com>", "DATA",
                 ])
             let message = heard.message.withLock { $0 }
@@ -105,7 +107,7 @@ import Testing
             let problem = await #expect(throws: Problem.self) {
                 try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
             }
-            #expect(problem?.detail.contains("cannot connect securely") == true, "\(String(describing: problem))")
+            expectEqual(problem?.detail.contains("cannot connect securely"), true, "\(String(describing: problem))")
             try await server.stop()
         }
     }
@@ -118,11 +120,11 @@ import Testing
         let problem = await #expect(throws: Problem.self) {
             try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
         }
-        #expect(problem?.detail.contains("does not offer STARTTLS") == true)
-        #expect(heard.commands.withLock { $0.count } == 1)
+        expectEqual(problem?.detail.contains("does not offer STARTTLS"), true)
+        expectEqual(heard.commands.withLock { $0.count }, 1)
         heard.commands.withLock { $0 = [] }
         target.encryption = .none
-        #expect(try await MailSender().send(Self.alert("x"), by: target, now: Self.now).code == 250)
+        try await expectEqual(MailSender().send(Self.alert("x"), by: target, now: Self.now).code, 250)
         try await server.stop()
     }
 
@@ -136,10 +138,10 @@ import Testing
         let problem = await #expect(throws: Problem.self) {
             try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
         }
-        #expect(
-            problem?.detail.contains("unexpected data before the TLS handshake") == true,
+        expectEqual(
+            problem?.detail.contains("unexpected data before the TLS handshake"), true,
             "\(String(describing: problem))")
-        #expect(heard.commands.withLock { $0.count } == 2)
+        expectEqual(heard.commands.withLock { $0.count }, 2)
         try await server.stop()
     }
 
@@ -158,13 +160,14 @@ import Testing
             }
         }
         let refused = try await problem(server.port)
-        #expect(
-            refused?.detail.hasSuffix("550 5.1.1 nobody [31mof that name") == true, "\(String(describing: refused))")
+        expectEqual(
+            refused?.detail.hasSuffix("550 5.1.1 nobody [31mof that name"), true, "\(String(describing: refused))")
         try await server.stop()
         let away = try await problem(server.port)
-        #expect(away?.code == .conflict && away?.detail.contains("cannot reach") == true)
+        expectEqual(away?.code, .conflict)
+        expectEqual(away?.detail.contains("cannot reach"), true)
         let silent = try await LoopbackServer.start { _, _ in [] }
-        #expect(try await problem(silent.port, limit: .milliseconds(200))?.code == .timeout)
+        try await expectEqual(problem(silent.port, limit: .milliseconds(200))?.code, .timeout)
         try await silent.stop()
     }
 
@@ -174,7 +177,7 @@ import Testing
             decoding: message.text(from: "hive@example.com", to: ["ops@example.com"], at: Self.now), as: UTF8.self)
         let parts = text.split(separator: "\r\n\r\n", maxSplits: 1).map(String.init)
         let head = parts[0].split(separator: "\r\n").map(String.init)
-        #expect(head[0] == "Date: Sun, 01 Mar 2026 12:30:05 +0000")
+        expectEqual(head[0], "Date: Sun, 01 Mar 2026 12:30:05 +0000")
         #expect(!head.contains { $0.hasPrefix("Bcc") } && head.allSatisfy { $0.utf8.count <= 76 }, "\(head)")
         #expect(head.contains("Content-Type: text/plain; charset=utf-8"))
         // Encoded words end with whole characters.
@@ -201,16 +204,17 @@ import Testing
             server: "127.0.0.1:\(server.port)", encryption: MailTarget.Encryption.none,
             to: ["a@example.com", "b@example.com"], from: "h@example.com")
         let reply = try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
-        #expect(reply.text.hasSuffix("queued as 4711") && reply.rejected == ["a@example.com: 550 \u{301}no such user"])
+        #expect(reply.text.hasSuffix("queued as 4711"))
+        expectEqual(reply.rejected, ["a@example.com: 550 \u{301}no such user"])
         #expect(heard.commands.withLock { $0[1] }.hasPrefix("HELO "))
     }
 
     @Test func `EHLO names a fully qualified host, or else its address`() {
-        #expect(MailSender.clientName(host: "node1.example.com", address: "10.0.0.1") == "node1.example.com")
+        expectEqual(MailSender.clientName(host: "node1.example.com", address: "10.0.0.1"), "node1.example.com")
         for host in ["node1", "", "localhost.localdomain", "a_b.example.com", "10.0.0.1", "a..b", "ä.example.com"] {
-            #expect(MailSender.clientName(host: host, address: "10.0.0.1") == "[10.0.0.1]", "\(host)")
+            expectEqual(MailSender.clientName(host: host, address: "10.0.0.1"), "[10.0.0.1]", "\(host)")
         }
-        #expect(MailSender.clientName(host: "node1", address: "fd00::1") == "[IPv6:fd00::1]")
+        expectEqual(MailSender.clientName(host: "node1", address: "fd00::1"), "[IPv6:fd00::1]")
     }
 
     private static func randomText(_ random: inout SeededRandom) -> String {
@@ -239,7 +243,7 @@ import Testing
             let text = Self.randomText(&random), all = lines(text)
             let context: Comment = "\(text.debugDescription)"
             #expect(headers(all) == usual && all.prefix { !$0.isEmpty }.count < 40, context)
-            #expect(all.firstIndex(of: ".") == all.count - 1, context)
+            expectEqual(all.firstIndex(of: "."), all.count - 1, context)
             #expect(all.allSatisfy { $0.utf8.count <= 200 && $0.utf8.allSatisfy { (32..<127).contains($0) } }, context)
         }
     }
@@ -256,7 +260,7 @@ import Testing
             #expect(!sent.containsBytes("<") && !sent.containsBytes(">"), "\(text.debugDescription)")
             let shown = sent.replacingBytes("&lt;", with: "<").replacingBytes("&gt;", with: ">")
                 .replacingBytes("&amp;", with: "&")
-            #expect(shown == message.line, "\(text.debugDescription)")
+            expectEqual(shown, message.line, "\(text.debugDescription)")
         }
     }
 
@@ -265,7 +269,7 @@ import Testing
             id: "load-5", name: "load", namespace: "shop", state: .failed, exitCode: 7, message: "it ended with code 7",
             endedAt: Self.now)
         let message = Notifier.Message(end), mail = MailMessage(message)
-        #expect(mail.subject == "[hivemind] job `shop/load-5` failed: it ended with code 7")
+        expectEqual(mail.subject, "[hivemind] job `shop/load-5` failed: it ended with code 7")
         #expect(mail.body.contains("Exit code:  7\n") && mail.body.contains("2026-03-01 12:30:05 UTC"))
         #expect(message.line.hasSuffix(mail.subject.dropFirst(11)))
         let text = String(decoding: try JSON.encode(message), as: UTF8.self)
@@ -290,7 +294,7 @@ import Testing
             try MailTarget(server: text, to: ["a@example.com"], from: "a@example.com")
         }
         #expect(try server("smtp.example.com").port == 587 && server("smtp.example.com").encryption == .starttls)
-        #expect(try server("smtp.example.com:465").encryption == .tls)
+        try expectEqual(server("smtp.example.com:465").encryption, .tls)
         #expect(try server("[::1]:25").host == "::1" && server("[::1]:25").port == 25 && server("::1").port == 587)
     }
 
@@ -300,8 +304,8 @@ import Testing
             let isNew = trouble.add(why, now: Self.now)
             return "\(isNew) \(trouble.until - Self.now)"
         }
-        #expect(words == ["true 10000", "false 30000", "true 90000", "false 270000"])
+        expectEqual(words, ["true 10000", "false 30000", "true 90000", "false 270000"])
         for _ in 0..<20 { _ = trouble.add("451 later", now: Self.now) }
-        #expect(trouble.until - Self.now == 600_000)
+        expectEqual(trouble.until - Self.now, 600_000)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -60,8 +61,8 @@ struct MetricLoad {
                 last = code
             }
         }
-        #expect(Metric.taskCPU.precision.value(Metric.taskCPU.precision.code(100)) == 100)
-        #expect(Metric.taskMemory.precision.value(Metric.taskMemory.precision.code(0x1p26)) == 0x1p26)
+        expectEqual(Metric.taskCPU.precision.value(Metric.taskCPU.precision.code(100)), 100)
+        expectEqual(Metric.taskMemory.precision.value(Metric.taskMemory.precision.code(0x1p26)), 0x1p26)
     }
 
     @Test(arguments: UInt64(1)...20)
@@ -75,11 +76,16 @@ struct MetricLoad {
         var position = 0
         let (frames, bytes, end) = MetricFile.scan(file[...]) { frames in
             let state = states[position]
-            #expect(frames.time == state.time && frames.subjects == state.subjects && frames.present == state.present)
+            expectEqual(frames.time, state.time)
+            expectEqual(frames.subjects, state.subjects)
+            expectEqual(frames.present, state.present)
             #expect(frames.present.allSatisfy { frames.codes[$0] == state.codes[$0] })
             position += 1
         }
-        #expect(position == 50 && end == .whole && bytes == file.count && frames.codes == written.codes)
+        expectEqual(position, 50)
+        expectEqual(end, .whole)
+        expectEqual(bytes, file.count)
+        expectEqual(frames.codes, written.codes)
     }
 
     @Test func `a file that ends anywhere is good up to its last whole record`() {
@@ -91,8 +97,8 @@ struct MetricLoad {
         }
         for count in 1..<file.count {
             let (_, bytes, end) = MetricFile.scan(file[..<count]) { _ in }
-            #expect(bytes == ends.last { $0 <= count } ?? 0, "\(count)")
-            #expect(end == (ends.contains(count) ? .whole : .torn), "\(count)")
+            expectEqual(bytes, ends.last { $0 <= count } ?? 0, "\(count)")
+            expectEqual(end, (ends.contains(count) ? .whole : .torn), "\(count)")
             guard count >= MetricFile.headBytes else { continue }
             // After a power cut the end may be there without its content.
             let zeros = MetricFile.scan((file[..<count] + Array(repeating: 0, count: 4096))[...]) { _ in }
@@ -135,13 +141,14 @@ struct MetricLoad {
             let entry = MetricTick.Entry(subject: MetricLoad.subject(1), values: values)
             if let minute = fold.add(MetricTick(time: second, entries: [entry])) { minutes.append(minute) }
         }
-        #expect(minutes.map(\.time) == [0, 60] && fold.pending?.time == 120)
+        expectEqual(minutes.map(\.time), [0, 60])
+        expectEqual(fold.pending?.time, 120)
         #expect(minutes[0].entries[0].values[.taskCPU] == 25 && minutes[0].entries[0].values[.taskMemory] == 250)
         #expect(
             minutes[0].entries[0].values[.taskMemoryMost] == 500 && minutes[1].entries[0].values[.taskMemoryMost] == 200
         )
-        #expect(minutes[0].entries[0].values[.taskSent] == nil)
-        #expect(fold.add(MetricTick(time: 0, entries: []))?.time == 120, "the clock went back")
+        expectEqual(minutes[0].entries[0].values[.taskSent], nil)
+        expectEqual(fold.add(MetricTick(time: 0, entries: []))?.time, 120, "the clock went back")
     }
 
     @Test func `files go when they are old, and never because a clock jumps`() {
@@ -149,10 +156,10 @@ struct MetricLoad {
         func files(_ count: Int, bytes: Int = 1) -> [MetricRetention.File] {
             (1...count).map { MetricRetention.File(number: $0, start: Int64($0) * 3_600, bytes: bytes) }
         }
-        #expect(retention.removals(files(30), now: 31 * 3_600).map(\.number) == [1, 2, 3, 4, 5])
+        expectEqual(retention.removals(files(30), now: 31 * 3_600).map(\.number), [1, 2, 3, 4, 5])
         #expect(retention.removals(files(25), now: 9_000_000_000).isEmpty, "ten years later")
         #expect(retention.removals(files(30), now: 0).isEmpty, "and back")
-        #expect(retention.removals(files(20, bytes: 100), now: 21 * 3_600).map(\.number) == Array(1...10))
+        expectEqual(retention.removals(files(20, bytes: 100), now: 21 * 3_600).map(\.number), Array(1...10))
         #expect(retention.removals(files(1, bytes: 5_000), now: 0).isEmpty)
     }
 }
@@ -208,9 +215,9 @@ extension MetricLoad {
             }
             let store = Self.store(directory)
             let now = Self.start + 300
-            #expect(
-                try Self.values(store, from: Self.start, to: now, step: 10, now: now) == (0..<30).map { Double($0) })
-            #expect(try Self.values(store, from: Self.start, to: now, step: 100, now: now) == [4.5, 14.5, 24.5])
+            try expectEqual(
+                Self.values(store, from: Self.start, to: now, step: 10, now: now), (0..<30).map { Double($0) })
+            try expectEqual(Self.values(store, from: Self.start, to: now, step: 100, now: now), [4.5, 14.5, 24.5])
             let files = try FileManager.default.contentsOfDirectory(atPath: store.directory).sorted()
             #expect(files.first == "10s-1" && !files.contains("10s-2"), "\(files)")
         }
@@ -239,7 +246,7 @@ extension MetricLoad {
             try content.write(to: URL(fileURLWithPath: path))
             let damaged = Self.store(directory, notices)
             write(damaged, 6..<7)
-            #expect(try Self.values(damaged, from: Self.start, to: now + 10, step: 10, now: now).last == 6)
+            try expectEqual(Self.values(damaged, from: Self.start, to: now + 10, step: 10, now: now).last, 6)
             guard case .damaged("10s-1", _)? = notices.all.withLock({ $0.first }) else {
                 Issue.record("nothing was said")
                 return
@@ -256,7 +263,7 @@ extension MetricLoad {
             }
             let now = Self.start + 40
             let values = try Self.values(Self.store(directory), from: Self.start, to: now, step: 10, now: now)
-            #expect(values == [0, 1, 4, 5])
+            expectEqual(values, [0, 1, 4, 5])
         }
     }
 
@@ -265,8 +272,8 @@ extension MetricLoad {
             let notices = Notices()
             let store = Self.store(directory, notices, free: .max)
             for number in Int64(0)..<3 { store.append(Self.tick(Self.start + number * 10, 1), now: Self.start) }
-            #expect(notices.all.withLock { $0.count } == 1)
-            #expect(store.latest?.time == Self.start + 20, "what is now is known all the same")
+            expectEqual(notices.all.withLock { $0.count }, 1)
+            expectEqual(store.latest?.time, Self.start + 20, "what is now is known all the same")
             let values = try Self.values(store, from: Self.start, to: Self.start + 60, step: 10, now: Self.start)
             #expect(values.isEmpty)
         }
@@ -277,14 +284,14 @@ extension MetricLoad {
             try directory.write("", to: "metrics")
             let notices = Notices(), store = Self.store(directory, notices)
             store.append(Self.tick(Self.start, 1), now: Self.start)
-            #expect(notices.all.withLock { $0.count } == 1)
+            expectEqual(notices.all.withLock { $0.count }, 1)
             try FileManager.default.removeItem(atPath: store.directory)
             store.append(Self.tick(Self.start + 10, 2), now: Self.start)
-            #expect(notices.all.withLock { $0.last } == .resumed)
+            expectEqual(notices.all.withLock { $0.last }, .resumed)
             try FileManager.default.removeItem(atPath: store.directory)
             for number in Int64(2)..<5 { store.append(Self.tick(Self.start + number * 10, 3), now: Self.start) }
             let now = Self.start + 50
-            #expect(try Self.values(store, from: Self.start, to: now, step: 10, now: now).last == 3)
+            try expectEqual(Self.values(store, from: Self.start, to: now, step: 10, now: now).last, 3)
         }
     }
 
@@ -296,7 +303,7 @@ extension MetricLoad {
             }
             let now = Self.start + 2 * day
             let values = try Self.values(store, from: Self.start, to: Self.start + 180, step: 10, now: now)
-            #expect(values.map { $0.rounded() } == [25, 85, 130], "as exactly as they are kept")
+            expectEqual(values.map { $0.rounded() }, [25, 85, 130], "as exactly as they are kept")
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -15,14 +16,14 @@ import Testing
         let span = try MetricSpan(from: Self.now - seconds, to: nil, step: nil, now: Self.now)
         #expect((1...300).contains(span.count) && span.start % span.step == 0, "\(span)")
         #expect(span.start <= Self.now - seconds && span.end >= Self.now && span.end - span.step < Self.now, "\(span)")
-        #expect(span.resolution == (seconds > 86_400 || span.step >= 300 ? .minute : .tenSeconds))
+        expectEqual(span.resolution, (seconds > 86_400 || span.step >= 300 ? .minute : .tenSeconds))
     }
 
     @Test func `times that cannot be and too many points are refused`() throws {
         let now = Self.now
-        #expect(try MetricSpan(from: nil, to: nil, step: nil, now: now).step == 20)
-        #expect(try MetricSpan(from: now - 60, to: now, step: 1, now: now).step == 10)
-        #expect(try MetricSpan(from: now - 90_000, to: now, step: 61, now: now).step == 120)
+        try expectEqual(MetricSpan(from: nil, to: nil, step: nil, now: now).step, 20)
+        try expectEqual(MetricSpan(from: now - 60, to: now, step: 1, now: now).step, 10)
+        try expectEqual(MetricSpan(from: now - 90_000, to: now, step: 61, now: now).step, 120)
         for (from, to, step) in [
             (now, now, nil), (now + 1, nil, nil), (-5, now, nil), (0, .max, 1), (0, now, 60), (now - 60, now, 0),
             (now - 60, now, .max), (nil, .min, nil), (nil, .max, nil), (.min, nil, nil), (.min, .max, nil),
@@ -32,20 +33,19 @@ import Testing
     }
 
     @Test func `names are whole, short, several or a part of PromQL`() throws {
-        #expect(try MetricExpression("hivemind_task_processes").metrics == [.taskProcesses])
-        #expect(try MetricExpression("cpu_percent, processes").metrics == [.taskCPU, .nodeCPU, .taskProcesses])
+        try expectEqual(MetricExpression("hivemind_task_processes").metrics, [.taskProcesses])
+        try expectEqual(MetricExpression("cpu_percent, processes").metrics, [.taskCPU, .nodeCPU, .taskProcesses])
         let one = try MetricExpression(#"hivemind_task_cpu_percent{app="web", service=~"a|b",node!="x"}"#)
-        #expect(
-            one.matchers.map(\.label) == ["app", "service", "node"]
-                && one.matchers.map(\.isNot) == [false, false, true])
+        expectEqual(one.matchers.map(\.label), ["app", "service", "node"])
+        expectEqual(one.matchers.map(\.isNot), [false, false, true])
         for text in [
             "sum by (app, node) (hivemind_task_cpu_percent)", "sum(hivemind_task_cpu_percent{}) by (app,node)",
             " sum  by(app,node)(hivemind_task_cpu_percent)",
         ] {
             let sum = try MetricExpression(text)
-            #expect(sum.grouping == .init(operation: .sum, labels: ["app", "node"]), "\(text)")
+            expectEqual(sum.grouping, .init(operation: .sum, labels: ["app", "node"]), "\(text)")
         }
-        #expect(try MetricExpression("max(cpu_percent)").grouping == .init(operation: .max, labels: []))
+        try expectEqual(MetricExpression("max(cpu_percent)").grouping, .init(operation: .max, labels: []))
         for text in [
             "", ",", "nothing", "rate(hivemind_task_cpu_percent[5m])", "sum by (app) (", "sum by (x) (cpu_percent)",
             "cpu_percent{app}", "cpu_percent{app=web}", #"cpu_percent{app="web"#, #"cpu_percent{app=~"("}"#,
@@ -103,9 +103,10 @@ import Testing
 
     @Test func `a namespace shows its own tasks, and whoever is bound to it no nodes`() throws {
         let apps = [("default", "web"), ("shop", "web"), ("shop", "db")]
-        #expect(try Self.gathered("cpu_percent", apps).count == 4)
+        try expectEqual(Self.gathered("cpu_percent", apps).count, 4)
         let bound = try Self.gathered("cpu_percent", apps, namespace: "shop", showsNodes: false)
-        #expect(bound.map { $0.labels["namespace"] } == ["shop", "shop"] && bound.map(\.values) == [[2, 4], [3, 6]])
+        expectEqual(bound.map { $0.labels["namespace"] }, ["shop", "shop"])
+        expectEqual(bound.map(\.values), [[2, 4], [3, 6]])
     }
 
     @Test(arguments: MetricExpression.Operation.allCases)
@@ -122,10 +123,11 @@ import Testing
             series.sorted { $0.labels["app"] ?? "" < $1.labels["app"] ?? "" }
         }
         for (left, right) in zip(sorted(parts), sorted(whole)) {
-            #expect(left.labels == right.labels)
+            expectEqual(left.labels, right.labels)
             #expect(zip(left.values, right.values).allSatisfy { abs($0 - $1) < 1e-9 }, "\(left) \(right)")
         }
-        #expect(parts.count == 2 && whole.count == 2)
+        expectEqual(parts.count, 2)
+        expectEqual(whole.count, 2)
     }
 
     @Test func `an answer is the same text as the general encoder makes, between nodes too`() throws {
@@ -138,9 +140,9 @@ import Testing
             showsNodes: true)
         for silent in [[], [SilentNode(node: "beta", why: "down")]] {
             let view = try MetricsRangeView([series, []], query, silent: silent)
-            #expect(try JSON.decode(MetricsRangeView.self, from: .init(view.json)) == view)
-            #expect(try JSON.decode(MetricsRangeView.self, from: JSON.encode(view)) == view)
-            #expect(view.series.last?.points == [[0, 1], [20, 2.346], [30, 1e12]])
+            try expectEqual(JSON.decode(MetricsRangeView.self, from: .init(view.json)), view)
+            try expectEqual(JSON.decode(MetricsRangeView.self, from: JSON.encode(view)), view)
+            expectEqual(view.series.last?.points, [[0, 1], [20, 2.346], [30, 1e12]])
         }
         let again = try JSON.decode([MetricSeries].self, from: JSON.encode(series))
         #expect(again.map(\.labels) == series.map(\.labels) && again[1].weights == series[1].weights)
@@ -167,18 +169,18 @@ import Testing
         let second = try #require(rates.add([reading(0, 10, 10_500)], now: 10_000_000_000)["t1"])
         #expect(second[.taskCPU] == 100 && second[.taskReceived] == 1_000 && second[.taskWritten] == 2_000)
         let third = try #require(rates.add([reading(1, 20, 20_000)], now: 20_000_000_000)["t1"])
-        #expect(third[.taskReceived] == 2_000)
+        expectEqual(third[.taskReceived], 2_000)
     }
 
     @Test func `what the API takes to answer is the mean since the last reading`() {
         let api = APIMetrics()
         api.answered(status: 200, microseconds: 9_000)
         let before = api.totals
-        #expect(api.totals.meanMilliseconds(since: before) == nil)
+        expectEqual(api.totals.meanMilliseconds(since: before), nil)
         api.answered(status: 200, microseconds: 1_000)
         api.answered(status: 500, microseconds: 3_000)
-        #expect(api.totals.meanMilliseconds(since: before) == 2)
-        #expect(Metric.nodeAPI.slot == 9, "files keep the places of the others")
+        expectEqual(api.totals.meanMilliseconds(since: before), 2)
+        expectEqual(Metric.nodeAPI.slot, 9, "files keep the places of the others")
     }
 
     @Test func `the health of a node is what was counted since the last reading`() {
@@ -200,8 +202,9 @@ import Testing
     @Test func `values are measured at whole tens of seconds, whatever the clock does`() {
         for now in stride(from: Int64(1_700_000_000_000), to: 1_700_000_020_000, by: 777) {
             let pause = MeasuringTime.pause(now: now)
-            #expect((5_000...15_000).contains(pause) && (now + pause) % 10_000 == 0)
-            #expect(MeasuringTime.begin(now: now + pause + 300) * 1000 == now + pause - 10_000)
+            #expect((5_000...15_000).contains(pause))
+            expectEqual((now + pause) % 10_000, 0)
+            expectEqual(MeasuringTime.begin(now: now + pause + 300) * 1000, now + pause - 10_000)
         }
     }
 
@@ -212,10 +215,14 @@ import Testing
             loadavg: "0.50 0.1 0.1 1/2 3")
         var later = before
         later.busyTicks = 1_155
-        #expect(before.busyTicks == 155 && before.memoryUsedBytes == 600 * 1024 && before.load == 0.5)
-        #expect(later.percent(since: before, milliseconds: 10_000, ticksPerSecond: 100) == 100)
+        expectEqual(before.busyTicks, 155)
+        expectEqual(before.memoryUsedBytes, 600 * 1024)
+        expectEqual(before.load, 0.5)
+        expectEqual(later.percent(since: before, milliseconds: 10_000, ticksPerSecond: 100), 100)
         let nothing = MachineReading(stat: "", meminfo: "", loadavg: "")
-        #expect(nothing.busyTicks == nil && nothing.memoryTotalBytes == nil && nothing.load == nil)
+        expectEqual(nothing.busyTicks, nil)
+        expectEqual(nothing.memoryTotalBytes, nil)
+        expectEqual(nothing.load, nil)
     }
 
     @Test func `each family of the text for Prometheus has its help and type, and each sample its labels`() {
@@ -233,7 +240,8 @@ import Testing
             if line.hasPrefix("# TYPE ") { families.insert(line.split(separator: " ")[2]) }
             if !line.hasPrefix("#") { #expect(families.contains(line.prefix { $0 != "{" }), "\(line)") }
         }
-        #expect(text.components("# HELP") == text.components("# TYPE") && !families.isEmpty)
+        expectEqual(text.components("# HELP"), text.components("# TYPE"))
+        #expect(!families.isEmpty)
     }
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -31,12 +32,13 @@ import Testing
                 Self.task("d", labels: port, state: .stopped), Self.task("e", labels: ["prometheus.io/port": "none"]),
                 Self.task("f", labels: ["prometheus.io/port": "0"]),
             ], [node])
-        #expect(found.map(\.targets) == [["10.210.0.5:9100"], ["192.0.2.1:9100"]])
-        #expect(
-            found[0].labels == [
+        expectEqual(found.map(\.targets), [["10.210.0.5:9100"], ["192.0.2.1:9100"]])
+        expectEqual(
+            found[0].labels,
+            [
                 "__metrics_path__": "/stats", "namespace": "default", "app": "shop", "service": "api", "task": "a",
                 "replica": "2", "node": "alpha",
             ])
-        #expect(found[1].labels["__metrics_path__"] == nil)
+        expectEqual(found[1].labels["__metrics_path__"], nil)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
     @Test func `a port that programs of other nodes have is a warning for each of them`() {
         let port = PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)
         let reasons = PortConflicts.warnings([(node: "beta", ports: [port])])
-        #expect(reasons.map(\.code) == [.portInUse])
-        #expect(reasons.first?.message.contains("`beta` uses 8080/tcp") == true, "\(reasons)")
+        expectEqual(reasons.map(\.code), [.portInUse])
+        expectEqual(reasons.first?.message.contains("`beta` uses 8080/tcp"), true, "\(reasons)")
     }
 }

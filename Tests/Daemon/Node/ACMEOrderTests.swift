@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Crypto
+import Expectations
 import Foundation
 import HTTPClient
 import Model
@@ -28,7 +29,7 @@ import X509
     @Test func `an order is finalized only when it is ready`() async throws {
         try await withAuthority(.init(lag: 4)) { authority, client in
             _ = try await client.certificate(of: "a.example")
-            #expect(authority.payloads("/finalize").count == 1)
+            expectEqual(authority.payloads("/finalize").count, 1)
         }
     }
 
@@ -44,7 +45,8 @@ import X509
     {
         try await withAuthority(.init(faults: [path: [fault, fault]])) { authority, client in
             _ = try await client.certificate(of: "a.example")
-            #expect(authority.payloads("/new-order").count == 1 && authority.state.withLock { $0.issued } == 1)
+            expectEqual(authority.payloads("/new-order").count, 1)
+            expectEqual(authority.state.withLock { $0.issued }, 1)
         }
     }
 
@@ -52,7 +54,8 @@ import X509
         try await withAuthority(.init(faults: ["/finalize": [Fault(status: 403, type: "orderNotReady")]])) {
             authority, client in
             _ = try await client.certificate(of: "a.example")
-            #expect(authority.payloads("/new-order").count == 1 && authority.payloads("/finalize").count == 2)
+            expectEqual(authority.payloads("/new-order").count, 1)
+            expectEqual(authority.payloads("/finalize").count, 2)
         }
     }
 
@@ -61,7 +64,8 @@ import X509
         try await withAuthority(.init(faults: ["/new-order": [fault]])) { authority, client in
             let client = client
             let error = await #expect(throws: ACMEClient.Fault.self) { try await client.certificate(of: "a.example") }
-            #expect(error?.retrySeconds == fault.retryAfter && authority.payloads("/new-order").count == 1)
+            expectEqual(error?.retrySeconds, fault.retryAfter)
+            expectEqual(authority.payloads("/new-order").count, 1)
         }
     }
 
@@ -75,13 +79,13 @@ import X509
             await #expect(throws: ACMEClient.Fault.self) { try await client.certificate(of: "a.example") }
             let pending = try #require(saved.order.withLock { $0 })
             #expect(try await client.certificate(of: "a.example", pending: pending).text.hasSuffix(pending.key))
-            #expect(authority.state.withLock { $0.issued } == 1)
+            expectEqual(authority.state.withLock { $0.issued }, 1)
 
             // An order that the authority has forgotten is replaced.
             var forgotten = pending
             forgotten.url += "-forgotten"
             _ = try await client.certificate(of: "a.example", pending: forgotten)
-            #expect(authority.state.withLock { $0.issued } == 2)
+            expectEqual(authority.state.withLock { $0.issued }, 2)
         }
     }
 
@@ -92,20 +96,21 @@ import X509
             _ = try await client.certificate(of: "a.example")
             #expect(authority.payloads("/account").isEmpty)
             _ = try await client.certificate(of: "a.example")
-            #expect(authority.payloads("/new-account").count { $0.contains("externalAccountBinding") } == 1)
-            #expect(authority.payloads("/account") == [#"{"contact":["mailto:new@example.com"]}"#])
+            expectEqual(authority.payloads("/new-account").count { $0.contains("externalAccountBinding") }, 1)
+            expectEqual(authority.payloads("/account"), [#"{"contact":["mailto:new@example.com"]}"#])
         }
         for text in ["-_8", "-_8=\n", "+/8="] {
-            #expect(ACMESession.bindingKey(Array(text.utf8)) == SymmetricKey(data: [0xfb, 0xff] as [UInt8]))
+            expectEqual(ACMESession.bindingKey(Array(text.utf8)), SymmetricKey(data: [0xfb, 0xff] as [UInt8]))
         }
-        #expect(ACMESession.bindingKey(Array("no key!".utf8)) == nil && ACMESession.bindingKey([]) == nil)
+        expectEqual(ACMESession.bindingKey(Array("no key!".utf8)), nil)
+        expectEqual(ACMESession.bindingKey([]), nil)
     }
 
     @Test func `a renewal names the old certificate, unless the authority rejects that`() async throws {
         try await withAuthority(.init(faults: ["/new-order": [Fault(status: 409, type: "alreadyReplaced")]])) {
             authority, client in
             _ = try await client.certificate(of: "a.example", replaces: "a.b")
-            #expect(authority.payloads("/new-order").map { $0.contains(#""replaces":"a.b""#) } == [true, false])
+            expectEqual(authority.payloads("/new-order").map { $0.contains(#""replaces":"a.b""#) }, [true, false])
         }
     }
 
@@ -113,9 +118,10 @@ import X509
         try await withAuthority { _, client in
             let renewal = try await ACMERenewal.fetch("a.b", with: client)
             let time = try #require(renewal.time(keeping: Timestamp(milliseconds: 0)))
-            #expect(renewal.window?.lowerBound == Timestamp("2026-01-02T00:00:00Z"))
-            #expect(renewal.window?.contains(time) == true && renewal.time(keeping: time) == time)
-            #expect(try await ACMERenewal.fetch("unknown", with: client).window == nil)
+            expectEqual(renewal.window?.lowerBound, Timestamp("2026-01-02T00:00:00Z"))
+            expectEqual(renewal.window?.contains(time), true)
+            expectEqual(renewal.time(keeping: time), time)
+            try await expectEqual(ACMERenewal.fetch("unknown", with: client).window, nil)
         }
     }
 
@@ -123,7 +129,7 @@ import X509
         let key = Certificate.PrivateKey(P256.Signing.PrivateKey()).publicKey
         for (serial, wanted): ([UInt8], String) in [([0x87, 0x65, 0x43, 0x21], "-_8.AIdlQyE"), ([1], "-_8.AQ")] {
             let certificate = try FakeACMEServer.certificate(for: key, serial: serial, keyIdentifier: [0xfb, 0xff])
-            #expect(ACMERenewal.identifier(of: certificate) == wanted)
+            expectEqual(ACMERenewal.identifier(of: certificate), wanted)
         }
     }
 }

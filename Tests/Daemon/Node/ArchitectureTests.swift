@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -27,17 +28,17 @@ import Testing
         func recorded(_ found: [String]?, nodes: Set<String>, present: ServiceSpec? = nil) -> [String]? {
             ArchitectureChoice(nodes: nodes).applied(to: Self.spec(found), replacing: present).imageArchitectures
         }
-        #expect(recorded(["amd64"], nodes: ["amd64"]) == ["amd64"])
-        #expect(recorded(["amd64", "arm64"], nodes: ["amd64", "arm64"]) == nil)
-        #expect(recorded(["arm64"], nodes: ["amd64"]) == nil)
-        #expect(recorded(["amd64"], nodes: []) == nil)
+        expectEqual(recorded(["amd64"], nodes: ["amd64"]), ["amd64"])
+        expectEqual(recorded(["amd64", "arm64"], nodes: ["amd64", "arm64"]), nil)
+        expectEqual(recorded(["arm64"], nodes: ["amd64"]), nil)
+        expectEqual(recorded(["amd64"], nodes: []), nil)
         // The image was not resolved again.
-        #expect(recorded(nil, nodes: ["amd64", "arm64"], present: Self.spec(["arm64"])) == ["arm64"])
-        #expect(recorded(nil, nodes: ["arm64"], present: Self.spec(["arm64"], digest: "sha256:2")) == nil)
+        expectEqual(recorded(nil, nodes: ["amd64", "arm64"], present: Self.spec(["arm64"])), ["arm64"])
+        expectEqual(recorded(nil, nodes: ["arm64"], present: Self.spec(["arm64"], digest: "sha256:2")), nil)
         // The app is from an older version.
-        #expect(recorded(["amd64"], nodes: ["amd64"], present: Self.spec(nil)) == nil)
-        #expect(recorded(["amd64"], nodes: ["amd64", "arm64"], present: Self.spec(nil)) == ["amd64"])
-        #expect(Self.spec(["amd64"]).taskFields == Self.spec(nil).taskFields)
+        expectEqual(recorded(["amd64"], nodes: ["amd64"], present: Self.spec(nil)), nil)
+        expectEqual(recorded(["amd64"], nodes: ["amd64", "arm64"], present: Self.spec(nil)), ["amd64"])
+        expectEqual(Self.spec(["amd64"]).taskFields, Self.spec(nil).taskFields)
     }
 
     @Test func `apps and jobs wait for a node that can run their image`() async throws {
@@ -58,7 +59,7 @@ import Testing
             #expect(!String(decoding: try JSON.encode(view), as: UTF8.self).contains("image_architectures"))
             (sent.replicas, sent.imageArchitectures) = (2, [Self.own])
             try await node.deploy("fits", [sent])
-            #expect(try await stored("fits")?.spec.imageArchitectures == [Self.foreign])
+            try await expectEqual(stored("fits")?.spec.imageArchitectures, [Self.foreign])
 
             var service = ServiceSpec(name: "web", image: "web:1")
             service.add(ServiceSpec(name: "proxy", image: Self.image(for: Self.own)), as: .sidecar)
@@ -72,7 +73,7 @@ import Testing
             let job = JobSpec(service: ServiceSpec(name: "work", image: Self.image(for: Self.own), restart: .no))
             let request = JobRequest(name: "work", spec: job)
             let queued = try await Jobs(backend).runJob(request, namespace: "default", idempotencyKey: nil).value
-            #expect(queued.spec.service.imageArchitectures == [Self.own])
+            expectEqual(queued.spec.service.imageArchitectures, [Self.own])
         }
     }
 
@@ -85,10 +86,10 @@ import Testing
             return node
         }
         var (present, new) = (Self.spec([Self.foreign]), Self.spec(nil))
-        #expect(ToolsImage.assembler(among: nodes, services: [present], new: new) == nil)
+        expectEqual(ToolsImage.assembler(among: nodes, services: [present], new: new), nil)
         present.labels[ServiceSpec.operatorLabel] = "postgres"
-        #expect(ToolsImage.assembler(among: nodes, services: [present], new: new)?.name == Self.foreign)
+        expectEqual(ToolsImage.assembler(among: nodes, services: [present], new: new)?.name, Self.foreign)
         new.placement = Placement(constraints: ["node.platform.arch == \(Self.foreign)"])
-        #expect(ToolsImage.assembler(among: nodes, services: [], new: new)?.name == Self.foreign)
+        expectEqual(ToolsImage.assembler(among: nodes, services: [], new: new)?.name, Self.foreign)
     }
 }

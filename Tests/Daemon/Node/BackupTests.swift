@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackupFormat
 import Crypto
+import Expectations
 import Foundation
 import Model
 import Raft
@@ -55,8 +56,11 @@ import Testing
     func `a backup is read in pieces of any size`(pieces: Int) throws {
         let bytes = try Self.small()
         let found = try Self.check(bytes, pieces: pieces)
-        #expect(found.index == 33 && found.head.clusterId == "c" && found.head.node == "n1")
-        #expect(found.bytes == UInt64(bytes.count) && found.stateOffset + 300 + 65 == found.bytes)
+        expectEqual(found.index, 33)
+        expectEqual(found.head.clusterId, "c")
+        expectEqual(found.head.node, "n1")
+        expectEqual(found.bytes, UInt64(bytes.count))
+        expectEqual(found.stateOffset + 300 + 65, found.bytes)
     }
 
     @Test func `every flipped byte and every cut is refused`() throws {
@@ -146,21 +150,24 @@ import Testing
             let report = try Restoration.restore(
                 backup: cluster.backup, dataDirectory: target,
                 options: .init(node: "alpha", advertise: "127.0.0.1", peerPort: 5, recoveryCode: code))
-            #expect(report.recoveryCode == nil && report.address == "127.0.0.1:4483")
+            expectEqual(report.recoveryCode, nil)
+            expectEqual(report.address, "127.0.0.1:4483")
             #expect(report.clusterId != "oldcluster" && report.snapshotClusterId == "oldcluster")
             let state = try StateMachine(path: target + "/state.sqlite")
             let (meta, nodes, tokens, authorities) = try await state.read {
                 (try $0.meta(), try $0.nodes(), try $0.joinTokens(), try $0.authorities())
             }
-            #expect(meta.clusterID == report.clusterId && meta.previousClusterID == "oldcluster")
-            #expect(nodes.map(\.liveness) == [.ready, .suspect] && tokens.count == 1)
-            #expect(authorities.map(\.id) == [Hexadecimal.text(cluster.authority.digest)])
+            expectEqual(meta.clusterID, report.clusterId)
+            expectEqual(meta.previousClusterID, "oldcluster")
+            expectEqual(nodes.map(\.liveness), [.ready, .suspect])
+            expectEqual(tokens.count, 1)
+            expectEqual(authorities.map(\.id), [Hexadecimal.text(cluster.authority.digest)])
             let file = try NodeFile.read(target)
             #expect(file.id == "nodea" && file.joined?.peerPort == 5 && file.joined?.subnet == nodes[0].subnet)
             let files = ClusterFiles(dataDirectory: target)
-            #expect(files.clusterKey()?.bytes == cluster.key.bytes)
+            expectEqual(files.clusterKey()?.bytes, cluster.key.bytes)
             let shown = try await PeerCertificates.load(files.certificates, name: "alpha").current
-            #expect(shown.authorities.keys.sorted() == authorities.map(\.id))
+            expectEqual(shown.authorities.keys.sorted(), authorities.map(\.id))
         }
     }
 
@@ -175,14 +182,16 @@ import Testing
                 } catch let problem as Problem { return problem }
             }
             let none = try refusal(.init(node: "alpha", advertise: "127.0.0.1"))
-            #expect(none?.hint?.contains("--new-authority") == true)
+            expectEqual(none?.hint?.contains("--new-authority"), true)
             let wrong = try refusal(
                 .init(node: "alpha", advertise: "127.0.0.1", recoveryCode: ClusterKey().recoveryCode))
-            #expect(wrong?.code == .conflict && wrong?.detail.contains("does not belong to this cluster") == true)
+            expectEqual(wrong?.code, .conflict)
+            expectEqual(wrong?.detail.contains("does not belong to this cluster"), true)
             let typo = try refusal(.init(node: "alpha", advertise: "127.0.0.1", recoveryCode: "abcd-ef"))
-            #expect(typo?.code == .badRequest)
+            expectEqual(typo?.code, .badRequest)
             let address = try refusal(.init(node: "alpha", advertise: "192.0.2.77", newAuthority: true))
-            #expect(address?.code == .badRequest && address?.hint?.contains("127.0.0.1") == true)
+            expectEqual(address?.code, .badRequest)
+            expectEqual(address?.hint?.contains("127.0.0.1"), true)
             #expect(!FileManager.default.fileExists(atPath: target + "/node.json"))
 
             let report = try Restoration.restore(
@@ -205,9 +214,10 @@ import Testing
                     backup: cluster.backup, dataDirectory: directory + "/b", options: .init(newAuthority: true))
                 Issue.record("it replaced a node's data")
             } catch let problem as Problem {
-                #expect(problem.code == .conflict && problem.detail.contains("is not empty"))
+                expectEqual(problem.code, .conflict)
+                #expect(problem.detail.contains("is not empty"))
             }
-            #expect(try OfflineTests.Found(directory + "/b") == before)
+            try expectEqual(OfflineTests.Found(directory + "/b"), before)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import HTTPClient
 import Model
@@ -10,16 +11,16 @@ import Testing
 
 @Suite struct DNSHookTests {
     @Test func `what a name server shows is the digest of the token and who has the account`() {
-        #expect(
+        expectEqual(
             ACMEClient.proof(
                 token: "evaGxfADs6pSRb2LAv9IZf17Dt3juxGJ-PCt92wr-oA",
-                thumbprint: "NzbLsXh8uDCcd-6MNwXF4W_7noWXFZAfHkxZsRGC9Xs")
-                == "ZTRx1Ckl1-tM05o5zaizTTA0yUy5AGereMgSNWC6Ll8")
+                thumbprint: "NzbLsXh8uDCcd-6MNwXF4W_7noWXFZAfHkxZsRGC9Xs"),
+            "ZTRx1Ckl1-tM05o5zaizTTA0yUy5AGereMgSNWC6Ll8")
     }
 
     @Test func `a wildcard is proved where the domain above it is`() {
-        #expect(DNSHook.name(of: "*.example.com") == "_acme-challenge.example.com.")
-        #expect(DNSHook.name(of: "a.example.com") == "_acme-challenge.a.example.com.")
+        expectEqual(DNSHook.name(of: "*.example.com"), "_acme-challenge.example.com.")
+        expectEqual(DNSHook.name(of: "a.example.com"), "_acme-challenge.a.example.com.")
     }
 
     @Test func `addresses that could not be asked, or show a password, are refused without repeating it`() throws {
@@ -33,7 +34,8 @@ import Testing
         ] {
             settings.dnsHook = bad
             let problem = #expect(throws: Problem.self, "\(bad)") { try settings.validate() }
-            #expect(problem?.detail.contains("word@") == false && problem?.detail.contains("k=word") == false)
+            expectEqual(problem?.detail.contains("word@"), false)
+            expectEqual(problem?.detail.contains("k=word"), false)
         }
         settings.dnsHook = nil
         #expect(throws: Problem.self, "a secret for nobody") { try settings.validate() }

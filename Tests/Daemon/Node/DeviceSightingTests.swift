@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -10,18 +11,18 @@ import Testing
 
     @Test func `what comes is told at once, what is missing only when it is missing twice`() {
         var sightings = DeviceSightings()
-        #expect(sightings.next([second, first], known: []) == [first, second])
-        #expect(sightings.next([first], known: [first, second]) == [first, second])
-        #expect(sightings.next([first], known: [first, second]) == [first])
-        #expect(sightings.next([first, second], known: [first]) == [first, second])
-        #expect(sightings.next([], known: [first, second]) == [first, second], "it begins anew")
-        #expect(sightings.next([first, second], known: [first, second]) == [first, second])
-        #expect(sightings.next([second], known: [first, second]) == [first, second])
+        expectEqual(sightings.next([second, first], known: []), [first, second])
+        expectEqual(sightings.next([first], known: [first, second]), [first, second])
+        expectEqual(sightings.next([first], known: [first, second]), [first])
+        expectEqual(sightings.next([first, second], known: [first]), [first, second])
+        expectEqual(sightings.next([], known: [first, second]), [first, second], "it begins anew")
+        expectEqual(sightings.next([first, second], known: [first, second]), [first, second])
+        expectEqual(sightings.next([second], known: [first, second]), [first, second])
     }
 
     @Test func `a device that goes by another of its names is no other one`() {
         var sightings = DeviceSightings()
         let renamed = NodeDevice(name: "x.com/y=a")
-        #expect(sightings.next([renamed], known: [first]) == [renamed])
+        expectEqual(sightings.next([renamed], known: [first]), [renamed])
     }
 }

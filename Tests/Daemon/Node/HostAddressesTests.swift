@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import DaemonSupport
@@ -11,10 +12,10 @@ import Testing
             HostAddresses.Held(link: "docker0", address: "172.17.0.1", isLoopback: false, hasCarrier: true),
             HostAddresses.Held(link: "eth0", address: "192.0.2.10", isLoopback: false, hasCarrier: true),
         ]
-        #expect(HostAddresses.primary(among: held, uplinks: ["eth0"]) == "192.0.2.10")
-        #expect(HostAddresses.primary(among: held, uplinks: []) == "172.17.0.1")
-        #expect(HostAddresses.primary(among: [held[0], held[1]], uplinks: []) == "192.168.122.1")
-        #expect(HostAddresses.primary(among: [held[0]], uplinks: []) == "127.0.0.1")
+        expectEqual(HostAddresses.primary(among: held, uplinks: ["eth0"]), "192.0.2.10")
+        expectEqual(HostAddresses.primary(among: held, uplinks: []), "172.17.0.1")
+        expectEqual(HostAddresses.primary(among: [held[0], held[1]], uplinks: []), "192.168.122.1")
+        expectEqual(HostAddresses.primary(among: [held[0]], uplinks: []), "127.0.0.1")
     }
 
     @Test func `only default routes name an uplink`() {
@@ -23,7 +24,7 @@ import Testing
             "eth0\t00000000\t010200C0\t0003\t0\t0\t0\t00000000\t0\t0\t0",
             "eth1\t000200C0\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0",
         ]
-        #expect(HostAddresses.uplinks(in: lines.joined(separator: "\n")) == ["eth0"])
+        expectEqual(HostAddresses.uplinks(in: lines.joined(separator: "\n")), ["eth0"])
     }
 
     @Test func `nobody waits for all addresses or for a name`() {

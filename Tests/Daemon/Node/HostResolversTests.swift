@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import NodeAgent
@@ -13,7 +14,7 @@ import Testing
         for settings in [first, first, second, second, third, third] {
             if let change = resolvers.change(to: settings) { told.append(change) }
         }
-        #expect(told == [second, third])
+        expectEqual(told, [second, third])
     }
 
     @Test func `a file without name servers is told once, also at the first look`() {
@@ -24,6 +25,6 @@ import Testing
             _ = resolvers.change(to: HostResolvers.Settings(servers: servers, searchDomains: []))
             told.append(resolvers.becameEmpty())
         }
-        #expect(told == [true, false, false, true])
+        expectEqual(told, [true, false, false, true])
     }
 }

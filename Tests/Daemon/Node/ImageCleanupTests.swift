@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Logging
 import Model
 import Store
@@ -22,7 +23,7 @@ import Testing
         (21, 1000, false), (19, 1000, true),
     ])
     func `room is made when little of the disk is free`(free: Int64, total: Int64, isDue: Bool) {
-        #expect(ImageCleanup(room: Self.room(free: free, of: total)).isDue == isDue)
+        expectEqual(ImageCleanup(room: Self.room(free: free, of: total)).isDue, isDue)
     }
 
     @Test func `the oldest go first, no more than needed, and none that was pulled just now`() {
@@ -33,11 +34,11 @@ import Testing
         }
         let now = Timestamp(milliseconds: 6 * Self.hour - 1)
         // 7 GiB are missing to 20.
-        #expect(
-            ImageCleanup(room: Self.room(free: 13, of: 100)).removals(candidates, now: now) == ["image5", "image4"])
-        #expect(
-            ImageCleanup(room: Self.room(free: 0, of: 100)).removals(candidates, now: now)
-                == ["image5", "image4", "image3", "image2"])
+        expectEqual(
+            ImageCleanup(room: Self.room(free: 13, of: 100)).removals(candidates, now: now), ["image5", "image4"])
+        expectEqual(
+            ImageCleanup(room: Self.room(free: 0, of: 100)).removals(candidates, now: now),
+            ["image5", "image4", "image3", "image2"])
         #expect(ImageCleanup(room: Self.room(free: 50, of: 100)).removals(candidates, now: now).isEmpty)
     }
 
@@ -64,8 +65,8 @@ import Testing
         func names() async throws -> [String] { try await runtime.images().map(\.name) }
 
         try await cleaner.clean(Self.room(free: 50, of: 100), now: Timestamp(milliseconds: 2 * Self.hour))
-        #expect(try await names() == ["old:1", "only:1", "web:1", "web:2"])
+        try await expectEqual(names(), ["old:1", "only:1", "web:1", "web:2"])
         try await cleaner.clean(Self.room(free: 1, of: 100), now: Timestamp(milliseconds: 2 * Self.hour))
-        #expect(try await names() == ["only:1", "web:2"])
+        try await expectEqual(names(), ["only:1", "web:2"])
     }
 }

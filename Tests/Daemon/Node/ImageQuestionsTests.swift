@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Synchronization
 import Testing
 
@@ -15,8 +16,8 @@ struct ImageQuestionsTests {
             while asked.withLock({ $0.count }) < 3 { await Task.yield() }
             return name.count
         }
-        #expect(answers == ["web": 3, "db": 2, "cache": 5])
-        #expect(asked.withLock { $0.sorted() } == ["cache", "db", "web"])
+        expectEqual(answers, ["web": 3, "db": 2, "cache": 5])
+        expectEqual(asked.withLock { $0.sorted() }, ["cache", "db", "web"])
     }
 
     @Test func `more than may be asked at once are all answered`() async throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Images
@@ -6,7 +7,7 @@ import Testing
 @Suite struct ImageReplicatorTests {
     @Test(arguments: [(0, 15), (3, 15), (90, 360), (1800, 1800)])
     func `the longer a failed copy took, the later it is repeated`(spent: Int64, pause: Int64) {
-        #expect(ImageReplicator.pause(afterMilliseconds: spent * 1000, isComplete: false) == pause * 1000)
-        #expect(ImageReplicator.pause(afterMilliseconds: spent * 1000, isComplete: true) == 120_000)
+        expectEqual(ImageReplicator.pause(afterMilliseconds: spent * 1000, isComplete: false), pause * 1000)
+        expectEqual(ImageReplicator.pause(afterMilliseconds: spent * 1000, isComplete: true), 120_000)
     }
 }

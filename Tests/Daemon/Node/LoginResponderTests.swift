@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import Raft
@@ -23,7 +24,7 @@ import Testing
         try await withTemporaryDirectory("responder") { directory in
             let files = ClusterFiles(dataDirectory: directory.path)
             let key = try files.ensureClusterKey()
-            #expect(try files.ensureClusterKey().bytes == key.bytes, "one is enough")
+            try expectEqual(files.ensureClusterKey().bytes, key.bytes, "one is enough")
             let state = try StateMachine(path: nil, initialMembership: Membership(voters: [1]))
             var index: UInt64 = 0
             func apply(_ change: Change) throws {
@@ -45,22 +46,22 @@ import Testing
             // As it goes over the wire, to a node that only observes.
             let sent = try JSON.decode(SealCall.self, from: JSON.encode(SealCall.login(call)))
             guard case .login(let received) = sent else { throw TestFailure("it is another call: \(sent)") }
-            #expect(try await responder.answer(received, for: 2).login == login)
+            try await expectEqual(responder.answer(received, for: 2).login, login)
             let sealed = try #require(try await responder.answer(.seal(Secret("other")), for: 2).sealed)
-            #expect(try key.open(sealed) == "other")
+            try expectEqual(key.open(sealed), "other")
 
             func refusal(_ responder: LoginResponder, _ call: LoginCall, _ member: UInt64) async -> Problem.Code? {
                 let problem = await #expect(throws: Problem.self) { try await responder.answer(call, for: member) }
                 return problem?.code
             }
-            #expect(await refusal(responder, call, 3) == .forbidden)
-            #expect(
-                await refusal(responder, .open(registry: "reg.example", version: index + 1), 2) == .conflict, "too old")
+            await expectEqual(refusal(responder, call, 3), .forbidden)
+            await expectEqual(
+                refusal(responder, .open(registry: "reg.example", version: index + 1), 2), .conflict, "too old")
             let keyless = LoginResponder(state: state, files: ClusterFiles(dataDirectory: directory.file("other")))
-            #expect(await refusal(keyless, call, 2) == .conflict)
+            await expectEqual(refusal(keyless, call, 2), .conflict)
             try apply(.removeNode(NodeChange(node: "b")))
-            #expect(await refusal(responder, call, 2) == .forbidden)
-            #expect(await refusal(responder, .seal(Secret("x")), 2) == .forbidden)
+            await expectEqual(refusal(responder, call, 2), .forbidden)
+            await expectEqual(refusal(responder, .seal(Secret("x")), 2), .forbidden)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Logging
 import Model
@@ -33,15 +34,15 @@ import Testing
         try OfflineTests.withDirectory { directory in
             let path = directory + "/a"
             func name(_ wanted: String?) throws -> String { try NodeIdentity(dataDirectory: path, name: wanted).name }
-            #expect(try name("alpha") == "alpha")
-            #expect(try name("beta") == "beta")
-            #expect(try name(nil) == "beta")
+            try expectEqual(name("alpha"), "alpha")
+            try expectEqual(name("beta"), "beta")
+            try expectEqual(name(nil), "beta")
             var file = try NodeFile.read(path)
             file.joined = NodeFile.JoinedCluster(
                 advertise: "192.0.2.1", peerPort: 4484, apiPort: 4483, subnet: AddressRanges.standard.containers,
                 ranges: .standard, seeds: [])
             try file.write(path)
-            #expect(try name("gamma") == "beta")
+            try expectEqual(name("gamma"), "beta")
         }
     }
 
@@ -54,7 +55,9 @@ import Testing
             try identity.logBegun()
             withExtendedLifetime(identity) {}
             let file = try NodeFile.read(path)
-            #expect(file.hasLog == true && file.name == "alpha" && file.id == identity.id)
+            expectEqual(file.hasLog, true)
+            expectEqual(file.name, "alpha")
+            expectEqual(file.id, identity.id)
         }
         try OfflineTests.withDirectory { directory in
             let path = directory + "/a"
@@ -66,7 +69,7 @@ import Testing
             #expect(
                 without.message.contains("the Raft log of this node is missing") && without.message.contains(log),
                 "\(without)")
-            #expect(without.hint?.contains("put the original log back") == true, "\(without)")
+            expectEqual(without.hint?.contains("put the original log back"), true, "\(without)")
             for ending in ["", "-wal", "-shm"] {
                 try? FileManager.default.removeItem(atPath: "\(path)/state.sqlite\(ending)")
             }
@@ -112,7 +115,7 @@ import Testing
             let node = try OfflineTests.Node(directory + "/a", commands: 0, uncertain: 2)
             try FileManager.default.removeItem(atPath: node.path + "/log")
             #expect(throws: (any Error).self) { try Recovery.recover(dataDirectory: node.path) }
-            #expect(try NodeFile.read(node.path).clusterId == "oldcluster")
+            try expectEqual(NodeFile.read(node.path).clusterId, "oldcluster")
         }
     }
 }

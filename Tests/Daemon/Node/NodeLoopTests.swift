@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -49,7 +50,7 @@ import Testing
         #expect(await eventually { proposals.watching == 1 && events.all.count == 3 })
         service.cancel()
         try await service.value
-        #expect(events.all == ["round", "round", "round", "finish after 3"])
+        expectEqual(events.all, ["round", "round", "round", "finish after 3"])
     }
 
     @Test func `a round that fails or has work is repeated without a write`() async throws {
@@ -62,7 +63,7 @@ import Testing
         #expect(await eventually { proposals.watching == 1 })
         service.cancel()
         try await service.value
-        #expect(events.all == ["round", "error", "round", "round", "finish after 3"])
+        expectEqual(events.all, ["round", "error", "round", "round", "finish after 3"])
     }
 
     @Test func `a loop on a timer waits before its first round`() async throws {
@@ -72,7 +73,7 @@ import Testing
             try await Task.sleep(for: .milliseconds(10))
             service.cancel()
             try await service.value
-            #expect(loop.events.all == ["finish after 0"])
+            expectEqual(loop.events.all, ["finish after 0"])
         }
     }
 }

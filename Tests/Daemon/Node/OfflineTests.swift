@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Raft
@@ -81,7 +82,7 @@ import Testing
             configuration = log.recovered.configurations.last ?? meta.configuration
             hardState = log.hardState
             last = log.extent.last
-            #expect(try NodeFile.read(path).clusterId == meta.clusterID)
+            try expectEqual(NodeFile.read(path).clusterId, meta.clusterID)
             cluster = meta.clusterID
             // As the daemon does: everything committed is applied.
             if meta.appliedIndex < log.hardState.commit {
@@ -89,7 +90,7 @@ import Testing
                 _ = try state.apply(try rest.map { try StateMachine.Input($0) })
             }
             let after = try state.read { try $0.meta() }
-            #expect(after.configuration == configuration)
+            expectEqual(after.configuration, configuration)
             configs = try state.read { try $0.configs(namespace: nil, prefix: "") }
         }
     }
@@ -98,26 +99,33 @@ import Testing
         try Self.withDirectory { directory in
             let node = try Node(directory + "/a")
             let looked = try Recovery.survey(dataDirectory: node.path)
-            #expect(looked.lastIndex == 22 && looked.lastTerm == 4 && looked.voters == [11, 22, 33])
-            #expect(looked.commitIndex == 19 && looked.appliedIndex == 19 && looked.uncertainEntries == 3)
+            expectEqual(looked.lastIndex, 22)
+            expectEqual(looked.lastTerm, 4)
+            expectEqual(looked.voters, [11, 22, 33])
+            expectEqual(looked.commitIndex, 19)
+            expectEqual(looked.appliedIndex, 19)
+            expectEqual(looked.uncertainEntries, 3)
             #expect(looked.result == nil && !looked.isUnderWay)
             let before = try Found(node.path)
-            #expect(before.cluster == "oldcluster")
+            expectEqual(before.cluster, "oldcluster")
 
             let report = try Recovery.recover(dataDirectory: node.path)
             let result = try #require(report.result)
             let after = try Found(node.path)
-            #expect(
-                after.configuration
-                    == ConfigurationPoint(index: 23, membership: Membership(voters: [11], removed: [22, 33])))
-            #expect(after.last == LogPosition(index: 23, term: 1004))
-            #expect(after.hardState == HardState(term: 1004, vote: nil, commit: 23))
+            expectEqual(
+                after.configuration,
+                ConfigurationPoint(index: 23, membership: Membership(voters: [11], removed: [22, 33])))
+            expectEqual(after.last, LogPosition(index: 23, term: 1004))
+            expectEqual(after.hardState, HardState(term: 1004, vote: nil, commit: 23))
             #expect(after.cluster == result.clusterId && after.cluster != "oldcluster")
-            #expect(after.configs.count == 20)
-            #expect(result.removed == [22, 33] && result.term == 1004 && result.index == 23)
+            expectEqual(after.configs.count, 20)
+            expectEqual(result.removed, [22, 33])
+            expectEqual(result.term, 1004)
+            expectEqual(result.index, 23)
             // The backup is a node as it was.
             let backup = try Found(result.backup)
-            #expect(backup.cluster == "oldcluster" && backup.last == node.last)
+            expectEqual(backup.cluster, "oldcluster")
+            expectEqual(backup.last, node.last)
         }
     }
 
@@ -151,9 +159,10 @@ import Testing
             }
             let again = try #require(try Recovery.recover(dataDirectory: half).result)
             var found = try Found(half)
-            #expect(again.index == 23 && again.term == 1004)
-            if steps == 0 { found.cluster = wanted.cluster } else { #expect(again.clusterId == result.clusterId) }
-            #expect(found == wanted)
+            expectEqual(again.index, 23)
+            expectEqual(again.term, 1004)
+            if steps == 0 { found.cluster = wanted.cluster } else { expectEqual(again.clusterId, result.clusterId) }
+            expectEqual(found, wanted)
         }
     }
 
@@ -167,21 +176,21 @@ import Testing
             throw Problem(.internal, "it was not refused")
         }
         try Self.withDirectory { directory in
-            #expect(try refusal(directory + "/none").code == .notFound)
+            try expectEqual(refusal(directory + "/none").code, .notFound)
             try FileManager.default.createDirectory(atPath: directory + "/empty", withIntermediateDirectories: false)
-            #expect(try refusal(directory + "/empty").code == .notFound)
+            try expectEqual(refusal(directory + "/empty").code, .notFound)
 
             let alone = try Node(directory + "/alone", membership: Membership(voters: [Self.own]))
             #expect(try refusal(alone.path).detail.contains("the only voter"))
             let removed = try Node(
                 directory + "/removed", membership: Membership(voters: Self.others, removed: [Self.own]))
             #expect(try refusal(removed.path).detail.contains("was removed"))
-            #expect(try Found(removed.path).cluster == "oldcluster")
+            try expectEqual(Found(removed.path).cluster, "oldcluster")
 
             let used = try Node(directory + "/used")
             let daemon = try NodeIdentity(dataDirectory: used.path, name: nil)
-            #expect(try refusal(used.path).code == .conflict)
-            #expect(daemon.clusterID == "oldcluster")
+            try expectEqual(refusal(used.path).code, .conflict)
+            expectEqual(daemon.clusterID, "oldcluster")
 
             let damaged = try Node(directory + "/damaged")
             let log = damaged.path + "/log"
@@ -191,7 +200,8 @@ import Testing
             try file.write(contentsOf: [0xFF, 0xEE, 0xDD])
             try file.close()
             let problem = try refusal(damaged.path)
-            #expect(problem.code == .conflict && problem.detail.contains("damaged"))
+            expectEqual(problem.code, .conflict)
+            #expect(problem.detail.contains("damaged"))
             #expect(
                 try FileManager.default.contentsOfDirectory(atPath: damaged.path).allSatisfy {
                     !$0.hasPrefix("before-")
@@ -222,22 +232,25 @@ import Testing
             let file = try Self.snapshot(of: node, in: directory)
             let target = directory + "/new"
             let report = try Restoration.restore(file: file, dataDirectory: target, options: .init())
-            #expect(report.snapshotIndex == 22 && report.index == 1_000_022 && report.node == "alpha")
+            expectEqual(report.snapshotIndex, 22)
+            expectEqual(report.index, 1_000_022)
+            expectEqual(report.node, "alpha")
             #expect(report.clusterId != "oldcluster" && report.snapshotClusterId == "oldcluster")
             let found = try Found(target)
-            #expect(found.cluster == report.clusterId)
-            #expect(found.configuration.membership == Membership(voters: [report.memberId], removed: [11, 22, 33]))
-            #expect(found.last == LogPosition(index: 1_000_022, term: 1_004))
+            expectEqual(found.cluster, report.clusterId)
+            expectEqual(found.configuration.membership, Membership(voters: [report.memberId], removed: [11, 22, 33]))
+            expectEqual(found.last, LogPosition(index: 1_000_022, term: 1_004))
             #expect(found.hardState.term >= 1_004 && found.hardState.commit == 1_000_022)
-            #expect(found.configs.count == 20)
+            expectEqual(found.configs.count, 20)
             let state = try StateMachine(path: target + "/state.sqlite")
             for index in [0, 22, 1_000_021] as [UInt64] {
-                #expect(
-                    try state.events(after: index, limit: 10) == .compacted(oldest: 1_000_023, applied: 1_000_022))
+                try expectEqual(
+                    state.events(after: index, limit: 10), .compacted(oldest: 1_000_023, applied: 1_000_022))
             }
-            #expect(try state.events(after: 1_000_022, limit: 10) == .events([], through: 1_000_022))
+            try expectEqual(state.events(after: 1_000_022, limit: 10), .events([], through: 1_000_022))
             let identity = try NodeIdentity(dataDirectory: target, name: nil)
-            #expect(identity.member == report.memberId && identity.id == "nodea")
+            expectEqual(identity.member, report.memberId)
+            expectEqual(identity.id, "nodea")
         }
     }
 
@@ -249,9 +262,9 @@ import Testing
                 _ = try Restoration.restore(file: file, dataDirectory: node.path, options: .init())
                 Issue.record("it replaced a node's data")
             } catch let problem as Problem {
-                #expect(problem.code == .conflict)
+                expectEqual(problem.code, .conflict)
             }
-            #expect(try Found(node.path).cluster == "oldcluster")
+            try expectEqual(Found(node.path).cluster, "oldcluster")
             // Everything is there but the end: the plan and half of the files.
             let target = directory + "/new"
             let first = try Restoration.restore(file: file, dataDirectory: target, options: .init())
@@ -260,8 +273,9 @@ import Testing
             try FileManager.default.removeItem(atPath: target + "/node.json")
             #expect(throws: DaemonError.self) { try NodeIdentity(dataDirectory: target, name: nil) }
             let second = try Restoration.restore(file: file, dataDirectory: target, options: .init())
-            #expect(second.clusterId == first.clusterId && second.index == first.index)
-            #expect(try Found(target).configs.count == 20)
+            expectEqual(second.clusterId, first.clusterId)
+            expectEqual(second.index, first.index)
+            try expectEqual(Found(target).configs.count, 20)
         }
     }
 
@@ -292,7 +306,7 @@ import Testing
             #expect(!FileManager.default.fileExists(atPath: target + "/node.json"))
             guard ["flipped", "short", "other node"].contains(what) else { return }
             try good.write(to: URL(filePath: file))
-            #expect(try Restoration.restore(file: file, dataDirectory: target, options: .init()).index == 1_000_022)
+            try expectEqual(Restoration.restore(file: file, dataDirectory: target, options: .init()).index, 1_000_022)
         }
     }
 }
@@ -300,17 +314,17 @@ import Testing
 @Suite struct LatencyWindowTests {
     @Test func `percentiles are of the last minute and never better than it was`() throws {
         let window = LatencyWindow()
-        #expect(window.view(now: 1_000_000) == nil)
+        expectEqual(window.view(now: 1_000_000), nil)
         for number in 0..<100 {
             window.record(microseconds: number < 98 ? 500 : 40_000, now: 1_000_000 + Int64(number))
         }
         let view = try #require(window.view(now: 1_001_000))
-        #expect(view.samples == 100)
+        expectEqual(view.samples, 100)
         #expect((0.5...0.58).contains(view.p50Ms) && (40...46).contains(view.p99Ms))
-        #expect(window.view(now: 1_059_999)?.samples == 100)
-        #expect(window.view(now: 1_060_000) == nil)
+        expectEqual(window.view(now: 1_059_999)?.samples, 100)
+        expectEqual(window.view(now: 1_060_000), nil)
         window.record(microseconds: 60_000_000, now: 1_060_000)
         window.record(microseconds: 0, now: 1_060_000)
-        #expect(window.view(now: 1_060_000)?.samples == 2)
+        expectEqual(window.view(now: 1_060_000)?.samples, 2)
     }
 }

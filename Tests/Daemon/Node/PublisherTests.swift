@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Logging
 import Model
 import Testing
@@ -35,11 +36,11 @@ import Testing
             #expect(await eventually { publisher.indexInForce == 3 })
             publisher.publish(.empty, BalancingTable(index: 5, services: after))
             #expect(await eventually { network.table.index == 5 })
-            #expect(network.table.services == during)
-            #expect(publisher.indexInForce == 3)
+            expectEqual(network.table.services, during)
+            expectEqual(publisher.indexInForce, 3)
             web.loaded(routes(to: 2), index: 4)
             #expect(await eventually { publisher.indexInForce == 5 })
-            #expect(network.table.services == after)
+            expectEqual(network.table.services, after)
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -13,7 +14,7 @@ import Testing
             certificateSource: "local", certificateEndsAt: nil, createdAt: Timestamp(milliseconds: 0), version: 1)
         let refused = RouteCheck.certificateStep(route, refusal: Reason(.waiting, "too many orders"))
         #expect(!refused.passed)
-        #expect(refused.detail == "local: too many orders")
+        expectEqual(refused.detail, "local: too many orders")
         #expect(RouteCheck.certificateStep(route, refusal: nil).passed)
     }
 

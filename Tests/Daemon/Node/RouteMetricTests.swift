@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -17,10 +18,10 @@ import Testing
                 responseMilliseconds: 40)
             return try #require(rates.add([traffic], now: seconds * 1000)[traffic.source])
         }
-        #expect(try add(1_000, 9, at: 0)[.routeRequests] == nil, "no time has gone by")
+        try expectEqual(add(1_000, 9, at: 0)[.routeRequests], nil, "no time has gone by")
         let busy = try add(1_500, 19, at: 10)
         #expect(busy[.routeRequests] == 50 && busy[.routeForwarded] == 25 && busy[.routeErrors] == 1)
-        #expect(busy[.routeResponse] == 40)
+        expectEqual(busy[.routeResponse], 40)
         let quiet = try add(1_500, 19, at: 20)
         #expect(quiet[.routeRequests] == 0 && quiet[.routeResponse] == nil)
     }
@@ -29,7 +30,7 @@ import Testing
     @Test func `what came before the first look counts`() throws {
         var rates = RouteRates(since: 5_000)
         let traffic = WebTraffic(address: Self.address, requests: 40, errors: 0)
-        #expect(rates.add([traffic], now: 9_000)[traffic.source]?[.routeRequests] == 10)
+        expectEqual(rates.add([traffic], now: 9_000)[traffic.source]?[.routeRequests], 10)
     }
 
     @Test func `files keep a route beside tasks and nodes, by minutes too`() throws {
@@ -42,7 +43,8 @@ import Testing
         }
         var written = MetricFrames(start: 0), read = MetricFrames(start: 0)
         try read.apply(written.append(tick(60))[...])
-        #expect(read.subjects == [.node, Self.subject] && read.codes == written.codes)
+        expectEqual(read.subjects, [.node, Self.subject])
+        expectEqual(read.codes, written.codes)
         var fold = MinuteFold()
         _ = fold.add(tick(60))
         _ = fold.add(tick(70))
@@ -50,7 +52,7 @@ import Testing
         let minute = try #require(finished)
         let route = try #require(minute.entries.first { $0.subject == Self.subject })
         #expect(route.values[.routeRequests] == 12.5 && route.values[.routeErrors] == nil)
-        #expect(minute.entries.first { $0.subject == .node }?.values[.nodeMemoryMost] == 1024)
+        expectEqual(minute.entries.first { $0.subject == .node }?.values[.nodeMemoryMost], 1024)
     }
 
     @Test func `connections to a port are counted over rules that count anew, and found by its app`() throws {
@@ -59,16 +61,16 @@ import Testing
         func add(_ led: Int64, _ refused: Int64, at seconds: Int64) -> (total: PortTraffic, values: MetricValues) {
             rates.add([PortTraffic(port: port, led: led, refused: refused)], now: seconds * 1000)[0]
         }
-        #expect(add(50, 10, at: 10).values[.portConnections] == 5)
+        expectEqual(add(50, 10, at: 10).values[.portConnections], 5)
         let anew = add(20, 0, at: 20)
         #expect(anew.values[.portConnections] == 2 && anew.values[.portRefused] == 0)
-        #expect(anew.total == PortTraffic(port: port, led: 70, refused: 10))
+        expectEqual(anew.total, PortTraffic(port: port, led: 70, refused: 10))
 
         let subject = MetricSubject.port(port, app: ObjectKey(name: "shop"), service: "web")
         for (target, isFound) in [
             ("shop", true), ("shop/web", true), ("shop/db", false), ("shop.1", false), ("a", false),
         ] {
-            #expect(try MetricTarget(target).matches(subject, node: "a") == isFound, "\(target)")
+            try expectEqual(MetricTarget(target).matches(subject, node: "a"), isFound, "\(target)")
         }
         let tick = MetricTick(
             time: 60, entries: [.init(subject: subject, values: anew.values, connections: anew.total)])
@@ -78,7 +80,8 @@ import Testing
         #expect(text.contains("hivemind_port_refused_total\(labels) 10\n"), "\(text)")
         var written = MetricFrames(start: 0), read = MetricFrames(start: 0)
         try read.apply(written.append(tick)[...])
-        #expect(read.subjects == [subject] && read.codes == written.codes)
+        expectEqual(read.subjects, [subject])
+        expectEqual(read.codes, written.codes)
     }
 
     @Test func `a route is found by its domain, its app and its service, and Prometheus has its counters`() throws {
@@ -86,9 +89,9 @@ import Testing
             ("shop.example.com", true), ("shop.example.com/api", true), ("shop", true), ("shop/web", true),
             ("shop/db", false), ("shop.1", false), ("example.com", false),
         ] {
-            #expect(try MetricTarget(target).matches(Self.subject, node: "a") == isFound, "\(target)")
+            try expectEqual(MetricTarget(target).matches(Self.subject, node: "a"), isFound, "\(target)")
         }
-        #expect(try MetricExpression("requests_per_second").metrics == [.routeRequests])
+        try expectEqual(MetricExpression("requests_per_second").metrics, [.routeRequests])
         var values = MetricValues()
         values[.routeResponse] = 40
         let entry = MetricTick.Entry(

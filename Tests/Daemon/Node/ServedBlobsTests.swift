@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Testing
@@ -28,13 +29,13 @@ import Testing
         }
         let all = Array(1...BlobSlots.count), other = BlobSlots.count + 1
         let first = all.filter { enter($0) }
-        #expect(first == all)
+        expectEqual(first, all)
         let early = enter(other)
         // Who is there goes on; the others have said nothing for too long.
         let goesOn = enter(1, 2_999), late = enter(other, 3_000)
         #expect(!early && goesOn && late)
         let next = all.dropFirst(2).filter { enter($0, 3_000) }
-        #expect(next.count == all.count - 2)
+        expectEqual(next.count, all.count - 2)
         let none = enter(2, 3_000)
         places.leave(reader(1))
         let free = enter(2, 3_000)
@@ -51,7 +52,9 @@ import Testing
         let large = (1...9).filter { enter($0, layer: 1, after: $0) }
         let other = [900, 1_100].map { enter(1, layer: 2, after: $0) }
         let resumed = [9, 1].filter { enter($0, layer: 1, after: 1_200) }
-        #expect(large == Array(1...8) && other == [false, true] && resumed == [1])
+        expectEqual(large, Array(1...8))
+        expectEqual(other, [false, true])
+        expectEqual(resumed, [1])
     }
 
     @Test func `who finds no place is told so in time, and the end of a blob makes room`() async throws {
@@ -61,35 +64,35 @@ import Testing
             digest == Self.digest(0) ? nil : Array(blob.dropFirst(Int(offset)).prefix(count))
         }
         for number in 1...BlobSlots.count {
-            #expect(try await served.piece(Self.request(number), for: 1, read: read) == [UInt8](0..<10))
+            try await expectEqual(served.piece(Self.request(number), for: 1, read: read), [UInt8](0..<10))
         }
         let busy = await #expect(throws: Problem.self) {
             try await served.piece(Self.request(99), for: 1, read: read)
         }
-        #expect(busy?.code == .busy)
-        #expect(try await served.piece(Self.request(99, count: 21), for: 1, read: read)?.count == 20, "a document")
-        #expect(try await served.piece(Self.request(1, offset: 15), for: 1, read: read) == [UInt8](15..<20))
-        #expect(try await served.piece(Self.request(0), for: 1, read: read) == nil)
-        #expect(try await served.piece(Self.request(1), for: 2, read: read)?.count == 10)
+        expectEqual(busy?.code, .busy)
+        try await expectEqual(served.piece(Self.request(99, count: 21), for: 1, read: read)?.count, 20, "a document")
+        try await expectEqual(served.piece(Self.request(1, offset: 15), for: 1, read: read), [UInt8](15..<20))
+        try await expectEqual(served.piece(Self.request(0), for: 1, read: read), nil)
+        try await expectEqual(served.piece(Self.request(1), for: 2, read: read)?.count, 10)
         let large = await #expect(throws: Problem.self) {
             try await served.piece(
                 Self.request(1, count: ServedBlobs.pieceBytesMax + 1), for: 2, read: read)
         }
-        #expect(large?.code == .badRequest)
+        expectEqual(large?.code, .badRequest)
     }
 
     @Test func `a request for a piece and its answer survive the way, parts of them do not`() throws {
         let request = PeerRequest.blob(try Self.request(3, offset: 1 << 40, count: 1 << 19))
         let bytes = request.encoded()
-        #expect(PeerRequest(decoding: bytes) == request)
-        for length in 0..<bytes.count { #expect(PeerRequest(decoding: Array(bytes.prefix(length))) == nil) }
-        #expect(PeerReply.piece(PeerReply.encode(piece: nil)) == .absent)
-        #expect(PeerReply.piece(PeerReply.encode(piece: [])) == .bytes([]))
-        #expect(PeerReply.piece(PeerReply.encode(piece: [0, 1])) == .bytes([0, 1]))
+        expectEqual(PeerRequest(decoding: bytes), request)
+        for length in 0..<bytes.count { expectEqual(PeerRequest(decoding: Array(bytes.prefix(length))), nil) }
+        expectEqual(PeerReply.piece(PeerReply.encode(piece: nil)), .absent)
+        expectEqual(PeerReply.piece(PeerReply.encode(piece: [])), .bytes([]))
+        expectEqual(PeerReply.piece(PeerReply.encode(piece: [0, 1])), .bytes([0, 1]))
         // As a node answers that does not know the question, or has no place.
-        #expect(PeerReply.piece([]) == nil)
-        #expect(BlobRequest("sha256:1", at: 0, count: 1) == nil)
-        #expect(BlobRequest(Self.digest(1), at: -1, count: 1) == nil)
-        #expect(BlobRequest(Self.digest(1), at: 0, count: 0) == nil)
+        expectEqual(PeerReply.piece([]), nil)
+        expectEqual(BlobRequest("sha256:1", at: 0, count: 1), nil)
+        expectEqual(BlobRequest(Self.digest(1), at: -1, count: 1), nil)
+        expectEqual(BlobRequest(Self.digest(1), at: 0, count: 0), nil)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -43,18 +44,18 @@ import Testing
         let resolved = try await second.resolve(image: name)
         #expect(resolved.isLocal)
         try await second.pull(image: name, digest: resolved.digest)
-        #expect(try await second.images().map(\.name) == [name])
-        #expect(try await second.held(image: name)?.importedAt == Timestamp(milliseconds: 7))
+        try await expectEqual(second.images().map(\.name), [name])
+        try await expectEqual(second.held(image: name)?.importedAt, Timestamp(milliseconds: 7))
     }
 
     @Test func `a digest depends on the reference alone and has the form of one`() async throws {
         let first = try await runtime.resolve(image: "nginx")
         let second = try await SimulatedRuntime().resolve(image: "nginx:latest")
-        #expect(first == second)
-        #expect(first.digest.count == 71)
+        expectEqual(first, second)
+        expectEqual(first.digest.count, 71)
         #expect(try await runtime.resolve(image: "nginx:2").digest != first.digest)
         let pinned = "nginx@sha256:\(String(repeating: "a", count: 64))"
-        #expect(try await runtime.resolve(image: pinned).digest == "sha256:\(String(repeating: "a", count: 64))")
+        try await expectEqual(runtime.resolve(image: pinned).digest, "sha256:\(String(repeating: "a", count: 64))")
     }
 
     @Test func `stopping ends with the signal's code and is told once`() async throws {
@@ -71,7 +72,7 @@ import Testing
             if event == .resync { break }
         }
         let status = ExitStatus(code: 130, outOfMemory: false, at: Timestamp(milliseconds: 1000))
-        #expect(seen == [.exited(spec.id, status), .resync])
+        expectEqual(seen, [.exited(spec.id, status), .resync])
     }
 
     @Test func `a container that uses too much memory ends with that reason`() async throws {
@@ -85,7 +86,7 @@ import Testing
                 Issue.record("\(container.id) runs")
                 continue
             }
-            #expect(status.reason.code == .outOfMemory)
+            expectEqual(status.reason.code, .outOfMemory)
         }
     }
 
@@ -100,21 +101,21 @@ import Testing
             await #expect(throws: SimulatedError(.startFailed, "no luck")) { try await runtime.start(spec("t2")) }
         }
         _ = try await runtime.start(spec("t2"))
-        #expect(try await runtime.containers().map(\.id) == ["t1.0", "t2.0"])
+        try await expectEqual(runtime.containers().map(\.id), ["t1.0", "t2.0"])
     }
 
     @Test func `starting twice is one container`() async throws {
         try await pull()
         let first = try await runtime.start(spec("t1"))
-        #expect(try await runtime.start(spec("t1")) == first)
+        try await expectEqual(runtime.start(spec("t1")), first)
     }
 
     @Test func `logs keep the newest lines and a follower gets new ones until they are removed`() async throws {
         for number in 0..<(SimulatedRuntime.logLinesMax + 5) { runtime.write("\(number)", by: "t1") }
         var stored: [String] = []
         for try await batch in runtime.logs(TaskLogQuery(task: "t1")) { stored += batch.lines.map(\.text) }
-        #expect(stored.count == SimulatedRuntime.logLinesMax)
-        #expect(stored.first == "5")
+        expectEqual(stored.count, SimulatedRuntime.logLinesMax)
+        expectEqual(stored.first, "5")
 
         let followed = runtime.logs(TaskLogQuery(task: "t1", tail: 1, follow: true))
         runtime.write("new", by: "t1")
@@ -122,13 +123,13 @@ import Testing
         try await runtime.removeLogs(task: "t1")
         var lines: [String] = []
         for try await batch in followed { lines += batch.lines.map(\.text) }
-        #expect(lines == ["1004", "new"])
+        expectEqual(lines, ["1004", "new"])
     }
 
     @Test func `it says that it forgets`() async {
         let info = await runtime.info()
-        #expect(info.kind == "simulated")
-        #expect(info.conditions.first?.contains("lost when the daemon exits") == true)
+        expectEqual(info.kind, "simulated")
+        expectEqual(info.conditions.first?.contains("lost when the daemon exits"), true)
     }
 
     @Test func `the simulated network hands an address to one task only`() async throws {
@@ -136,13 +137,13 @@ import Testing
         let address = try #require(IPv4Address("10.210.0.2"))
         let request = AttachmentRequest(task: "t1", address: address)
         let attachment = try await network.attach(request)
-        #expect(attachment.namespacePath == nil)
-        #expect(try await network.attach(request) == attachment)
+        expectEqual(attachment.namespacePath, nil)
+        try await expectEqual(network.attach(request), attachment)
         let error = await #expect(throws: SimulatedError.self) {
             try await network.attach(AttachmentRequest(task: "t2", address: address))
         }
-        #expect(error?.reason.code == .networkFailed)
-        #expect(try await network.attachedTasks() == ["t1"])
+        expectEqual(error?.reason.code, .networkFailed)
+        try await expectEqual(network.attachedTasks(), ["t1"])
         try await network.detach(task: "t1")
         try await network.detach(task: "t1")
         #expect(try await network.attachedTasks().isEmpty)
@@ -158,9 +159,9 @@ import Testing
         let free = PublishedPort(hostPort: 81, containerPort: 80, protocol: .tcp)
         let table = BalancingTable(
             index: 3, services: [BalancedService(vip: vip, endpoints: [], ports: [taken, free])])
-        #expect(try await network.program(table) == [taken])
+        try await expectEqual(network.program(table), [taken])
         #expect(await network.portsInUse([free]).isEmpty)
-        #expect(network.table == table)
+        expectEqual(network.table, table)
     }
 
     @Test func `a simulated volume is a directory that can be filled, measured and deleted`() async throws {
@@ -169,20 +170,20 @@ import Testing
         let volumes = SimulatedVolumes(directory: directory + "/volumes")
         let key = ObjectKey(name: "data")
         #expect(try await volumes.list().isEmpty)
-        #expect(try await volumes.usedBytes(key) == nil)
+        try await expectEqual(volumes.usedBytes(key), nil)
         let state = try await volumes.ensure(key)
         #expect(!state.isSeeded)
         try await volumes.markSeeded(key)
-        #expect(try await volumes.ensure(key) == VolumeState(path: state.path, isSeeded: true))
+        try await expectEqual(volumes.ensure(key), VolumeState(path: state.path, isSeeded: true))
         try FileManager.default.createDirectory(atPath: state.path + "/d", withIntermediateDirectories: false)
         try Data(count: 100_000).write(to: URL(fileURLWithPath: state.path + "/d/file"))
         let used = try #require(try await volumes.usedBytes(key))
         #expect(used >= 100_000)
-        #expect(try await volumes.list() == [key])
+        try await expectEqual(volumes.list(), [key])
         try await volumes.delete(key)
         try await volumes.delete(key)
         #expect(!FileManager.default.fileExists(atPath: state.path))
-        #expect(try await volumes.ensure(key).isSeeded == false)
+        try await expectEqual(volumes.ensure(key).isSeeded, false)
         await #expect(throws: SimulatedError.self) { try await volumes.ensure(ObjectKey(name: "../x")) }
     }
 
@@ -197,6 +198,6 @@ import Testing
         let names = SimulatedNames()
         let table = NameTable(index: 4, services: [], clients: [])
         await names.publish(table)
-        #expect(names.table == table)
+        expectEqual(names.table, table)
     }
 }

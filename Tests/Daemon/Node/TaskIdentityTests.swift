@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Logging
 import Model
@@ -30,14 +31,17 @@ import Testing
         let token = try identities(directory).token(for: "t1", now: now)
         let again = try identities(directory)
         let caller = try await again.caller(header(token), now: now + 1000)
-        #expect(caller.role == .viewer && caller.namespace == "shop" && caller.name == "web/api")
-        #expect(caller.kind == .task && caller.token == "t1")
-        #expect(again.token(for: "t1", now: now + 12_345_678).bytes.count == token.bytes.count)
+        expectEqual(caller.role, .viewer)
+        expectEqual(caller.namespace, "shop")
+        expectEqual(caller.name, "web/api")
+        expectEqual(caller.kind, .task)
+        expectEqual(caller.token, "t1")
+        expectEqual(again.token(for: "t1", now: now + 12_345_678).bytes.count, token.bytes.count)
 
         let late = now + TaskIdentities.lifeMilliseconds + 1000
         await #expect(throws: Problem.self) { try await again.caller(header(token), now: late) }
         // A log that is followed goes on.
-        #expect(try await again.caller(header(token), now: late, isOpen: true).role == .viewer)
+        try await expectEqual(again.caller(header(token), now: late, isOpen: true).role, .viewer)
         #expect(TaskIdentities.renewalMilliseconds * 2 < TaskIdentities.lifeMilliseconds)
     }
 
@@ -65,13 +69,14 @@ import Testing
         let log = RateLimitedLogger(Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let token = header(identities.token(for: "t1", now: Clock.now()))
         try await withServer(authentication: .container(identities, log)) { server in
-            #expect(try await server.request("GET", "/v1/apps").status == 401)
+            try await expectEqual(server.request("GET", "/v1/apps").status, 401)
             let headers = ["Authorization": token]
-            #expect(try await server.request("GET", "/v1/apps", headers: headers).status == 200)
+            try await expectEqual(server.request("GET", "/v1/apps", headers: headers).status, 200)
             let own = try await server.request("GET", "/v1/whoami", headers: headers).json(IdentityView.self)
-            #expect(own.kind == IdentityView.containerKind && own.namespace == "shop")
+            expectEqual(own.kind, IdentityView.containerKind)
+            expectEqual(own.namespace, "shop")
             let other = try await server.request("GET", "/v1/apps?namespace=default", headers: headers)
-            #expect(other.status == 403)
+            expectEqual(other.status, 403)
             let write = try await server.request("POST", "/v1/apps/web/restart", headers: headers)
             #expect(write.status == 403 && write.problem?.hint?.contains("--identity operator") == true, "\(write)")
         }
@@ -84,9 +89,9 @@ import Testing
         let path = try directory.subdirectory("api").path
         try FileManager.default.setAttributes([.posixPermissions: 0o750], ofItemAtPath: path)
         let identities = try identities(directory)
-        #expect(identities.directory == path)
+        expectEqual(identities.directory, path)
         let rights = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
-        #expect(rights == 0o755)
+        expectEqual(rights, 0o755)
         let log = RateLimitedLogger(Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         try await withServer(authentication: .container(identities, log)) { server in
             #expect(!FileManager.default.fileExists(atPath: server.socket + ".lock"))
@@ -102,7 +107,7 @@ import Testing
             try await identities.caller(header(identities.token(for: "t1", now: now)), now: now),
             try await identities.caller(header(identities.token(for: "t1", now: later)), now: later),
         ]
-        #expect(callers[0] == callers[1])
+        expectEqual(callers[0], callers[1])
     }
 
     @Test func `who is bound to a namespace has the node call nobody in clear for the latest backup either`()
@@ -123,9 +128,9 @@ import Testing
                     body: #"{"from": "latest", "bucket": {"credentials": "keys", "endpoint": "\#(endpoint)"}}"#
                 ).status
             }
-            #expect(try await status("http://bucket.example") == 403)
-            #expect(try await status("nowhere") == 400)
-            #expect(try await status("https://bucket.example") == 201)
+            try await expectEqual(status("http://bucket.example"), 403)
+            try await expectEqual(status("nowhere"), 400)
+            try await expectEqual(status("https://bucket.example"), 201)
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -28,9 +29,10 @@ import Testing
             let (a, b) = (try await server.client("a", namespace: "a"), try await server.client("b", namespace: "b"))
             let imported = try await a.send("POST", "/v1/images/import?name=missing:1", "tar").json(
                 ItemList<ImageSummary>.self)
-            #expect(imported.items.map(\.name) == ["missing:1"] && imported.items.map(\.namespace) == ["a"])
-            #expect(try await a.deploy(ServiceSpec(name: "web", image: "missing:1")).status == 202)
-            #expect(try await owner(of: "web", in: "a", server) == "a")
+            expectEqual(imported.items.map(\.name), ["missing:1"])
+            expectEqual(imported.items.map(\.namespace), ["a"])
+            try await expectEqual(a.deploy(ServiceSpec(name: "web", image: "missing:1")).status, 202)
+            try await expectEqual(owner(of: "web", in: "a", server), "a")
 
             #expect(try await b.send("GET", "/v1/images?all=true").json(ItemList<ImageSummary>.self).items.isEmpty)
             var claimed = ServiceSpec(name: "web", image: "missing:1", imageDigest: imported.items[0].digest)
@@ -47,12 +49,12 @@ import Testing
                 ("POST", "/v1/images/import?name=a//missing:1", "tar", 403),
                 ("POST", "/v1/images/tag", #"{"image":"a//missing:1","target":"mine:1"}"#, 403),
             ] as [(String, String, String?, Int)] {
-                #expect(try await b.send(method, target, body).status == status, "\(method) \(target)")
+                try await expectEqual(b.send(method, target, body).status, status, "\(method) \(target)")
             }
             let admin = try await server.client("admin", .admin)
-            #expect(
-                try await admin.send("GET", "/v1/images?all=true").json(ItemList<ImageSummary>.self).items.map(
-                    \.namespace) == ["a"])
+            try await expectEqual(
+                admin.send("GET", "/v1/images?all=true").json(ItemList<ImageSummary>.self).items.map(
+                    \.namespace), ["a"])
         }
     }
 
@@ -61,13 +63,13 @@ import Testing
             let (admin, a) = (try await server.client("admin", .admin), try await server.client("a", namespace: "a"))
             try await admin.send("POST", "/v1/images/import?name=missing:1", "tar")
             try await admin.send("PUT", "/v1/registries/r.example", Self.login)
-            #expect(try await a.deploy(ServiceSpec(name: "web", image: "missing:1")).status == 202)
-            #expect(try await owner(of: "web", in: "a", server) == nil)
-            #expect(try await a.deploy(ServiceSpec(name: "api", image: "r.example/private/api:1")).status == 202)
-            #expect(try await owner(of: "api", in: "a", server) == "a")
+            try await expectEqual(a.deploy(ServiceSpec(name: "web", image: "missing:1")).status, 202)
+            try await expectEqual(owner(of: "web", in: "a", server), nil)
+            try await expectEqual(a.deploy(ServiceSpec(name: "api", image: "r.example/private/api:1")).status, 202)
+            try await expectEqual(owner(of: "api", in: "a", server), "a")
             // The tenant may pull with the cluster's login, and do nothing else with it.
             #expect(try await a.send("GET", "/v1/registries").json(ItemList<RegistryLoginView>.self).items.isEmpty)
-            #expect(try await a.send("DELETE", "/v1/registries/r.example").status == 404)
+            try await expectEqual(a.send("DELETE", "/v1/registries/r.example").status, 404)
             let push = try await a.send("POST", "/v1/images/push", #"{"image":"r.example/private/api:1"}"#)
             #expect(push.text.contains("needs its own login"), "\(push.text)")
         }
@@ -76,18 +78,18 @@ import Testing
     @Test func `a tenant's registry login serves its namespace alone`() async throws {
         try await withTokenServer { server in
             let (a, b) = (try await server.client("a", namespace: "a"), try await server.client("b", namespace: "b"))
-            #expect(
-                try await a.send("PUT", "/v1/registries/r.example", Self.login).json(RegistryLoginView.self).namespace
-                    == "a")
+            try await expectEqual(
+                a.send("PUT", "/v1/registries/r.example", Self.login).json(RegistryLoginView.self).namespace,
+                "a")
             let service = ServiceSpec(name: "api", image: "r.example/private/api:1")
-            #expect(try await a.deploy(service).status == 202)
-            #expect(try await owner(of: "api", in: "a", server) == "a")
+            try await expectEqual(a.deploy(service).status, 202)
+            try await expectEqual(owner(of: "api", in: "a", server), "a")
             #expect(try await b.deploy(service).text.contains("registry_denied"))
             #expect(try await b.send("GET", "/v1/registries").json(ItemList<RegistryLoginView>.self).items.isEmpty)
             try await b.send("PUT", "/v1/registries/r.example", #"{"username":"bob","password":"other"}"#)
-            #expect(
-                try await a.send("GET", "/v1/registries").json(ItemList<RegistryLoginView>.self).items.map(\.username)
-                    == ["ada"])
+            try await expectEqual(
+                a.send("GET", "/v1/registries").json(ItemList<RegistryLoginView>.self).items.map(\.username),
+                ["ada"])
         }
     }
 
@@ -97,7 +99,7 @@ import Testing
             try await server.node.deploy(
                 "agent", [ServiceSpec(name: "agent", image: "agent:1", capabilitiesAdd: ["CAP_NET_ADMIN"])],
                 namespace: "a")
-            #expect(try await owner(of: "agent", in: "a", server) == nil)
+            try await expectEqual(owner(of: "agent", in: "a", server), nil)
         }
     }
 
@@ -105,7 +107,7 @@ import Testing
         try await withTokenServer { server in
             try await server.node.deploy("web", namespace: "a")
             let answer = try await server.client("a", namespace: "a").deploy(ServiceSpec(name: "web", image: "nginx"))
-            #expect(try answer.json(AppView.self).release == 1)
+            try expectEqual(answer.json(AppView.self).release, 1)
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import HTTPClient
 import Model
@@ -23,19 +24,19 @@ import Testing
         let pair = try KeyPair(text, for: "a.example")
         #expect(pair.fault(at: now) == nil)
         #expect(pair.fault(at: now + 89 * day) == nil)
-        #expect(pair.fault(at: now + 91 * day)?.message.contains("expired at") == true)
+        expectEqual(pair.fault(at: now + 91 * day)?.message.contains("expired at"), true)
         // A clock that is behind is no reason, and a certificate for next week is.
         let start = pair.certificate.notValidBefore
         #expect(pair.fault(at: start - 600) == nil)
-        #expect(pair.fault(at: start - 7 * day)?.message.contains("is not valid before") == true)
+        expectEqual(pair.fault(at: start - 7 * day)?.message.contains("is not valid before"), true)
     }
 
     @Test func `what an authority gives that nobody could show is a refusal of it`() throws {
         let text = try WebAuthority.make(now: now).issue("a.example", now: now).text
-        #expect(try ACMEClient.issued(text, for: "a.example").text == text)
+        try expectEqual(ACMEClient.issued(text, for: "a.example").text, text)
         for (text, domain) in [("no certificate", "a.example"), (text, "b.example")] {
             let fault = #expect(throws: ACMEClient.Fault.self) { try ACMEClient.issued(text, for: domain) }
-            #expect(fault?.message.hasPrefix("the certificate from the ACME server ") == true)
+            expectEqual(fault?.message.hasPrefix("the certificate from the ACME server "), true)
         }
     }
 
@@ -51,7 +52,7 @@ import Testing
         #expect(!fault(429, "rateLimited", isOrder: true))
         let limited = ACMEClient.refusal(
             answer(429, "rateLimited", retryAfter: "7200"), isRegistration: false, isOrder: true)
-        #expect(limited.retrySeconds == 7_200)
+        expectEqual(limited.retrySeconds, 7_200)
     }
 
     @Test func `whatever goes wrong with a certificate, there is a pause, and as long as the authority wants`() {
@@ -66,11 +67,11 @@ import Testing
         {
             let refused = CertificateKeeper.refused(row, error, now: time)
             #expect(refused.fault != nil && refused.faults == 2 && refused.triedAt == time && refused.retryAt == nil)
-            #expect(refused.sealed == row.sealed)
+            expectEqual(refused.sealed, row.sealed)
         }
         let limited = ACMEClient.Fault(message: "no", retrySeconds: 7_200)
-        #expect(CertificateKeeper.refused(row, limited, now: time).retryAt == time + 7_200_000)
+        expectEqual(CertificateKeeper.refused(row, limited, now: time).retryAt, time + 7_200_000)
         let endless = ACMEClient.Fault(message: "no", retrySeconds: .max)
-        #expect(CertificateKeeper.refused(row, endless, now: time).retryAt == time + 7 * 86_400_000)
+        expectEqual(CertificateKeeper.refused(row, endless, now: time).retryAt, time + 7 * 86_400_000)
     }
 }

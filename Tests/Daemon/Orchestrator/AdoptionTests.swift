@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -37,20 +38,20 @@ import Testing
 
     @Test(arguments: [(RestartPolicy.always, [1]), (.onFailure, [1]), (.no, [])])
     func `a container that vanished runs again only as its policy says`(policy: RestartPolicy, attempts: [Int]) throws {
-        #expect(starts(actions(try row(policy, wasRunning), [])) == attempts)
+        expectEqual(starts(actions(try row(policy, wasRunning), [])), attempts)
     }
 
     @Test func `what must not run twice is not begun again where nobody knows whether it began`() throws {
         var made = ObservedContainer(id: "t.0", task: "t", attempt: 0, state: .created, startedAt: now)
         var command = try row(.no, TaskStatus(state: .starting))
-        #expect(starts(actions(command, [made])) == [0], "a job is: only the daemon had ended")
+        expectEqual(starts(actions(command, [made])), [0], "a job is: only the daemon had ended")
         made.isOfEarlierBoot = true
         #expect(starts(actions(command, [made])).isEmpty, "it may have run when the power went")
-        #expect(starts(actions(try row(.always, TaskStatus(state: .starting)), [made])) == [0])
+        expectEqual(starts(actions(try row(.always, TaskStatus(state: .starting)), [made])), [0])
         made.isOfEarlierBoot = false
         command.service = ReleaseCommand.taskName(of: command.service)
         #expect(starts(actions(command, [made])).isEmpty)
-        #expect(starts(actions(command, [])) == [0], "it never was")
+        expectEqual(starts(actions(command, [])), [0], "it never was")
     }
 
     @Test func `a running container goes on as it is`() throws {
@@ -82,12 +83,12 @@ import Testing
         let killed = ExitStatus(code: 137, outOfMemory: false, at: now, pid: 7)
         _ = reconciler.observe(.exited("t.0", killed), now: now)
         _ = reconciler.observe(.started("t", attempt: 0, StartedContainer(pid: pid, startedAt: now)), now: now)
-        #expect(reconciler.next(now: now).reports.last?.status.state == (runs ? .running : .stopping))
+        expectEqual(reconciler.next(now: now).reports.last?.status.state, (runs ? .running : .stopping))
     }
 
     @Test func `waits grow from nothing to a minute`() {
-        #expect(
-            [1, 2, 3, 4, 8, 9, 50].map { Backoff.milliseconds(afterFailures: $0) }
-                == [0, 500, 1000, 2000, 32_000, 60_000, 60_000])
+        expectEqual(
+            [1, 2, 3, 4, 8, 9, 50].map { Backoff.milliseconds(afterFailures: $0) },
+            [0, 500, 1000, 2000, 32_000, 60_000, 60_000])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -56,12 +57,12 @@ import Testing
                         .compactMap { try AppPicture(state, $0.key) }
                 )
             }
-            #expect(all == alone)
-            #expect(all.count == (namespace == nil ? 12 : namespace == "shop" ? 6 : 0))
+            expectEqual(all, alone)
+            expectEqual(all.count, (namespace == nil ? 12 : namespace == "shop" ? 6 : 0))
         }
         let all = try ground.state.read { try AppPicture.all($0) }
         #expect(all.contains(where: \.isStopped) && all.contains { !$0.stoppedServices.isEmpty })
-        #expect(all.flatMap { Array($0.asleep.keys) } == ["one", "one"])
+        expectEqual(all.flatMap { Array($0.asleep.keys) }, ["one", "one"])
         #expect(all.contains { !$0.openCommands.isEmpty } && all.contains { !$0.quiet.isEmpty })
     }
 }

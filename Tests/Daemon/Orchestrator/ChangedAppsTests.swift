@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -25,13 +26,13 @@ import Testing
         try put("site")
         try apply(.putApp(PutApp(spec: AppSpec(key: ObjectKey(name: "web"), services: [service]))))
         try put("other")
-        #expect(core.appsChangedThrough == 3)
+        expectEqual(core.appsChangedThrough, 3)
         try put("site")
         let rollout = try state.read { try $0.firstRollout(ofFileAt: 5) }
         #expect(rollout != nil && core.appsChangedThrough == 5)
         // What the entries in a snapshot did is not known.
         try put("other")
         _ = try core.step(.stateReplaced, now: now)
-        #expect(core.appsChangedThrough == 6)
+        expectEqual(core.appsChangedThrough, 6)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -34,14 +35,16 @@ import Testing
             #expect(reconciler.next(now: later).actions.contains(.clean("t", ["t.0"])))
             _ = reconciler.observe(.cleanFailed("t", Reason(.internal, trouble)), now: later)
             let told = try #require(reconciler.next(now: later).reports.last?.status.reason)
-            #expect(told.subject == "train-5")
-            #expect(told.message == "\(reason.message); its container cannot be removed yet: \(trouble)")
-            #expect(told.cause == .removalFailed && !reason.has(.removalFailed))
+            expectEqual(told.subject, "train-5")
+            expectEqual(told.message, "\(reason.message); its container cannot be removed yet: \(trouble)")
+            expectEqual(told.cause, .removalFailed)
+            #expect(!reason.has(.removalFailed))
             later = later + 60_000
         }
         #expect(reconciler.next(now: later).actions.contains(.clean("t", ["t.0"])))
         _ = reconciler.observe(.cleaned("t"), now: later)
         let ended = try #require(reconciler.next(now: later).reports.last?.status)
-        #expect(ended.state == .stopped && ended.reason == reason)
+        expectEqual(ended.state, .stopped)
+        expectEqual(ended.reason, reason)
     }
 }

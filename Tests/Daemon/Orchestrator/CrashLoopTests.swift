@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -96,27 +97,28 @@ import Testing
     ) throws {
         var shop = try Shop()
         try shop.crash("p1", times: 2, run: run, code: code)
-        #expect(try shop.loop("p1") == nil)
+        try expectEqual(shop.loop("p1"), nil)
         try shop.crash("p1", times: 2, run: run, code: code)
         #expect(try shop.loop("p1") != nil)
         try shop.start("p1")
         shop.pass(recovery - 2_000)
-        #expect(try shop.loop("p1")?.reason.message.contains("service `proxy` is in a crash loop (4 restarts)") == true)
+        try expectEqual(
+            shop.loop("p1")?.reason.message.contains("service `proxy` is in a crash loop (4 restarts)"), true)
         shop.pass(4_000)
-        #expect(try shop.loop("p1") == nil)
+        try expectEqual(shop.loop("p1"), nil)
     }
 
     @Test func `rare crashes are no loop, nor are those before a release succeeded`() throws {
         var shop = try Shop()
         try shop.crash("a1", times: 5, run: 3_600_000)
-        #expect(try shop.loop("a1") == nil)
+        try expectEqual(shop.loop("a1"), nil)
         try shop.deploy(api: 1, proxy: 2)
         try shop.assign("p2", "proxy", 2)
         try shop.crash("p2", times: 3, run: 20_000)
         try shop.start("p2")
         shop.pass(10_000)
         try shop.succeed()
-        #expect(try shop.loop("p2") == nil)
+        try expectEqual(shop.loop("p2"), nil)
     }
 
     @Test func `a crash loop fails a release without waiting for the rolling update of its dependency`() throws {
@@ -130,7 +132,8 @@ import Testing
         shop.pass(100)
         try shop.crash("p2", times: 1)
         let failure = try #require(try shop.failure())
-        #expect(failure.task == "p2" && failure.reason.message.contains("service `proxy`"))
+        expectEqual(failure.task, "p2")
+        #expect(failure.reason.message.contains("service `proxy`"))
     }
 
     /// A task that does not restart fails the release at its deadline.
@@ -159,9 +162,9 @@ import Testing
             let failure: Reason = try #require(after.rollout?.reason)
             let code: Reason.Code = restarts == 0 ? .deadlineExceeded : .crashLoop
             let subject: String? = taken == nil ? nil : "key"
-            #expect(failure.code == code)
-            #expect(failure.cause == taken)
-            #expect(failure.subject == subject)
+            expectEqual(failure.code, code)
+            expectEqual(failure.cause, taken)
+            expectEqual(failure.subject, subject)
         }
     }
 
@@ -178,7 +181,8 @@ import Testing
         #expect(try shop.failure() == nil, "it has not run since")
         try shop.crash("p2", times: 1)
         let failure = try #require(try shop.failure())
-        #expect(failure.task == "p2" && failure.reason.code == .crashLoop)
+        expectEqual(failure.task, "p2")
+        expectEqual(failure.reason.code, .crashLoop)
         #expect(failure.reason.message.contains("service `proxy`"))
     }
 }

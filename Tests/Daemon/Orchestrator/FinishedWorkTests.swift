@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -39,7 +40,7 @@ import Testing
         var ground = try Ground(nodes: 2)
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         try release(&ground, services(1))
-        #expect(try rollout(ground).state == .succeeded)
+        try expectEqual(rollout(ground).state, .succeeded)
         return ground
     }
 
@@ -51,25 +52,25 @@ import Testing
         var ground = try ground()
         let first = try #require(try migrations(ground).first)
         try release(&ground, services(2, database: "db:2"))
-        #expect(try images(ground) == ["db:2", "shop:2", "shop:2"])
+        try expectEqual(images(ground), ["db:2", "shop:2", "shop:2"])
         try ground.apply(.rollBackApp(RollBackApp(app: key, release: 1)))
         _ = try ground.settle(key)
         #expect(try images(ground) == ["db:1", "shop:1", "shop:1"] && rollout(ground).state == .succeeded)
-        #expect(try migrations(ground).count == 2, "none was made")
-        #expect(try migrations(ground).filter { $0.goal == .run }.map(\.id) == [first.id])
+        try expectEqual(migrations(ground).count, 2, "none was made")
+        try expectEqual(migrations(ground).filter { $0.goal == .run }.map(\.id), [first.id])
         // Forward again it is a change like any other.
         try release(&ground, services(2, database: "db:2"))
-        #expect(try migrations(ground).count == 3)
+        try expectEqual(migrations(ground).count, 3)
     }
 
     @Test func `a release that fails leaves the work of the one before done`() throws {
         var ground = try ground()
         let first = try #require(try migrations(ground).first)
         try release(&ground, services(2), code: 1)
-        #expect(try rollout(ground).state == .rolledBack)
-        #expect(try images(ground) == ["db:1", "shop:1", "shop:1"])
-        #expect(try migrations(ground).filter { $0.goal == .run }.map(\.id) == [first.id])
-        #expect(try migrations(ground).count == 2)
+        try expectEqual(rollout(ground).state, .rolledBack)
+        try expectEqual(images(ground), ["db:1", "shop:1", "shop:1"])
+        try expectEqual(migrations(ground).filter { $0.goal == .run }.map(\.id), [first.id])
+        try expectEqual(migrations(ground).count, 2)
     }
 
     @Test func `a release that was given up does its own work when it is tried again`() throws {
@@ -78,8 +79,9 @@ import Testing
         try ground.apply(.rollBackApp(RollBackApp(app: key, release: 2)))
         _ = try ground.settle(key, steps: 6)
         let task = try #require(try migrations(ground).last)
-        #expect(task.spec.image == "shop:2" && task.status.state == .running)
-        #expect(try images(ground) == ["db:1", "shop:1", "shop:2"], "the page waits for it")
+        expectEqual(task.spec.image, "shop:2")
+        expectEqual(task.status.state, .running)
+        try expectEqual(images(ground), ["db:1", "shop:1", "shop:2"], "the page waits for it")
     }
 
     @Test func `the work of a release is known after many others, and what was stopped in the middle is not done`()
@@ -93,7 +95,7 @@ import Testing
 
         try ground.deploy(key, services(9))
         _ = try ground.settle(key, steps: 6)
-        #expect(try migrations(ground).last?.status.state == .running)
+        try expectEqual(migrations(ground).last?.status.state, .running)
         try release(&ground, services(10))
         let count = try migrations(ground).count
         try ground.apply(.rollBackApp(RollBackApp(app: key, release: 10)))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -81,15 +82,15 @@ import Testing
 
     @Test func `a task gets traffic once something listens at its port`() throws {
         var node = try Node(Self.web)
-        #expect(node.report()?.status.ready == false)
-        #expect(node.report()?.health == .starting)
+        expectEqual(node.report()?.status.ready, false)
+        expectEqual(node.report()?.health, .starting)
         node.answer(.failed, "nothing listens at port 80/tcp yet", hint: "publish 8080")
-        #expect(node.report()?.status.reason?.message == "nothing listens at port 80/tcp yet")
-        #expect(node.report()?.status.reason?.hint == "publish 8080")
-        #expect(node.question() == .listening([.init(80)]))
+        expectEqual(node.report()?.status.reason?.message, "nothing listens at port 80/tcp yet")
+        expectEqual(node.report()?.status.reason?.hint, "publish 8080")
+        expectEqual(node.question(), .listening([.init(80)]))
         node.answer(.passed)
-        #expect(node.report()?.status.ready == true)
-        #expect(node.report()?.status.reason == nil)
+        expectEqual(node.report()?.status.ready, true)
+        expectEqual(node.report()?.status.reason, nil)
     }
 
     @Test func `a task whose check fails has a cause until it is replaced`() throws {
@@ -99,11 +100,11 @@ import Testing
             node.answer(outcome)
             return node.report()?.status.reason
         }
-        #expect(reason(after: .failed)?.cause == .notYetHealthy)
-        #expect(reason(after: .failed)?.subject == ProbeResult.Fault.other.rawValue)
-        #expect(reason(after: .passed) == nil)
-        for _ in 0..<3 { #expect(reason(after: .failed)?.cause == .checkFailed) }
-        #expect(node.stops == 1)
+        expectEqual(reason(after: .failed)?.cause, .notYetHealthy)
+        expectEqual(reason(after: .failed)?.subject, ProbeResult.Fault.other.rawValue)
+        expectEqual(reason(after: .passed), nil)
+        for _ in 0..<3 { expectEqual(reason(after: .failed)?.cause, .checkFailed) }
+        expectEqual(node.stops, 1)
     }
 
     @Test func `what stops listening loses traffic after two looks, and has it back after two`() throws {
@@ -115,15 +116,15 @@ import Testing
             node.answer(outcome)
             return node.report()?.status.ready
         }
-        for outcome in [ProbeResult.Outcome.failed, .passed, .failed] { #expect(look(outcome) == true) }
-        #expect(look(.failed) == false)
-        #expect(node.report()?.health == .unhealthy)
-        #expect(node.report()?.status.reason?.message == "it stopped listening on port 80/tcp")
-        for _ in 0..<100 { #expect(look(.failed) == false) }
-        #expect(look(.passed) == false)
-        #expect(look(.passed) == true)
-        #expect(node.report()?.status.reason == nil)
-        #expect(node.stops == 0)
+        for outcome in [ProbeResult.Outcome.failed, .passed, .failed] { expectEqual(look(outcome), true) }
+        expectEqual(look(.failed), false)
+        expectEqual(node.report()?.health, .unhealthy)
+        expectEqual(node.report()?.status.reason?.message, "it stopped listening on port 80/tcp")
+        for _ in 0..<100 { expectEqual(look(.failed), false) }
+        expectEqual(look(.passed), false)
+        expectEqual(look(.passed), true)
+        expectEqual(node.report()?.status.reason, nil)
+        expectEqual(node.stops, 0)
     }
 
     @Test func `what refuses a connection is looked at at once, and not for each of them`() throws {
@@ -134,15 +135,15 @@ import Testing
         #expect(node.question() != nil)
         node.answer(.passed)
         node.refuse()
-        #expect(node.question() == nil)
+        expectEqual(node.question(), nil)
         node.now = node.now + 5000
-        #expect(node.question() == nil)
+        expectEqual(node.question(), nil)
         node.refuse()
         #expect(node.question() != nil)
         node.answer(.failed)
         #expect(node.question(within: 1000) != nil)
         node.answer(.failed)
-        #expect(node.report()?.status.ready == false)
+        expectEqual(node.report()?.status.ready, false)
     }
 
     @Test(arguments: [false, true])
@@ -171,26 +172,26 @@ import Testing
         let atOnce: Int64 = hasCheck ? 1 : 2
         var pauses: [Int64] = []
         for _ in 0..<7 { pauses.append(try flap()) }
-        #expect(pauses == [atOnce, 5, 10, 20, 40, 60, 60])
+        expectEqual(pauses, [atOnce, 5, 10, 20, 40, 60, 60])
         #expect(reasons.contains("healthy again, but it failed 3 times recently, so it receives no traffic for 10 s"))
         let calm = node.now + 120_000
         while node.now < calm { _ = try answer(.passed) }
         let afterwards = try flap()
-        #expect(afterwards == atOnce)
-        #expect(node.stops == 0)
+        expectEqual(afterwards, atOnce)
+        expectEqual(node.stops, 0)
     }
 
     @Test func `a node that cannot look takes no traffic away`() throws {
         var node = try Node(Self.web)
         #expect(node.question() != nil)
         node.answer(.unknown)
-        #expect(node.report()?.status.ready == false)
+        expectEqual(node.report()?.status.ready, false)
         #expect(node.question() != nil)
         node.answer(.passed)
         for _ in 0..<5 {
             #expect(node.question(within: 60_000) != nil)
             node.answer(.unknown)
-            #expect(node.report()?.status.ready == true)
+            expectEqual(node.report()?.status.ready, true)
         }
     }
 
@@ -214,7 +215,7 @@ import Testing
         node.now = node.now + 3000
         for _ in 0..<5 {
             node.answer(.failed)
-            #expect(node.report()?.status.ready == true)
+            expectEqual(node.report()?.status.ready, true)
             #expect(node.question(within: 60_000) != nil)
         }
     }
@@ -224,7 +225,7 @@ import Testing
         _ = exposed.question()
         exposed.now = exposed.now + 3000
         exposed.answer(.failed)
-        #expect(exposed.report()?.status.ready == true)
+        expectEqual(exposed.report()?.status.ready, true)
 
         var elsewhere = try Node(.listening(Listening([.init(80)], patienceMilliseconds: 60_000)))
         for _ in 0..<6 {
@@ -233,7 +234,7 @@ import Testing
             elsewhere.now = elsewhere.now + 2000
             elsewhere.answer(.elsewhere)
         }
-        #expect(elsewhere.report()?.status.ready == true)
+        expectEqual(elsewhere.report()?.status.ready, true)
 
         var published = try Node(Self.web)
         for round in 0..<100 {
@@ -241,39 +242,39 @@ import Testing
             published.now = published.now + 2000
             published.answer(round.isMultiple(of: 2) ? .failed : .elsewhere)
         }
-        #expect(published.report()?.status.ready == false)
+        expectEqual(published.report()?.status.ready, false)
     }
 
     @Test func `a task that fails its check loses traffic at once and is replaced after its retries`() throws {
         var node = try Node(.healthy(Self.check))
-        #expect(node.question() == .check(.tcp(port: 80)))
+        expectEqual(node.question(), .check(.tcp(port: 80)))
         node.answer(.passed)
-        #expect(node.report()?.health == .healthy)
+        expectEqual(node.report()?.health, .healthy)
 
         #expect(node.question(within: 10_000) != nil)
         node.answer(.failed)
-        #expect(node.report()?.status.ready == false)
-        #expect(node.report()?.health == .unhealthy)
+        expectEqual(node.report()?.status.ready, false)
+        expectEqual(node.report()?.health, .unhealthy)
         // One that was busy comes back.
         #expect(node.question(within: 10_000) != nil)
         node.answer(.passed)
-        #expect(node.report()?.status.ready == true)
+        expectEqual(node.report()?.status.ready, true)
 
         for _ in 0..<3 {
-            #expect(node.stops == 0)
+            expectEqual(node.stops, 0)
             #expect(node.question(within: 10_000) != nil)
             node.answer(.failed)
         }
-        #expect(node.stops == 1)
-        #expect(node.question(within: 60_000) == nil, "nothing is asked of what is on its way out")
+        expectEqual(node.stops, 1)
+        expectEqual(node.question(within: 60_000), nil, "nothing is asked of what is on its way out")
         // It says goodbye with 0: that is no reason not to start again.
         _ = node.reconciler.observe(
             .exited(node.container, ExitStatus(code: 0, outOfMemory: false, at: node.now)), now: node.now)
         let told = node.report()
-        #expect(told?.status.restarts == 1)
-        #expect(told?.incident?.reason.message.contains("failed 3 times in a row: it does not answer") == true)
+        expectEqual(told?.status.restarts, 1)
+        expectEqual(told?.incident?.reason.message.contains("failed 3 times in a row: it does not answer"), true)
         #expect(try node.started(.healthy(Self.check)))
-        #expect(node.attempt == 1)
+        expectEqual(node.attempt, 1)
     }
 
     @Test func `a container that has never been well is left to get well`() throws {
@@ -282,14 +283,14 @@ import Testing
             #expect(node.question(within: 10_000) != nil)
             node.answer(.failed)
         }
-        #expect(node.stops == 0)
-        #expect(node.report()?.health == .starting)
+        expectEqual(node.stops, 0)
+        expectEqual(node.report()?.health, .starting)
     }
 
     @Test func `checks never pile up`() throws {
         var node = try Node(.healthy(Self.check))
         #expect(node.question() != nil)
-        #expect(node.question(within: 600_000) == nil)
+        expectEqual(node.question(within: 600_000), nil)
     }
 
     @Test func `a daemon that starts anew goes on sending traffic to what was well`() throws {
@@ -320,7 +321,7 @@ import Testing
             _ = reconciler.observe(
                 .inventory(Inventory(token: 0, containers: [found], attached: [], logged: [])), now: Self.start)
             let actions = reconciler.next(now: Self.start).actions
-            #expect(actions.contains { if case .start = $0 { true } else { false } } == runs)
+            expectEqual(actions.contains { if case .start = $0 { true } else { false } }, runs)
         }
     }
 
@@ -328,7 +329,7 @@ import Testing
         let check = HealthCheck(
             .command(["pg_isready"]), intervalMilliseconds: 2_000, timeoutMilliseconds: 30_000, retries: 10,
             startPeriodMilliseconds: 0)
-        #expect(check.patienceMilliseconds == 50_000)
+        expectEqual(check.patienceMilliseconds, 50_000)
     }
 
     @Test func `a release counts once its tasks have been well for ten seconds`() throws {
@@ -336,7 +337,7 @@ import Testing
         let key = ObjectKey(name: "web"), begun = ground.now
         try ground.deploy(key, [ServiceSpec(name: "web", image: "web:1")])
         _ = try ground.settle(key)
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
         #expect(ground.now - begun >= Rollout.minHealthyMillisecondsStandard)
     }
 
@@ -353,8 +354,8 @@ import Testing
             Tables.make(index: 1, services: [service], tasks: tasks, ailing: sick, ports: [])
                 .balancing.services.flatMap(\.publicEndpoints)
         }
-        #expect(endpoints([ailing, well], ["t"]) == [well.address])
-        #expect(endpoints([ailing], ["t"]) == [ailing.address])
+        expectEqual(endpoints([ailing, well], ["t"]), [well.address])
+        expectEqual(endpoints([ailing], ["t"]), [ailing.address])
         #expect(endpoints([ailing], []).isEmpty, "one that has never answered gets nothing")
     }
 }

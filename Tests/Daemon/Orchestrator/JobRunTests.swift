@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -72,11 +73,11 @@ import Testing
 
     @Test func `so many copies run at a time, each with its number, until all have ended well`() throws {
         var run = try Run(copies: 3, parallel: 2)
-        #expect(try run.step() == 2)
-        #expect(try run.step() == 0)
+        try expectEqual(run.step(), 2)
+        try expectEqual(run.step(), 0)
         try run.report("t1", .stopped, code: 0)
-        #expect(try run.step() == 1)
-        #expect(try run.tasks().map(\.replica) == [1, 2, 3])
+        try expectEqual(run.step(), 1)
+        try expectEqual(run.tasks().map(\.replica), [1, 2, 3])
         for id in ["t2", "t3"] as [TaskID] { try run.report(id, .stopped, code: 0) }
         try run.step()
         #expect(try run.job()?.state == .completed && run.job()?.exitCode == 0)
@@ -96,7 +97,7 @@ import Testing
         #expect(try run.next().isEmpty)
         try run.ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
         #expect(try run.next().isEmpty)
-        #expect(try run.job()?.exitCode == code)
+        try expectEqual(run.job()?.exitCode, code)
     }
 
     @Test func `a copy is tried again once its container is removed, and never after it has ended well`() throws {
@@ -104,48 +105,49 @@ import Testing
         try run.step()
         try run.report("t1", .stopping, code: 3)
         #expect(try run.next().isEmpty && run.next().wakeAt == nil)
-        #expect(try run.tasks().map(\.goal) == [.run], "it keeps its reason")
+        try expectEqual(run.tasks().map(\.goal), [.run], "it keeps its reason")
         try run.report("t1", .failed, code: 3)
-        #expect(try run.next().wakeAt == run.ground.now + 10_000)
+        try expectEqual(run.next().wakeAt, run.ground.now + 10_000)
 
         run = try Run(retries: 1)
         try run.step()
         try run.report("t1", .stopping, code: 0)
         try run.ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
-        #expect(try run.step() == 0)
-        #expect(try run.job()?.state == .completed)
+        try expectEqual(run.step(), 0)
+        try expectEqual(run.job()?.state, .completed)
     }
 
     @Test func `a copy that fails is tried again after a pause, with its number, as often as it may be`() throws {
         var run = try Run(copies: 2, retries: 1)
         try run.step()
         try run.report("t1", .failed, code: 3)
-        #expect(try run.step() == 0, "not at once")
-        #expect(try run.next().wakeAt == run.ground.now + 10_000)
+        try expectEqual(run.step(), 0, "not at once")
+        try expectEqual(run.next().wakeAt, run.ground.now + 10_000)
         run.ground.now = run.ground.now + 10_000
-        #expect(try run.step() == 1)
-        #expect(try run.tasks().last?.replica == 1)
+        try expectEqual(run.step(), 1)
+        try expectEqual(run.tasks().last?.replica, 1)
         try run.report("t3", .failed, code: 4)
         try run.step()
         #expect(try run.job()?.state == .failed && run.job()?.exitCode == 4)
         // What still runs is stopped.
         try run.step()
-        #expect(try run.tasks().first { $0.id == "t2" }?.goal == .stop)
+        try expectEqual(run.tasks().first { $0.id == "t2" }?.goal, .stop)
     }
 
     @Test func `each copy has retries and pauses of its own`() throws {
         var run = try Run(copies: 3, retries: 1)
         try run.step()
         for id in ["t1", "t2", "t3"] as [TaskID] { try run.report(id, .failed, code: 3) }
-        #expect(try run.next().wakeAt == run.ground.now + 10_000)
+        try expectEqual(run.next().wakeAt, run.ground.now + 10_000)
         run.ground.now = run.ground.now + 10_000
-        #expect(try run.step() == 3)
-        #expect(try run.job()?.state == .running)
+        try expectEqual(run.step(), 3)
+        try expectEqual(run.job()?.state, .running)
         try run.report("t5", .failed, code: 4)
         try run.step()
         let job: JobRow = try #require(try run.job())
-        #expect(job.state == .failed && job.exitCode == 4)
-        #expect(job.reason?.message == "exited with code 4; copy 2 was attempted 2 times")
+        expectEqual(job.state, .failed)
+        expectEqual(job.exitCode, 4)
+        expectEqual(job.reason?.message, "exited with code 4; copy 2 was attempted 2 times")
     }
 
     @Test func `a copy that is lost with its node has failed, but one with a volume is waited for`() throws {
@@ -155,8 +157,8 @@ import Testing
             try run.report("t1", .running)
             try run.ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
             try run.step()
-            #expect(try run.job()?.state == (hasVolume ? .running : .failed))
-            if !hasVolume { #expect(try run.job()?.reason?.code == .nodeLost) }
+            try expectEqual(run.job()?.state, (hasVolume ? .running : .failed))
+            if !hasVolume { try expectEqual(run.job()?.reason?.code, .nodeLost) }
         }
     }
 
@@ -165,12 +167,12 @@ import Testing
         try run.step()
         try run.report("t1", .running)
         try run.ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
-        #expect(try run.step() == 0)
-        #expect(try run.tasks().first?.goal == .stop)
-        #expect(try run.step() == 0, "it still works")
+        try expectEqual(run.step(), 0)
+        try expectEqual(run.tasks().first?.goal, .stop)
+        try expectEqual(run.step(), 0, "it still works")
         try run.report("t1", .stopped, code: 143)
-        #expect(try run.step() == 1)
-        #expect(try run.job()?.state == .running, "it has not failed")
+        try expectEqual(run.step(), 1)
+        try expectEqual(run.job()?.state, .running, "it has not failed")
     }
 
     @Test func `no copy begins with the number of one that still leaves a drained node`() throws {
@@ -178,15 +180,15 @@ import Testing
         try run.step()
         for id in ["t1", "t2"] as [TaskID] { try run.report(id, .running) }
         try run.ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
-        #expect(try run.step() == 0)
+        try expectEqual(run.step(), 0)
         try run.ground.apply(.setNode(SetNode(node: "n1", availability: .active)))
         try run.report("t2", .stopped, code: 143)
-        #expect(try run.step() == 1)
-        #expect(try run.tasks().map(\.replica) == [1, 2, 2])
-        #expect(try run.step() == 0)
+        try expectEqual(run.step(), 1)
+        try expectEqual(run.tasks().map(\.replica), [1, 2, 2])
+        try expectEqual(run.step(), 0)
         try run.report("t1", .stopped, code: 143)
-        #expect(try run.step() == 1)
-        #expect(try run.tasks().map(\.replica) == [1, 2, 2, 1])
+        try expectEqual(run.step(), 1)
+        try expectEqual(run.tasks().map(\.replica), [1, 2, 2, 1])
     }
 
     @Test func `a copy that runs once goes on to its end on a node that is drained`() throws {
@@ -197,13 +199,13 @@ import Testing
         #expect(try run.next().isEmpty)
         try run.report("t1", .stopped, code: 0)
         try run.step()
-        #expect(try run.job()?.state == .completed)
+        try expectEqual(run.job()?.state, .completed)
         // One that has not begun loses nothing.
         run = try Run()
         try run.step()
         try run.ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
         try run.step()
-        #expect(try run.tasks().first?.goal == .stop)
+        try expectEqual(run.tasks().first?.goal, .stop)
     }
 
     @Test func `a copy that runs once and began as its node was drained is not begun again`() throws {
@@ -211,26 +213,26 @@ import Testing
             var run = try Run()
             try run.step()
             try run.ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
-            #expect(try run.step() == 0)
-            #expect(try run.tasks().first?.goal == .stop)
+            try expectEqual(run.step(), 0)
+            try expectEqual(run.tasks().first?.goal, .stop)
             return run
         }
         for hasBegun in [true, false] {
             var run = try drained()
             // Its node had begun it before it heard that it was to stop.
             if hasBegun { try run.report("t1", .running) }
-            #expect(try run.step() == 0)
-            #expect(try run.job()?.state == .running)
+            try expectEqual(run.step(), 0)
+            try expectEqual(run.job()?.state, .running)
             try run.report("t1", .stopped, code: hasBegun ? 143 : nil, hasBegun: hasBegun)
-            #expect(try run.step() == (hasBegun ? 0 : 1))
-            #expect(try run.job()?.state == (hasBegun ? .failed : .running))
-            if hasBegun { #expect(try run.job()?.reason?.code == .nodeDrained) }
+            try expectEqual(run.step(), (hasBegun ? 0 : 1))
+            try expectEqual(run.job()?.state, (hasBegun ? .failed : .running))
+            if hasBegun { try expectEqual(run.job()?.reason?.code, .nodeDrained) }
         }
         // Nobody will say whether it had.
         var run = try drained()
         try run.ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
-        #expect(try run.step() == 0)
-        #expect(try run.job()?.state == .failed)
+        try expectEqual(run.step(), 0)
+        try expectEqual(run.job()?.state, .failed)
     }
 
     @Test func `a job that takes too long has failed, and so has one whose container never comes`() throws {
@@ -238,12 +240,12 @@ import Testing
         try run.step()
         run.ground.now = run.ground.now + 60_001
         try run.step()
-        #expect(try run.job()?.reason?.code == .deadlineExceeded)
+        try expectEqual(run.job()?.reason?.code, .deadlineExceeded)
         run = try Run()
         try run.step()
         run.ground.now = run.ground.now + JobRun.startMillisecondsMax
         try run.step()
-        #expect(try run.job()?.state == .failed)
+        try expectEqual(run.job()?.state, .failed)
     }
 
     @Test func `a copy whose image is on its way has not failed, however long that takes`() throws {
@@ -257,7 +259,8 @@ import Testing
         var picture = try #require(try run.ground.state.read { try AppPicture($0, key) })
         picture.startFaults = ["t1": now]
         let end = now + JobRun.startMillisecondsMax
-        #expect(Rollout.next(picture, now: now).isEmpty && Rollout.next(picture, now: now).wakeAt == end)
+        #expect(Rollout.next(picture, now: now).isEmpty)
+        expectEqual(Rollout.next(picture, now: now).wakeAt, end)
         let isOver = Rollout.next(picture, now: end).changes.contains { if case .endJob = $0 { true } else { false } }
         #expect(isOver)
     }
@@ -276,9 +279,9 @@ import Testing
         for milliseconds in [10_000, 300_000, 310_000] as [Int64] {
             let output = reconciler.next(now: now + milliseconds)
             codes.append(output.reports.first?.status.reason?.code)
-            #expect(output.reports.first?.status.state == .preparing)
+            expectEqual(output.reports.first?.status.state, .preparing)
         }
-        #expect(codes == [.registryUnreachable, .registryUnreachable, nil])
+        expectEqual(codes, [.registryUnreachable, .registryUnreachable, nil])
     }
 
     @Test func `a node says when a container ended, not when it saw that`() throws {
@@ -292,7 +295,7 @@ import Testing
         let exit = ExitStatus(code: 0, outOfMemory: false, at: now + 6_000)
         _ = reconciler.observe(.exited(ContainerID(task: row.id, attempt: 0), exit), now: now + 50_000)
         let output = reconciler.next(now: now + 50_000)
-        #expect(output.reports.first?.exitedAt == exit.at)
+        expectEqual(output.reports.first?.exitedAt, exit.at)
     }
 
     // MARK: - The queue
@@ -319,7 +322,8 @@ import Testing
         }
         for _ in 0..<6 { for change in try queue(ground).changes { try ground.apply(change) } }
         let running: [String] = try ground.state.read { try $0.runningJobs() }.keys.map(\.namespace)
-        #expect(running.count { $0 == "team" } == 8 && running.count { $0 == "shop" } == 2)
+        expectEqual(running.count { $0 == "team" }, 8)
+        expectEqual(running.count { $0 == "shop" }, 2)
     }
 
     @Test func `a schedule is waited for, and of many times that passed only the last is made up for`() throws {
@@ -334,7 +338,10 @@ import Testing
             Issue.record("nothing fires")
             return
         }
-        #expect(fire.due == due && fire.at == due + 31_536_000_000 && fire.next == fire.at + 600_000 && !fire.isLate)
+        expectEqual(fire.due, due)
+        expectEqual(fire.at, due + 31_536_000_000)
+        expectEqual(fire.next, fire.at + 600_000)
+        #expect(!fire.isLate)
         try schedule(&ground, at: due, window: 4_000)
         guard case .fireCron(let late)? = try queue(ground).changes.first else {
             Issue.record("nothing fires")
@@ -356,7 +363,7 @@ import Testing
         let step = try queue(ground)
         let jobs = step.changes.compactMap { if case .startJob(let change) = $0 { change.job } else { nil } }
         #expect(jobs.count == JobQueue.runningPerNode && jobs.count { $0.namespace == "team" } == 1, "\(jobs)")
-        #expect(step.wakeAt == ground.now + JobQueue.quotaMilliseconds)
+        expectEqual(step.wakeAt, ground.now + JobQueue.quotaMilliseconds)
         for change in step.changes { try ground.apply(change) }
     }
 
@@ -380,10 +387,10 @@ import Testing
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         let spec = JobSpec(service: ServiceSpec(name: "work", image: "work:1", restart: .no))
         for _ in 0..<20 { try ground.apply(.putJob(PutJob(namespace: "default", name: "a", spec: spec))) }
-        #expect(try queue(ground).changes.count == 2 * JobQueue.runningPerNode)
+        try expectEqual(queue(ground).changes.count, 2 * JobQueue.runningPerNode)
         for change in try queue(ground).changes { try ground.apply(change) }
         #expect(try queue(ground).changes.isEmpty)
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n2", liveness: .down)])))
-        #expect(JobQueue.slots(try ground.state.read { try $0.nodes() }) == JobQueue.runningPerNode)
+        expectEqual(JobQueue.slots(try ground.state.read { try $0.nodes() }), JobQueue.runningPerNode)
     }
 }

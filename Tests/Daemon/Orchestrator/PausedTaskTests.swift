@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -34,19 +35,22 @@ import Testing
         row.isPaused = true
         row.status.ready = false
         _ = reconciler.update([row.id: row], now: now)
-        #expect(pauses(reconciler.next(now: now).actions) == [true])
+        expectEqual(pauses(reconciler.next(now: now).actions), [true])
         #expect(pauses(reconciler.next(now: now).actions).isEmpty, "it is under way")
         _ = reconciler.observe(.paused("t.0", true), now: now)
         let report = try #require(reconciler.next(now: now).reports.last)
-        #expect(report.status.reason?.code == .paused && !report.status.ready && report.status.state == .running)
+        expectEqual(report.status.reason?.code, .paused)
+        #expect(!report.status.ready)
+        expectEqual(report.status.state, .running)
 
         row.isPaused = false
         row.status = report.status
         _ = reconciler.update([row.id: row], now: now)
-        #expect(pauses(reconciler.next(now: now).actions) == [false])
+        expectEqual(pauses(reconciler.next(now: now).actions), [false])
         _ = reconciler.observe(.paused("t.0", false), now: now)
         let awake = try #require(reconciler.next(now: now).reports.last)
-        #expect(awake.status.ready && awake.status.reason == nil)
+        #expect(awake.status.ready)
+        expectEqual(awake.status.reason, nil)
     }
 
     @Test func `what cannot be frozen says why and is tried again later`() throws {
@@ -58,8 +62,8 @@ import Testing
         _ = reconciler.observe(.pauseFailed("t.0", true, Reason(.internal, "no freezer")), now: now)
         let output = reconciler.next(now: now)
         #expect(pauses(output.actions).isEmpty)
-        #expect(output.reports.last?.status.reason?.message.contains("no freezer") == true)
-        #expect(pauses(reconciler.next(now: now + 10_000).actions) == [true])
+        expectEqual(output.reports.last?.status.reason?.message.contains("no freezer"), true)
+        expectEqual(pauses(reconciler.next(now: now + 10_000).actions), [true])
     }
 
     @Test(arguments: [true, false])
@@ -67,7 +71,7 @@ import Testing
         var (reconciler, row) = try running(isFrozen: true)
         row.isPaused = isWanted
         _ = reconciler.update([row.id: row], now: now)
-        #expect(pauses(reconciler.next(now: now).actions) == (isWanted ? [] : [false]))
+        expectEqual(pauses(reconciler.next(now: now).actions), (isWanted ? [] : [false]))
     }
 
     @Test func `a frozen task that is to stop goes on first, to answer and to hear of it`() throws {
@@ -78,7 +82,7 @@ import Testing
         row.goal = .stop
         row.isPaused = false
         _ = reconciler.update([row.id: row], now: now)
-        #expect(pauses(reconciler.next(now: now).actions) == [false])
+        expectEqual(pauses(reconciler.next(now: now).actions), [false])
     }
 
     private func ground() throws -> Ground {
@@ -123,7 +127,7 @@ import Testing
             }
         }
         let expected: Reason.Code = hasRisen ? .paused : .waiting
-        #expect(codes == [expected])
+        expectEqual(codes, [expected])
     }
 
     @Test func `nothing is started in place of a paused task, and nothing leads to it`() throws {
@@ -134,14 +138,14 @@ import Testing
         let paused = try #require(before.first)
         try ground.apply(.pauseTasks(PauseTasks(tasks: [paused.id], paused: true)))
         let served = try ground.state.read { try Tables.make($0, index: 1) }.balancing.services.first?.endpoints
-        #expect(served == before.dropFirst().map(\.address))
+        expectEqual(served, before.dropFirst().map(\.address))
         _ = try ground.settle(key)
-        #expect(try tasks(ground).map(\.id) == before.map(\.id))
+        try expectEqual(tasks(ground).map(\.id), before.map(\.id))
         // A new release takes its place like any other's.
         try ground.deploy(key, [ServiceSpec(name: "web", image: "web:2", replicas: 2)])
         _ = try ground.settle(key)
         #expect(try tasks(ground).allSatisfy { $0.image == "web:2" && !$0.isPaused })
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
     }
 
     @Test func `a new task that is paused before it answered does not take another's place`() throws {
@@ -158,11 +162,11 @@ import Testing
         try ground.apply(report(false, .starting))
         try ground.apply(.pauseTasks(PauseTasks(tasks: [new.id], paused: true)))
         _ = try ground.settle(key)
-        #expect(try tasks(ground).map(\.image).sorted() == ["web:1", "web:2"])
+        try expectEqual(tasks(ground).map(\.image).sorted(), ["web:1", "web:2"])
         try ground.apply(.pauseTasks(PauseTasks(tasks: [new.id], paused: false)))
         try ground.apply(report(true, .none))
         _ = try ground.settle(key)
-        #expect(try tasks(ground).map(\.image) == ["web:2"])
+        try expectEqual(tasks(ground).map(\.image), ["web:2"])
     }
 
     @Test func `one service stops and starts while the others go on`() throws {
@@ -175,14 +179,14 @@ import Testing
         let web = try tasks(ground).filter { $0.service == "web" }.map(\.id)
         try ground.apply(.changeService(ChangeService(app: key, service: "db", action: .stop)))
         _ = try ground.settle(key)
-        #expect(try tasks(ground).map(\.id) == web)
+        try expectEqual(tasks(ground).map(\.id), web)
         try ground.apply(.changeService(ChangeService(app: key, service: "db", action: .start)))
         _ = try ground.settle(key)
-        #expect(try tasks(ground).count { $0.service == "db" } == 1)
+        try expectEqual(tasks(ground).count { $0.service == "db" }, 1)
         try ground.apply(.changeService(ChangeService(app: key, service: "db", action: .restart)))
         _ = try ground.settle(key)
-        #expect(
-            try tasks(ground).filter { $0.service == "web" }.map(\.id) == web,
+        try expectEqual(
+            tasks(ground).filter { $0.service == "web" }.map(\.id), web,
             "a restart of the other is none of theirs")
     }
 }

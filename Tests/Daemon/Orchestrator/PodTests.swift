@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -126,31 +127,40 @@ private struct PodNode {
 @Suite struct PodTests {
     @Test func `containers start in order on one network, and sidecars stop last`() throws {
         var node = try PodNode(("a", .initial), ("s1", .sidecar), ("b", .initial), ("s2", .sidecar), ("peer", .regular))
-        #expect(node.running == ["a"] && node.row.status.state == .preparing)
-        #expect(node.row.status.reason?.message == "init container `a`: running")
+        expectEqual(node.running, ["a"])
+        expectEqual(node.row.status.state, .preparing)
+        expectEqual(node.row.status.reason?.message, "init container `a`: running")
         node.exit("a", 0)
-        #expect(node.running == ["b", "s1"] && !node.row.status.ready)
+        expectEqual(node.running, ["b", "s1"])
+        #expect(!node.row.status.ready)
         node.exit("b", 0)
-        #expect(node.history == ["a", "s1", "b", "s2", "main", "peer"].map { "start \($0)" })
-        #expect(node.row.status.state == .running && node.row.status.ready && node.row.status.reason == nil)
-        #expect(node.containers.count == 4, "the init containers are removed")
+        expectEqual(node.history, ["a", "s1", "b", "s2", "main", "peer"].map { "start \($0)" })
+        expectEqual(node.row.status.state, .running)
+        #expect(node.row.status.ready)
+        expectEqual(node.row.status.reason, nil)
+        expectEqual(node.containers.count, 4, "the init containers are removed")
         #expect(node.requests.allSatisfy { $0.networkOf ?? $0.task == "t" && $0.address == node.row.address })
         #expect(node.requests.allSatisfy { $0.service.otherContainers.isEmpty })
         node.stop()
-        #expect(node.history.dropFirst(6).suffix(2) == ["stop s2", "stop s1"] && node.history.count == 10)
-        #expect(node.row.status.state == .stopped && node.isCleaned)
+        expectEqual(node.history.dropFirst(6).suffix(2), ["stop s2", "stop s1"])
+        expectEqual(node.history.count, 10)
+        expectEqual(node.row.status.state, .stopped)
+        #expect(node.isCleaned)
     }
 
     @Test func `a failing init container is retried and named, and holds the others back`() throws {
         var node = try PodNode(("prep", .initial))
         node.exit("prep", 3)
         node.exit("prep", 3)
-        #expect(node.running.isEmpty && node.row.status.restarts == 2)
-        #expect(node.row.status.reason?.message.hasPrefix("init container `prep`: exited with code 3") == true)
-        #expect(node.row.status.reason?.hint == "check its logs: hivemind logs x/prep")
+        #expect(node.running.isEmpty)
+        expectEqual(node.row.status.restarts, 2)
+        expectEqual(node.row.status.reason?.message.hasPrefix("init container `prep`: exited with code 3"), true)
+        expectEqual(node.row.status.reason?.hint, "check its logs: hivemind logs x/prep")
         node.wait(seconds: 1)
         node.exit("prep", 0)
-        #expect(node.running == ["main"] && node.row.status.restarts == 0 && node.row.status.ready)
+        expectEqual(node.running, ["main"])
+        expectEqual(node.row.status.restarts, 0)
+        #expect(node.row.status.ready)
     }
 
     @Test func `a crash restarts one container, and the pod is not ready meanwhile`() throws {
@@ -159,10 +169,13 @@ private struct PodNode {
         node.exit("main", 1)
         node.exit("peer", 1)
         node.exit("peer", 1)
-        #expect(node.running == ["main"] && !node.row.status.ready && node.row.status.restarts == 3)
-        #expect(node.row.status.reason?.message.hasPrefix("container `peer`: exited with code 1") == true)
+        expectEqual(node.running, ["main"])
+        #expect(!node.row.status.ready)
+        expectEqual(node.row.status.restarts, 3)
+        expectEqual(node.row.status.reason?.message.hasPrefix("container `peer`: exited with code 1"), true)
         node.wait(seconds: 1)
-        #expect(node.row.status.ready && node.history.count { $0 == "start prep" } == 1)
+        #expect(node.row.status.ready)
+        expectEqual(node.history.count { $0 == "start prep" }, 1)
     }
 
     @Test func `init containers run again after a reboot, not after a restart of the daemon`() throws {
@@ -172,12 +185,15 @@ private struct PodNode {
         node.exit("b", 0)
         node.restartDaemon()
         let once = ["a", "b", "main", "peer"].map { "start \($0)" }
-        #expect(node.history == once && node.row.status.ready)
+        expectEqual(node.history, once)
+        #expect(node.row.status.ready)
         node.reboot()
-        #expect(node.running == ["a"] && !node.row.status.ready)
+        expectEqual(node.running, ["a"])
+        #expect(!node.row.status.ready)
         node.exit("a", 0)
         node.exit("b", 0)
-        #expect(node.history == once + once && node.row.status.ready)
+        expectEqual(node.history, once + once)
+        #expect(node.row.status.ready)
     }
 
     @Test(arguments: [(0, TaskState.stopped), (4, .failed)])
@@ -185,20 +201,27 @@ private struct PodNode {
         var node = try PodNode(restart: .no, ("proxy", .sidecar), ("peer", .regular))
         node.exit("main", 0)
         node.restartDaemon()
-        #expect(node.running == ["peer", "proxy"] && node.row.status.state == .running)
+        expectEqual(node.running, ["peer", "proxy"])
+        expectEqual(node.row.status.state, .running)
         node.exit("peer", code)
-        #expect(node.row.status.state == state && node.row.status.exitCode == code && node.isCleaned)
-        #expect(node.history == ["start proxy", "start main", "start peer", "stop proxy"])
+        expectEqual(node.row.status.state, state)
+        expectEqual(node.row.status.exitCode, code)
+        #expect(node.isCleaned)
+        expectEqual(node.history, ["start proxy", "start main", "start peer", "stop proxy"])
     }
 
     @Test func `a pod fails with an init container that is not retried, or a container that cannot start`() throws {
         var job = try PodNode(restart: .no, ("proxy", .sidecar), ("prep", .initial))
         job.exit("prep", 2)
-        #expect(job.row.status.state == .failed && job.row.status.exitCode == 2 && job.isCleaned)
-        #expect(job.row.status.reason?.message == "init container `prep`: exited with code 2")
+        expectEqual(job.row.status.state, .failed)
+        expectEqual(job.row.status.exitCode, 2)
+        #expect(job.isCleaned)
+        expectEqual(job.row.status.reason?.message, "init container `prep`: exited with code 2")
         #expect(!job.history.contains("start main"))
         let app = try PodNode(missing: ["peer"], ("peer", .regular))
-        #expect(app.row.status.state == .failed && app.row.status.reason?.code == .imageNotFound && app.isCleaned)
+        expectEqual(app.row.status.state, .failed)
+        expectEqual(app.row.status.reason?.code, .imageNotFound)
+        #expect(app.isCleaned)
     }
 
     @Test(arguments: UInt64(1)...40)
@@ -222,7 +245,7 @@ private struct PodNode {
             #expect(["a", "b"].starts(with: completed), "seed \(seed): \(node.history)")
             let needed = node.running.map { ["a": 0, "side": 1, "b": 1][$0] ?? 2 }.max() ?? 0
             #expect(completed.count >= needed && Set(node.running).count == node.running.count, "seed \(seed)")
-            if node.row.status.ready { #expect(node.running == ["main", "peer", "side"], "seed \(seed)") }
+            if node.row.status.ready { expectEqual(node.running, ["main", "peer", "side"], "seed \(seed)") }
         }
         node.stop()
         #expect(node.row.status.state == .stopped && node.containers.isEmpty, "seed \(seed)")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -44,7 +45,7 @@ import Testing
             liveness: RestartProbe(.tcp(port: Self.liveness), initialDelayMilliseconds: 300_000))
         let run = Self.run(Self.check(probes), for: 1000) { port, time in port == Self.readiness && time >= 25 }
         #expect(run.probes[Self.readiness]?.first == 3 && run.probes[Self.liveness] == [300, 310, 320])
-        #expect(run.changes == ["ready 26", "restart 320"])
+        expectEqual(run.changes, ["ready 26", "restart 320"])
         #expect(Self.check(probes).patienceMilliseconds > 330_000)
     }
 
@@ -52,7 +53,7 @@ import Testing
         let run = Self.run(Self.check(SeparateProbes(successes: 2), retries: 3), for: 600) { _, time in
             time < 9 || time >= 500
         }
-        #expect(run.changes == ["ready 2", "unready 14", "ready 502"])
+        expectEqual(run.changes, ["ready 2", "unready 14", "ready 502"])
     }
 
     @Test func `a startup probe holds back the others until it passes`() {
@@ -61,7 +62,8 @@ import Testing
             startup: RestartProbe(.tcp(port: Self.startup), retries: 30))
         let run = Self.run(Self.check(probes), for: 200) { _, time in time >= 100 }
         let passed = run.probes[Self.startup]?.last ?? 0
-        #expect((100..<110).contains(passed) && run.changes == ["ready \(Int(passed))"])
+        #expect((100..<110).contains(passed))
+        expectEqual(run.changes, ["ready \(Int(passed))"])
         #expect(run.probes[Self.liveness]?.first == passed && run.probes[Self.readiness]?.first == passed)
     }
 
@@ -73,7 +75,7 @@ import Testing
 
     @Test func `without a readiness probe a container is ready at once, and one liveness success resets the count`() {
         let check = HealthCheck(.disabled, separate: SeparateProbes(liveness: RestartProbe(.tcp(port: Self.liveness))))
-        #expect(Self.run(check, for: 200) { _, time in time == 30 }.changes == ["ready 0", "restart 60"])
+        expectEqual(Self.run(check, for: 200) { _, time in time == 30 }.changes, ["ready 0", "restart 60"])
     }
 
     @Test func `a container that was ready before the daemon restarted skips its startup probe`() {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -29,7 +30,7 @@ import Testing
         for availability in [NodeRow.Availability.drained, .active] {
             try ground.apply(.setNode(SetNode(node: node, availability: availability)))
             _ = try ground.settle(key)
-            #expect(try wanted(ground) == before)
+            try expectEqual(wanted(ground), before)
         }
     }
 
@@ -55,7 +56,7 @@ import Testing
         try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: task, status: status)])))
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: node, liveness: .down)])))
         _ = try ground.settle(key)
-        #expect(try wanted(ground) == before)
+        try expectEqual(wanted(ground), before)
     }
 
     @Test func `what others call moves, whether it is started again or not`() throws {
@@ -65,7 +66,7 @@ import Testing
         _ = try ground.settle(key)
         let (_, node) = try #require(try wanted(ground).first)
         try ground.apply(.setNode(SetNode(node: node, availability: .drained)))
-        #expect(try ground.settle(key).fewest == 1)
+        try expectEqual(ground.settle(key).fewest, 1)
         #expect(try wanted(ground).values.first != node)
     }
 
@@ -87,6 +88,6 @@ import Testing
         let status = TaskStatus(state: state, exitCode: code)
         try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: task, status: status)])))
         // One that never began stays, and says why.
-        #expect(try next().contains(deletion) == (code != nil))
+        try expectEqual(next().contains(deletion), (code != nil))
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -43,14 +44,14 @@ import Testing
             if step > 0 { _ = try ground.settle(key) }
             try ground.apply(.stopApp(AppChange(app: key)))
             _ = try ground.settle(key)
-            #expect(try wanted(ground) == 0)
+            try expectEqual(wanted(ground), 0)
             let picture = try #require(try ground.state.read { try AppPicture($0, key) })
             #expect(Rollout.next(picture, now: ground.now + 3_600_000).isEmpty, "nothing happens later either")
             try ground.apply(.startApp(AppChange(app: key)))
             _ = try ground.settle(key)
-            #expect(try wanted(ground) == 3)
+            try expectEqual(wanted(ground), 3)
         }
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
     }
 
     @Test func `a node that comes and one that goes leave a stopped app alone`() throws {
@@ -63,6 +64,6 @@ import Testing
         try ground.apply(.putNode(node))
         try ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
         _ = try ground.settle(key)
-        #expect(try wanted(ground) == 0)
+        try expectEqual(wanted(ground), 0)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Orchestrator
 import TestSupport
 import Testing
@@ -11,7 +12,7 @@ import Testing
     private func running(_ key: String) -> WorkQueue<String> {
         var queue = WorkQueue<String>(limits: Self.limits)
         queue.add(key, namespace: "", now: 0)
-        #expect(queue.advance(to: 0).start == [key])
+        expectEqual(queue.advance(to: 0).start, [key])
         return queue
     }
 
@@ -21,10 +22,11 @@ import Testing
         #expect(queue.advance(to: 3).start.isEmpty)
         queue.finish("a", next: .done, now: 10)
         #expect(queue.advance(to: 109).start.isEmpty)
-        #expect(queue.advance(to: 110).start == ["a"])
+        expectEqual(queue.advance(to: 110).start, ["a"])
         queue.finish("a", next: .done, now: 120)
         #expect(queue.advance(to: 220).start.isEmpty)
-        #expect(queue.isEmpty && queue.wakeAt == nil)
+        #expect(queue.isEmpty)
+        expectEqual(queue.wakeAt, nil)
     }
 
     @Test func `the backoff doubles up to its limit and starts again after a success`() throws {
@@ -32,29 +34,29 @@ import Testing
         var (now, delays): (Int64, [Int64]) = (0, [])
         for next: NextRun? in [nil, nil, nil, nil, .after(.seconds(30)), nil] {
             queue.finish("a", next: next, now: now)
-            #expect(queue.dueCount == 0)
+            expectEqual(queue.dueCount, 0)
             let wake = try #require(queue.wakeAt)
             delays.append(wake - now)
             now = wake
-            #expect(queue.advance(to: now).start == ["a"])
+            expectEqual(queue.advance(to: now).start, ["a"])
         }
-        #expect(delays == [1000, 2000, 4000, 4000, 30_000, 1000])
+        expectEqual(delays, [1000, 2000, 4000, 4000, 30_000, 1000])
     }
 
     @Test func `a change shortens a timer, but not the first step of a backoff`() {
         var queue = running("a")
         queue.finish("a", next: .after(.seconds(30)), now: 0)
         queue.add("a", namespace: "", now: 500)
-        #expect(queue.advance(to: 500).start == ["a"])
+        expectEqual(queue.advance(to: 500).start, ["a"])
         queue.finish("a", next: nil, now: 500)
         queue.add("a", namespace: "", now: 501)
-        #expect(queue.wakeAt == 1500)
+        expectEqual(queue.wakeAt, 1500)
     }
 
     @Test func `an overdue key is reported once and keeps its worker`() {
         var queue = running("a")
         #expect(queue.advance(to: 4999).overdue.isEmpty)
-        #expect(queue.advance(to: 5000).overdue == ["a"])
+        expectEqual(queue.advance(to: 5000).overdue, ["a"])
         queue.add("a", namespace: "", now: 5001)
         let later = queue.advance(to: 60_000)
         #expect(later.start.isEmpty && later.overdue.isEmpty && queue.runningCount == 1)
@@ -63,13 +65,13 @@ import Testing
     @Test func `a namespace with many slow keys leaves a worker, which the others take in turn`() {
         var queue = WorkQueue<String>(limits: Self.limits)
         for number in 0..<100 { queue.add("slow\(number)", namespace: "slow", now: 0) }
-        #expect(queue.advance(to: 0).start == ["slow0", "slow1"])
+        expectEqual(queue.advance(to: 0).start, ["slow0", "slow1"])
         for key in ["a1", "a2", "b1", "b2"] { queue.add(key, namespace: String(key.prefix(1)), now: 1) }
         for key in ["a1", "b1", "a2", "b2"] {
-            #expect(queue.advance(to: 1).start == [key])
+            expectEqual(queue.advance(to: 1).start, [key])
             queue.finish(key, next: .done, now: 1)
         }
-        #expect(queue.dueCount == 98)
+        expectEqual(queue.dueCount, 98)
     }
 
     @Test(arguments: UInt64(1)...30)

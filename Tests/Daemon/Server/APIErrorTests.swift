@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -57,12 +58,12 @@ import Testing
             for row in Self.refusals {
                 let answer = try await server.request(
                     row.method, row.target, headers: ["X-Request-Id": "abc-1"], body: row.body.isEmpty ? nil : row.body)
-                #expect(answer.status == row.status, "\(row)")
-                #expect(answer.headers["content-type"] == "application/problem+json", "\(row)")
-                #expect(answer.headers["x-request-id"] == "abc-1", "\(row)")
+                expectEqual(answer.status, row.status, "\(row)")
+                expectEqual(answer.headers["content-type"], "application/problem+json", "\(row)")
+                expectEqual(answer.headers["x-request-id"], "abc-1", "\(row)")
                 let problem = try #require(answer.problem, "\(row): \(answer.text)")
                 #expect(problem.code == row.code && problem.status == row.status, "\(row): \(answer.text)")
-                #expect(problem.requestId == "abc-1", "\(row)")
+                expectEqual(problem.requestId, "abc-1", "\(row)")
                 #expect(problem.detail.contains(row.words), "\(row): \(problem.detail)")
             }
         }
@@ -80,7 +81,7 @@ import Testing
     @Test func `a wrong method is told which ones are right`() async throws {
         try await withServer { server async throws in
             let answer = try await server.request("POST", "/v1/configs/a")
-            #expect(answer.headers["allow"] == "DELETE, GET, PUT")
+            expectEqual(answer.headers["allow"], "DELETE, GET, PUT")
         }
     }
 
@@ -99,14 +100,14 @@ import Testing
         try await withServer(handler: TestHandler(.get, "/v1/apps") { _, _ in throw SimulatedError(reason) }) {
             server async throws in
             let problem = try #require(try await server.request("GET", "/v1/apps").problem)
-            #expect(problem.code == .registryDenied)
-            #expect(problem.hint == "log in")
+            expectEqual(problem.code, .registryDenied)
+            expectEqual(problem.hint, "log in")
         }
         struct Odd: Error {}
         try await withServer(handler: TestHandler(.get, "/v1/apps") { _, _ in throw Odd() }) { server async throws in
             let answer = try await server.request("GET", "/v1/apps")
-            #expect(answer.status == 500)
-            #expect(answer.problem?.code == .internal)
+            expectEqual(answer.status, 500)
+            expectEqual(answer.problem?.code, .internal)
         }
     }
 
@@ -117,10 +118,11 @@ import Testing
             var isHostUnknown = true
         }
         let mistyped = Problem(classifying: Unknown())
-        #expect(mistyped.code == .registryUnreachable && mistyped.status == 422)
-        #expect(Problem(classifying: Unknown(isHostUnknown: false)).status == 502)
+        expectEqual(mistyped.code, .registryUnreachable)
+        expectEqual(mistyped.status, 422)
+        expectEqual(Problem(classifying: Unknown(isHostUnknown: false)).status, 502)
         let silent = SimulatedError(Reason(.startFailed, "nothing answers at port 80 of the container"))
-        #expect(Problem(classifying: silent).status == 409)
+        expectEqual(Problem(classifying: silent).status, 409)
     }
 
     @Test func `a JSON body above the limit is refused by its length and by its bytes`() async throws {
@@ -128,8 +130,8 @@ import Testing
             let socket = server.socket
             let declared = try await server.request(
                 "PUT", "/v1/configs/a", body: String(repeating: " ", count: 4 << 20 + 1))
-            #expect(declared.status == 413)
-            #expect(declared.problem?.code == .payloadTooLarge)
+            expectEqual(declared.status, 413)
+            expectEqual(declared.problem?.code, .payloadTooLarge)
             let chunked = try await onThread {
                 let connection = try RawConnection(socket)
                 try connection.send("PUT /v1/configs/a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n")
@@ -138,8 +140,8 @@ import Testing
                 try connection.send("0\r\n\r\n")
                 return try connection.answer()
             }
-            #expect(chunked.status == 413)
-            #expect(try await server.request("GET", "/health").status == 200)
+            expectEqual(chunked.status, 413)
+            try await expectEqual(server.request("GET", "/health").status, 200)
         }
     }
 
@@ -147,8 +149,8 @@ import Testing
         var limits = RequestLimits()
         limits.jsonBytesMax = 12
         try await withServer(limits: limits) { server async throws in
-            #expect(try await server.request("PUT", "/v1/configs/a", body: #"{"data":"a"}"#).status == 200)
-            #expect(try await server.request("PUT", "/v1/configs/a", body: #"{"data":"ab"}"#).status == 413)
+            try await expectEqual(server.request("PUT", "/v1/configs/a", body: #"{"data":"a"}"#).status, 200)
+            try await expectEqual(server.request("PUT", "/v1/configs/a", body: #"{"data":"ab"}"#).status, 413)
         }
     }
 
@@ -166,9 +168,9 @@ import Testing
                 try second.send(head + "Content-Length: 99999999999\r\n\r\n")
                 return (asked.status, final.status, try second.answer().status)
             }
-            #expect(asked == 100)
-            #expect(final == 200)
-            #expect(refused == 413)
+            expectEqual(asked, 100)
+            expectEqual(final, 200)
+            expectEqual(refused, 413)
         }
     }
 
@@ -176,7 +178,7 @@ import Testing
         try await withServer { server async throws in
             let answer = try await server.request(
                 "GET", "/version", headers: ["X-Long": String(repeating: "a", count: 40_000)])
-            #expect(answer.status == 400)
+            expectEqual(answer.status, 400)
         }
     }
 
@@ -192,8 +194,8 @@ import Testing
         try await withServer(limits: limits, handler: handler) { server async throws in
             defer { release.finish() }
             let answer = try await server.request("GET", "/v1/status")
-            #expect(answer.status == 504)
-            #expect(answer.problem?.code == .timeout)
+            expectEqual(answer.status, 504)
+            expectEqual(answer.problem?.code, .timeout)
         }
     }
 
@@ -209,7 +211,7 @@ import Testing
         try await withServer(limits: limits, handler: handler) { server async throws in
             let body: String = #"{"services":[{"name":"web","image":"nginx"}]}"#
             let answer = try await server.request(isPlan ? "POST" : "PUT", path, body: body)
-            #expect(answer.status == (isPlan ? 200 : 202), "\(answer.text)")
+            expectEqual(answer.status, (isPlan ? 200 : 202), "\(answer.text)")
         }
     }
 
@@ -224,7 +226,7 @@ import Testing
                 try connection.send("PUT \(path) HTTP/1.1\r\nHost: h\r\nContent-Length: 12\r\n\r\n{")
                 return try connection.answer()
             }
-            #expect(answer.status == 504)
+            expectEqual(answer.status, 504)
         }
     }
 }

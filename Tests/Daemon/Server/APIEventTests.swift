@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import HTTPTypes
 import Model
@@ -67,8 +68,8 @@ extension RawConnection {
         return try await onThread {
             let connection = try RawConnection(socket, receiveBytes: receiveBytes)
             let head = try connection.openEvents(query, headers)
-            #expect(head.status == 200)
-            #expect(head.headers["content-type"] == "text/event-stream")
+            expectEqual(head.status, 200)
+            expectEqual(head.headers["content-type"], "text/event-stream")
             return connection
         }
     }
@@ -106,13 +107,17 @@ extension RawConnection {
             let connection = try await opened(server)
             let first = try await onThread { try connection.frames() }
             // Where a stream without a resume point begins.
-            #expect(first == [EventFrame(id: "\(before)", event: nil, data: nil, comment: "bookmark \(before)")])
+            expectEqual(first, [EventFrame(id: "\(before)", event: nil, data: nil, comment: "bookmark \(before)")])
             let index = try await server.node.putConfig("a")
             let frame = try #require(try await onThread { try connection.events(1) }.first)
-            #expect(frame.id == "\(index)" && frame.event == "config")
+            expectEqual(frame.id, "\(index)")
+            expectEqual(frame.event, "config")
             let event = try JSON.decode(EventView.self, from: Data((frame.data ?? "").utf8))
-            #expect(event.name == "a" && event.namespace == "default" && event.index == index && event.sub == 0)
-            #expect(event.object == .config(ConfigView(name: "a", namespace: "default", data: "now", version: index)))
+            expectEqual(event.name, "a")
+            expectEqual(event.namespace, "default")
+            expectEqual(event.index, index)
+            expectEqual(event.sub, 0)
+            expectEqual(event.object, .config(ConfigView(name: "a", namespace: "default", data: "now", version: index)))
             connection.hangUp()
         }
     }
@@ -124,8 +129,8 @@ extension RawConnection {
             // The header wins over the query.
             for (query, headers) in [("?after=\(ids[0])", ""), ("", header), ("?after=\(ids[2])", header)] {
                 let connection = try await opened(server, query, headers)
-                #expect(
-                    try await onThread { try connection.events(2) }.map(\.id) == [ids[1], ids[2]], "\(query) \(headers)"
+                try await expectEqual(
+                    onThread { try connection.events(2) }.map(\.id), [ids[1], ids[2]], "\(query) \(headers)"
                 )
                 connection.hangUp()
             }
@@ -139,10 +144,10 @@ extension RawConnection {
             let next = try #require(try await server.node.storedEvents(after: index).first).index
             let whole = try await opened(server, "?after=\(index - 1)")
             let ids = try await onThread { try whole.events(4) }.compactMap(\.id)
-            #expect(ids.prefix(3) == ["\(index).0", "\(index).1", "\(index)"])
-            #expect(ids.dropFirst(3).first.flatMap { EventPosition($0) }?.index == next)
+            expectEqual(ids.prefix(3), ["\(index).0", "\(index).1", "\(index)"])
+            expectEqual(ids.dropFirst(3).first.flatMap { EventPosition($0) }?.index, next)
             let rest = try await opened(server, "", "Last-Event-ID: \(index).0\r\n")
-            #expect(try await onThread { try rest.events(3) }.compactMap(\.id).prefix(3) == ids.dropFirst().prefix(3))
+            try await expectEqual(onThread { try rest.events(3) }.compactMap(\.id).prefix(3), ids.dropFirst().prefix(3))
             whole.hangUp()
             rest.hangUp()
         }
@@ -157,10 +162,10 @@ extension RawConnection {
             let connection = try await opened(server, "?after=\(indexes[0] - 1)")
             let frames = try await onThread { try connection.events(stored.count) }.prefix(stored.count)
             let events = try frames.map { try JSON.decode(EventView.self, from: Data(($0.data ?? "").utf8)) }
-            #expect(
-                events.map { "\($0.index).\($0.sub) \($0.name)" } == stored.map { "\($0.index).\($0.sub) \($0.name)" })
+            expectEqual(
+                events.map { "\($0.index).\($0.sub) \($0.name)" }, stored.map { "\($0.index).\($0.sub) \($0.name)" })
             let ids = zip(frames, events).filter { indexes.contains($1.index) }.map { frame, _ in frame.id }
-            #expect(ids == indexes.flatMap { ["\($0).0", "\($0).1", "\($0)"] })
+            expectEqual(ids, indexes.flatMap { ["\($0).0", "\($0).1", "\($0)"] })
             connection.hangUp()
         }
     }
@@ -177,11 +182,11 @@ extension RawConnection {
             let patched = try await server.request("PATCH", "/v1/nodes/n1", body: #"{"labels":{"zone":"eu"}}"#)
             try #require(patched.status == 200)
             let connection = try await opened(server, "?after=\(config - 1)&kind=config,volume,node&namespace=default")
-            #expect(try await onThread { try connection.events(2) }.map(\.id) == ["\(config)", "\(volume)"])
+            try await expectEqual(onThread { try connection.events(2) }.map(\.id), ["\(config)", "\(volume)"])
             let bookmark = try #require(try await onThread { try connection.frames() }?.first)
             let place = try #require(bookmark.id.flatMap { UInt64($0) })
             #expect(place > volume)
-            #expect(bookmark == EventFrame(id: "\(place)", event: nil, data: nil, comment: "bookmark \(place)"))
+            expectEqual(bookmark, EventFrame(id: "\(place)", event: nil, data: nil, comment: "bookmark \(place)"))
             connection.hangUp()
         }
     }
@@ -198,11 +203,11 @@ extension RawConnection {
                 }
                 return frames
             }
-            #expect(frames.last == EventFrame(id: nil, event: "live", data: nil, comment: nil))
-            #expect(frames.count { $0.data != nil } == 150)
+            expectEqual(frames.last, EventFrame(id: nil, event: "live", data: nil, comment: nil))
+            expectEqual(frames.count { $0.data != nil }, 150)
             for name in ["a", "b"] {
                 try await server.node.putConfig(name)
-                #expect(try await onThread { try connection.frames() }?.map(\.event) == ["config"])
+                try await expectEqual(onThread { try connection.frames() }?.map(\.event), ["config"])
             }
             connection.hangUp()
         }
@@ -223,12 +228,12 @@ extension RawConnection {
                 }
             }
             server.node.runtime.write("::progress 10 begun", by: container.task)
-            #expect(try await next(1) == ["- job job.progress 10"])
+            try await expectEqual(next(1), ["- job job.progress 10"])
             server.node.runtime.write("::progress 42 half", by: container.task)
-            #expect(try await next(1) == ["- job job.progress 42"])
+            try await expectEqual(next(1), ["- job job.progress 42"])
             server.node.runtime.write("::progress 100 done", by: container.task)
             server.node.runtime.end(container.id, code: 0)
-            #expect(try await next(2) == ["- job job.progress 100", "id job job.completed 100"])
+            try await expectEqual(next(2), ["- job job.progress 100", "id job job.completed 100"])
             connection.hangUp()
         }
     }
@@ -238,13 +243,13 @@ extension RawConnection {
             let indexes = try await write(3) { try await server.node.putConfig("c\($0)") }
             try server.node.compactEvents(through: indexes[1])
             let answer = try await server.request("GET", "/v1/events?after=\(indexes[0])")
-            #expect(answer.status == 410)
+            expectEqual(answer.status, 410)
             let problem = try #require(answer.problem)
             #expect(
                 problem.code == .compacted && problem.oldestIndex == indexes[2] && problem.currentIndex == indexes[2])
             #expect(answer.text.contains("\"oldest_index\":\(indexes[2])"))
             let connection = try await opened(server, "?after=\(indexes[1])")
-            #expect(try await onThread { try connection.events(1) }.map(\.id) == ["\(indexes[2])"])
+            try await expectEqual(onThread { try connection.events(1) }.map(\.id), ["\(indexes[2])"])
             connection.hangUp()
         }
     }
@@ -256,10 +261,11 @@ extension RawConnection {
             let now = try await server.node.putConfig("before")
             let connection = try await opened(server, "?after=\(now + 2)")
             let waiting = try #require(try await onThread { try connection.frames() }?.first)
-            #expect(waiting == EventFrame(id: nil, event: nil, data: nil, comment: "bookmark \(now)"))
+            expectEqual(waiting, EventFrame(id: nil, event: nil, data: nil, comment: "bookmark \(now)"))
             for name in ["early", "also early", "due"] { try await server.node.putConfig(name) }
             let frame = try #require(try await onThread { try connection.events(1) }.first)
-            #expect(frame.id == "\(now + 3)" && frame.data?.contains("due") == true)
+            expectEqual(frame.id, "\(now + 3)")
+            expectEqual(frame.data?.contains("due"), true)
             connection.hangUp()
         }
     }
@@ -277,12 +283,14 @@ extension RawConnection {
                 return frames
             }
             let end = try #require(frames.last)
-            #expect(end.event == "compacted" && end.id == nil)
+            expectEqual(end.event, "compacted")
+            expectEqual(end.id, nil)
             let problem = try JSON.decode(Problem.self, from: Data((end.data ?? "").utf8))
-            #expect(problem.code == .compacted && problem.currentIndex == indexes.last)
+            expectEqual(problem.code, .compacted)
+            expectEqual(problem.currentIndex, indexes.last)
             let ids = frames.dropLast().compactMap { $0.id.flatMap { UInt64($0) } }
             #expect(ids.count < 1000)
-            #expect(ids == Array(indexes.prefix(ids.count)), "a gap")
+            expectEqual(ids, Array(indexes.prefix(ids.count)), "a gap")
         }
     }
 
@@ -311,7 +319,7 @@ extension RawConnection {
             let last = seen.last ?? indexes[0] - 1
             let again = try await opened(server, "?after=\(last)")
             let next = try #require(try await onThread { try again.events(1) }.first)
-            #expect(next.id == "\(last + 1)")
+            expectEqual(next.id, "\(last + 1)")
             again.hangUp()
         }
     }
@@ -323,9 +331,9 @@ extension RawConnection {
             let first = try await opened(server), second = try await opened(server)
             let refused = try await server.request("GET", "/v1/events")
             #expect(refused.status == 429 && refused.problem?.code == .busy, "\(refused.text)")
-            #expect(refused.problem?.hint?.isEmpty == false)
+            expectEqual(refused.problem?.hint?.isEmpty, false)
             // What ends by itself is no such stream.
-            #expect(try await server.request("GET", "/v1/apps").status == 200)
+            try await expectEqual(server.request("GET", "/v1/apps").status, 200)
             first.hangUp()
             let socket = server.socket
             let isTaken = await eventually {
@@ -355,7 +363,7 @@ extension RawConnection {
         // Without the end, the connection would be waited for as long as any other.
         #expect(clock.now - stopping.withLock { $0 } < .seconds(10))
         let connection = try #require(held.withLock { $0 })
-        #expect(try await onThread { try connection.frames() } == nil)
+        try await expectEqual(onThread { try connection.frames() }, nil)
     }
 
     /// Reports its cancellation as another error, as an interrupted query does.
@@ -383,7 +391,7 @@ extension RawConnection {
             held.withLock { $0 = connection }
         }
         let connection = try #require(held.withLock { $0 })
-        #expect(try await onThread { try connection.frames() } == nil)
+        try await expectEqual(onThread { try connection.frames() }, nil)
     }
 
     @Test func `a filter or a place that cannot be is refused`() async throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import HTTPTypes
 import Logging
@@ -148,15 +149,15 @@ import Testing
     @Test func `without a token only what is for anybody is answered`() async throws {
         try await withListener { listener in
             for target in ["/health", "/ready", "/version", "/v1/authority", "/v1/schema/app"] {
-                #expect(try await listener.request("GET", target).status == 200, "\(target)")
+                try await expectEqual(listener.request("GET", target).status, 200, "\(target)")
             }
             for (method, target) in [
                 ("GET", "/v1/apps"), ("GET", "/metrics"), ("POST", "/v1/query"), ("GET", "/v1/whoami"),
             ] {
                 let answer = try await listener.request(method, target)
                 #expect(answer.status == 401 && answer.problem?.code == .unauthenticated, "\(target): \(answer)")
-                #expect(answer.problem?.detail.contains("no token") == true)
-                #expect(answer.problem?.hint?.contains("auth token create") == true)
+                expectEqual(answer.problem?.detail.contains("no token"), true)
+                expectEqual(answer.problem?.hint?.contains("auth token create"), true)
             }
         }
     }
@@ -177,14 +178,14 @@ import Testing
         try await withListener { listener in
             for (token, says) in cases {
                 let answer = try await listener.request("GET", "/v1/apps", token: token)
-                #expect(answer.status == 401, "\(token): \(answer)")
-                #expect(answer.problem?.detail.contains(says) == true, "\(token): \(answer)")
-                #expect(answer.problem?.hint?.isEmpty == false)
+                expectEqual(answer.status, 401, "\(token): \(answer)")
+                expectEqual(answer.problem?.detail.contains(says), true, "\(token): \(answer)")
+                expectEqual(answer.problem?.hint?.isEmpty, false)
             }
             let log = listener.recorder.log
             #expect(log.contains { $0.contains("request denied") && $0.contains("from=127.0.0.1") })
             // The same from the same once a minute, however often it comes.
-            #expect(log.filter { $0.contains("request denied") }.count == 1)
+            expectEqual(log.filter { $0.contains("request denied") }.count, 1)
             for secret in [viewer.secret, expired.secret, stranger.secret] {
                 #expect(!log.contains { $0.contains(Base32.text(secret)) })
             }
@@ -198,9 +199,9 @@ import Testing
             #expect(who.kind == "token" && who.token == worker.id && who.role == "operator" && who.expiresAt != nil)
             // Upper case and look-alikes are the same token: it may have been read out.
             let shouted = "hm_\(worker.id.uppercased())_\(Base32.text(worker.secret).uppercased())"
-            #expect(try await listener.request("GET", "/v1/apps", token: shouted).status == 200)
-            #expect(try await listener.request("DELETE", "/v1/tokens/\(worker.id)", token: admin.text).status == 204)
-            #expect(try await listener.request("GET", "/v1/apps", token: worker.text).status == 401)
+            try await expectEqual(listener.request("GET", "/v1/apps", token: shouted).status, 200)
+            try await expectEqual(listener.request("DELETE", "/v1/tokens/\(worker.id)", token: admin.text).status, 204)
+            try await expectEqual(listener.request("GET", "/v1/apps", token: worker.text).status, 401)
         }
     }
 
@@ -216,7 +217,7 @@ import Testing
             try await eventually("it says something") {
                 (FileManager.default.contents(atPath: path)?.count ?? 0) > 0
             }
-            #expect(try await listener.request("DELETE", "/v1/tokens/\(worker.id)", token: admin.text).status == 204)
+            try await expectEqual(listener.request("DELETE", "/v1/tokens/\(worker.id)", token: admin.text).status, 204)
             do {
                 Issue.record("the body is left unfinished, not ended: \(try await stream.value)")
             } catch { #expect(!"\(error)".contains("timed out"), "\(error)") }
@@ -232,7 +233,7 @@ import Testing
                     "GET", "/v1/tokens", token: nil, body: nil, "--cert", listener.directory.file("\(name).pem"),
                     "--key", listener.directory.file("\(name).key"))
             }
-            #expect(try await with("n1").status == 200)
+            try await expectEqual(with("n1").status, 200)
             let gone = try await with("gone")
             #expect(gone.status == 401 && gone.problem?.detail.contains("does not identify a node") == true, "\(gone)")
             let identity = listener.node.backend.identity
@@ -260,17 +261,17 @@ import Testing
         let spec = #"{"services":[{"name":"web","image":"nginx"}]}"#
         try await withListener { listener in
             for token in [viewer, worker, admin] {
-                #expect(try await listener.request("GET", "/v1/apps", token: token.text).status == 200)
+                try await expectEqual(listener.request("GET", "/v1/apps", token: token.text).status, 200)
                 let query = try await listener.request(
                     "POST", "/v1/query", token: token.text, body: #"{"sql":"select 1"}"#)
-                #expect(query.status == 200)
+                expectEqual(query.status, 200)
             }
             let deploy = try await listener.request("PUT", "/v1/apps/web", token: viewer.text, body: spec)
             #expect(
                 deploy.status == 403 && deploy.problem?.detail.contains("an operator or an admin") == true, "\(deploy)")
-            #expect(deploy.problem?.hint?.contains("--role operator") == true)
+            expectEqual(deploy.problem?.hint?.contains("--role operator"), true)
             #expect(try await Apps(listener.node.backend).apps(namespace: nil).items.isEmpty, "nothing changed")
-            #expect(try await listener.request("PUT", "/v1/apps/web", token: worker.text, body: spec).status == 202)
+            try await expectEqual(listener.request("PUT", "/v1/apps/web", token: worker.text, body: spec).status, 202)
             for (method, target) in [
                 ("GET", "/v1/tokens"), ("DELETE", "/v1/nodes/n1"), ("POST", "/v1/snapshots"), ("POST", "/v1/backup"),
                 ("POST", "/v1/cluster/tokens"), ("POST", "/v1/cluster/restores"),
@@ -281,11 +282,11 @@ import Testing
             }
             let pin = try await listener.request(
                 "PATCH", "/v1/nodes/n1", token: worker.text, body: #"{"role":"voter"}"#)
-            #expect(pin.status == 403, "\(pin)")
+            expectEqual(pin.status, 403, "\(pin)")
             let drain = try await listener.request(
                 "PATCH", "/v1/nodes/n9", token: worker.text, body: #"{"availability":"drained"}"#)
-            #expect(drain.status == 404, "may, but there is none: \(drain)")
-            #expect(try await listener.request("GET", "/v1/tokens", token: admin.text).status == 200)
+            expectEqual(drain.status, 404, "may, but there is none: \(drain)")
+            try await expectEqual(listener.request("GET", "/v1/tokens", token: admin.text).status, 200)
         }
     }
 
@@ -300,9 +301,9 @@ import Testing
                 try await listener.request(method, target, token: bound.text, body: body)
             }
             // Without a namespace its own is meant.
-            #expect(try await ask("PUT", "/v1/apps/web", spec).status == 202)
-            #expect(try await Apps(listener.node.backend).apps(namespace: nil).items.map(\.namespace) == ["shop"])
-            #expect(try await ask("GET", "/v1/apps?namespace=shop").status == 200)
+            try await expectEqual(ask("PUT", "/v1/apps/web", spec).status, 202)
+            try await expectEqual(Apps(listener.node.backend).apps(namespace: nil).items.map(\.namespace), ["shop"])
+            try await expectEqual(ask("GET", "/v1/apps?namespace=shop").status, 200)
             for (method, target, body) in [
                 ("GET", "/v1/apps?namespace=default", nil), ("PUT", "/v1/apps/web?namespace=default", spec),
                 ("POST", "/v1/query", #"{"sql":"select 1"}"#), ("GET", "/v1/system/df", nil),
@@ -314,20 +315,20 @@ import Testing
                 #expect(
                     answer.status == 403 && answer.problem?.detail.contains("`shop`") == true, "\(target): \(answer)")
             }
-            #expect(try await ask("GET", "/v1/nodes").status == 200)
-            #expect(try await ask("GET", "/v1/metrics/range?name=hivemind_node_load_1m").status == 403)
-            #expect(try await ask("GET", "/v1/metrics/range?name=cpu_percent&namespace=default").status == 403)
-            #expect(try await ask("GET", "/v1/metrics/range?name=cpu_percent").status == 200)
+            try await expectEqual(ask("GET", "/v1/nodes").status, 200)
+            try await expectEqual(ask("GET", "/v1/metrics/range?name=hivemind_node_load_1m").status, 403)
+            try await expectEqual(ask("GET", "/v1/metrics/range?name=cpu_percent&namespace=default").status, 403)
+            try await expectEqual(ask("GET", "/v1/metrics/range?name=cpu_percent").status, 200)
             // Nodes, and the apps and operations of another namespace, are as if they were not there.
             let other = AppSpec(key: ObjectKey(name: "other"), services: [ServiceSpec(name: "other", image: "nginx")])
             let operation = try #require(
                 try await Deployer(listener.node.backend).putApp(other).operation)
             let range = "/v1/metrics/range?name=cpu_percent&target="
-            #expect(try await ask("GET", "\(range)web").status == 200)
+            try await expectEqual(ask("GET", "\(range)web").status, 200)
             for target in ["\(range)n1", "\(range)other", "/v1/operations/\(operation)"] {
-                #expect(try await ask("GET", target).status == 404, "\(target)")
-                #expect(
-                    try await listener.request("GET", target, token: issued.worker?.text).status == 200, "\(target)")
+                try await expectEqual(ask("GET", target).status, 404, "\(target)")
+                try await expectEqual(
+                    listener.request("GET", target, token: issued.worker?.text).status, 200, "\(target)")
             }
         }
     }
@@ -340,11 +341,12 @@ import Testing
             }
             #expect(try await can(viewer, "verb=list&kind=apps").json(PermissionView.self).allowed)
             let refused = try await can(viewer, "verb=deploy&kind=app").json(PermissionView.self)
-            #expect(!refused.allowed && refused.reason?.contains("an operator") == true)
+            #expect(!refused.allowed)
+            expectEqual(refused.reason?.contains("an operator"), true)
             #expect(try await can(bound, "verb=deploy&kind=app").json(PermissionView.self).allowed)
             #expect(try await !can(bound, "verb=deploy&kind=app&namespace=x").json(PermissionView.self).allowed)
             for query in ["verb=fly&kind=app", "verb=get&kind=moon", ""] {
-                #expect(try await can(viewer, query).status == 400, "\(query)")
+                try await expectEqual(can(viewer, query).status, 400, "\(query)")
             }
         }
     }
@@ -356,7 +358,7 @@ import Testing
         try await withListener(handler: files.handler) { listener in
             let archive = try listener.directory.write(String(repeating: "x", count: bytes), to: "a.tar")
             let stranger = try await listener.request("POST", "/v1/images/import?name=app:1", body: "@\(archive)")
-            #expect(stranger.status == 401, "\(stranger)")
+            expectEqual(stranger.status, 401, "\(stranger)")
             #expect(files.sizes.isEmpty)
             let taken = try await listener.request(
                 "POST", "/v1/images/import?name=app:1", token: worker.text, body: "@\(archive)")
@@ -407,7 +409,7 @@ import Testing
         // Health, readiness, version, the authority, what became of a cluster, what a machine says that is to join, and
         // what a node says whose certificate opens nothing; what an app is made of; the page, its files, and the ways in and
         // out of it; seven steps of single sign-on; the webhook of a git source.
-        #expect(open.count == 24, "\(open)")
+        expectEqual(open.count, 24, "\(open)")
     }
 
     @Test func `a token does lacks the permissions it was made without, and gives them to no container`() async throws {
@@ -422,7 +424,7 @@ import Testing
             let refusal = #expect(throws: Problem.self) {
                 try Authorization.judge(caller, .read, kind, namespace: nil)
             }
-            #expect(refusal?.detail.contains("lacks the permission `\(kind.rawValue)`") == true)
+            expectEqual(refusal?.detail.contains("lacks the permission `\(kind.rawValue)`"), true)
         }
         var (curious, strong) = (service, service)
         curious.secrets = [FileSpec(name: "db", target: "/run/secrets/db")]
@@ -469,7 +471,8 @@ import Testing
 
     @Test func `a token is read back from its text, and shown to nobody`() throws {
         let token = try #require(APIToken(identity: [1, 2, 3, 4, 5], secret: [UInt8](0..<20)))
-        #expect(APIToken(token.text) == token && token.text.hasPrefix("hm_\(token.id)_"))
+        expectEqual(APIToken(token.text), token)
+        #expect(token.text.hasPrefix("hm_\(token.id)_"))
         var dumped = ""
         dump(token, to: &dumped)
         for text in ["\(token)", dumped, String(reflecting: token)] {
@@ -479,8 +482,8 @@ import Testing
             "", "hm_", "hm__", "hm_a_b", "\(token.text)0", String(token.text.dropLast()), "x\(token.text)",
             "\(token.text)_",
         ] {
-            #expect(APIToken(slip) == nil, "\(slip)")
+            expectEqual(APIToken(slip), nil, "\(slip)")
         }
-        #expect(APIToken(identity: [], secret: token.secret) == nil)
+        expectEqual(APIToken(identity: [], secret: token.secret), nil)
     }
 }

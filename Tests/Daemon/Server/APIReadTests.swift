@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Replication
@@ -26,8 +27,8 @@ import Testing
                 for consistency in ReadConsistency.allCases {
                     _ = try await server.request("GET", "\(row.path)?consistency=\(consistency.rawValue)")
                 }
-                #expect(
-                    Array(server.observed.barriers[before...]) == [row.standard] + ReadConsistency.allCases,
+                expectEqual(
+                    Array(server.observed.barriers[before...]), [row.standard] + ReadConsistency.allCases,
                     "\(row.path)")
             }
         }
@@ -86,7 +87,8 @@ import Testing
             try await node.putConfig("a", "new")
         } check: { answer, reads in
             let config = try answer.json(ConfigView.self)
-            #expect(config.data == "new" && reads == 2)
+            expectEqual(config.data, "new")
+            expectEqual(reads, 2)
         }
     }
 
@@ -101,15 +103,15 @@ import Testing
             }
             try await eventually("the leader is lost") { server.node.backend.leaderlessMilliseconds != nil }
             let refused = try await server.request("GET", "/v1/apps/web")
-            #expect(refused.status == 503)
-            #expect(refused.problem?.code == .noLeader)
-            #expect(refused.problem?.hint?.isEmpty == false)
+            expectEqual(refused.status, 503)
+            expectEqual(refused.problem?.code, .noLeader)
+            expectEqual(refused.problem?.hint?.isEmpty, false)
             for path in [
                 "/v1/apps/web?consistency=local", "/v1/apps", "/v1/status", "/v1/cluster", "/v1/snapshots", "/health",
                 "/metrics",
             ] {
                 let answer = try await server.request("GET", path)
-                #expect(answer.status == 200, "\(path)")
+                expectEqual(answer.status, 200, "\(path)")
                 if path.hasPrefix("/v1") { #expect(answer.headers["hivemind-index"] != nil, "\(path)") }
             }
         }
@@ -141,17 +143,18 @@ import Testing
                     #expect(view.leader == other && view.previous == previous && view.term > term, "\(view)")
                     try await eventually("\(other) leads") { try await leader() == other }
                 }
-                #expect(try await transfer(#"{"to":"n3"}"#).status == 504)
-                #expect(try await transfer(#"{"to":"n9"}"#).status == 404)
-                #expect(try await transfer(#"{"to":""}"#).status == 400)
-                #expect(try await transfer(#"{"to":7}"#).status == 400)
+                try await expectEqual(transfer(#"{"to":"n3"}"#).status, 504)
+                try await expectEqual(transfer(#"{"to":"n9"}"#).status, 404)
+                try await expectEqual(transfer(#"{"to":""}"#).status, 400)
+                try await expectEqual(transfer(#"{"to":7}"#).status, 400)
 
                 try await nodes[try await leader()]?.backend.core.changeMembership(.demote(3), isPatient: true)
                 try await eventually("n3 does not vote") {
                     server.node.backend.core.status.consensus.configuration?.membership.isVoter(3) == false
                 }
                 let refusal = try await transfer(#"{"to":"n3"}"#)
-                #expect(refusal.status == 409 && refusal.problem?.detail.contains("is not a voter") == true)
+                expectEqual(refusal.status, 409)
+                expectEqual(refusal.problem?.detail.contains("is not a voter"), true)
             }
         }
     }
@@ -160,11 +163,13 @@ import Testing
         try await withServer { server async throws in
             let index = try await server.node.putConfig("last")
             let taken = try await server.request("POST", "/v1/snapshots")
-            #expect(taken.status == 201)
+            expectEqual(taken.status, 201)
             let snapshot = try taken.json(SnapshotView.self)
-            #expect(snapshot.index == index && snapshot.sha256.count == 64 && snapshot.kind == .manual)
+            expectEqual(snapshot.index, index)
+            expectEqual(snapshot.sha256.count, 64)
+            expectEqual(snapshot.kind, .manual)
             let list = try await server.request("GET", "/v1/snapshots")
-            #expect(try list.json(ItemList<SnapshotView>.self).items == [snapshot])
+            try expectEqual(list.json(ItemList<SnapshotView>.self).items, [snapshot])
         }
     }
 

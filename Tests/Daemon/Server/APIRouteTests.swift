@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import DaemonSupport
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -18,16 +19,16 @@ import Testing
             try await server.node.waitForRollout(of: "web")
             let index = try await server.node.putConfig("last")
             let list = try await server.request("GET", "/v1/apps")
-            #expect(list.status == 200)
-            #expect(list.headers["hivemind-index"] == "\(index)")
-            #expect(try list.json(ItemList<AppView>.self).items.map(\.name) == ["web"])
+            expectEqual(list.status, 200)
+            expectEqual(list.headers["hivemind-index"], "\(index)")
+            try expectEqual(list.json(ItemList<AppView>.self).items.map(\.name), ["web"])
             let other = try await server.request("GET", "/v1/apps?namespace=other")
             #expect(try other.json(ItemList<AppView>.self).items.isEmpty)
             let app = try await server.request("GET", "/v1/apps/web?consistency=local")
             let version = try app.json(AppView.self).version
             #expect(app.headers["etag"] == "\"\(version)\"" && version < index)
-            #expect(app.headers["hivemind-index"] == "\(index)")
-            #expect(app.headers["content-type"] == "application/json")
+            expectEqual(app.headers["hivemind-index"], "\(index)")
+            expectEqual(app.headers["content-type"], "application/json")
         }
     }
 
@@ -37,23 +38,23 @@ import Testing
             let body = #"{"services":[{"name":"web","image":"nginx","capabilities_add":["net_admin"]}]}"#
             let before = server.node.backend.core.status.appliedIndex
             let answer = try await server.request("PUT", path, body: body)
-            #expect(answer.status == 202)
+            expectEqual(answer.status, 202)
             let index = try #require(try await server.node.storedEvents(after: before).first { $0.kind == .app }).index
-            #expect(answer.headers["hivemind-index"] == "\(index)")
+            expectEqual(answer.headers["hivemind-index"], "\(index)")
             let location = try #require(answer.headers["location"])
-            #expect(location == "/v1/operations/deploy-\(index)")
-            #expect(try await server.request("GET", location).status == 200)
-            #expect(
-                try await Tasks(server.node.backend).service(key, app: "web").spec.capabilitiesAdd == ["CAP_NET_ADMIN"])
+            expectEqual(location, "/v1/operations/deploy-\(index)")
+            try await expectEqual(server.request("GET", location).status, 200)
+            try await expectEqual(
+                Tasks(server.node.backend).service(key, app: "web").spec.capabilitiesAdd, ["CAP_NET_ADMIN"])
 
             try await eventually("the rollout has ended") {
                 try await Apps(server.node.backend).app(key).rollout?.endedAt != nil
             }
             let tag = try #require(try await server.request("GET", path).headers["etag"])
-            #expect(try await server.request("PUT", path, headers: ["If-Match": "\"1\""], body: body).status == 412)
+            try await expectEqual(server.request("PUT", path, headers: ["If-Match": "\"1\""], body: body).status, 412)
             let again = try await server.request("PUT", path, headers: ["If-Match": tag], body: body)
-            #expect(again.status == 200)
-            #expect(again.headers["location"] == nil)
+            expectEqual(again.status, 200)
+            expectEqual(again.headers["location"], nil)
         }
     }
 
@@ -63,14 +64,14 @@ import Testing
             func post(_ target: String, key: String?, body: String? = nil) async throws -> AppView {
                 let headers = key.map { ["Idempotency-Key": $0] } ?? [:]
                 let answer = try await server.request("POST", "/v1/apps/web/\(target)", headers: headers, body: body)
-                #expect(answer.status == 202, "\(target): \(answer.text)")
+                expectEqual(answer.status, 202, "\(target): \(answer.text)")
                 return try answer.json(AppView.self)
             }
-            #expect(try await post("restart", key: "k1").release == 2)
-            #expect(try await post("restart", key: "k1").release == 2, "a repeated request changes nothing")
-            #expect(try await post("restart?namespace=shop", key: "k1").release == 2)
-            #expect(try await post("scale", key: "k1", body: #"{"replicas":3}"#).replicas.desired == 3)
-            #expect(try await post("restart", key: nil).release == 3)
+            try await expectEqual(post("restart", key: "k1").release, 2)
+            try await expectEqual(post("restart", key: "k1").release, 2, "a repeated request changes nothing")
+            try await expectEqual(post("restart?namespace=shop", key: "k1").release, 2)
+            try await expectEqual(post("scale", key: "k1", body: #"{"replicas":3}"#).replicas.desired, 3)
+            try await expectEqual(post("restart", key: nil).release, 3)
         }
     }
 
@@ -79,7 +80,7 @@ import Testing
         try await withServer { server async throws in
             let digest = try await ImageLibrary(server.node.backend).pullImage("nginx").digest
             let answer = try await server.request("GET", "/v1/images/blobs?digest=\(digest),\(absent)")
-            #expect(try answer.json(ItemList<String>.self).items == [digest], "\(answer.text)")
+            try expectEqual(answer.json(ItemList<String>.self).items, [digest], "\(answer.text)")
         }
     }
 
@@ -89,11 +90,11 @@ import Testing
             // As Docker calls Docker Hub.
             let made = try await server.request(
                 "PUT", "/v1/registries/https%3A%2F%2Findex.docker.io%2Fv1%2F", body: body)
-            #expect(try made.json(RegistryLoginView.self).registry == "docker.io")
+            try expectEqual(made.json(RegistryLoginView.self).registry, "docker.io")
             let list = try await server.request("GET", "/v1/registries")
-            #expect(try list.json(ItemList<RegistryLoginView>.self).items.map(\.username) == ["ada"])
+            try expectEqual(list.json(ItemList<RegistryLoginView>.self).items.map(\.username), ["ada"])
             #expect(!(made.text + list.text).contains("sesame"))
-            #expect(try await server.request("DELETE", "/v1/registries/docker.io").status == 204)
+            try await expectEqual(server.request("DELETE", "/v1/registries/docker.io").status, 204)
             #expect(try await Registries(server.node.backend).registryLogins().items.isEmpty)
         }
     }
@@ -107,31 +108,33 @@ import Testing
             }
             let made = try await server.request("PUT", "/v1/secrets/db_password", body: #"{"data":"sesame\n"}"#)
             let version = try await SecretStore(server.node.backend).secret(key).version
-            #expect(made.status == 201 && made.headers["etag"] == "\"\(version)\"")
+            expectEqual(made.status, 201)
+            expectEqual(made.headers["etag"], "\"\(version)\"")
             #expect(try await holds(Array("sesame\n".utf8)))
             let bytes = #"{"data":"AP8K","encoding":"base64"}"#
-            #expect(try await server.request("PUT", "/v1/secrets/db_password", body: bytes).status == 200)
+            try await expectEqual(server.request("PUT", "/v1/secrets/db_password", body: bytes).status, 200)
             #expect(try await holds([0, 255, 10]))
             let list = try await server.request("GET", "/v1/secrets")
             let one = try await server.request("GET", "/v1/secrets/db_password")
-            #expect(try one.json(SecretView.self).name == "db_password")
+            try expectEqual(one.json(SecretView.self).name, "db_password")
             #expect(!["sesame", "AP8K"].contains { (made.text + list.text + one.text).contains($0) })
             let wrong = try await server.request(
                 "PUT", "/v1/secrets/x", body: #"{"data":"sesame","encoding":"base65"}"#)
-            #expect(wrong.status == 400 && !wrong.text.contains("sesame"))
-            #expect(try await server.request("PUT", "/v1/secrets/-x", body: bytes).status == 400)
-            #expect(try await server.request("DELETE", "/v1/secrets/db_password").status == 204)
-            #expect(try await server.request("DELETE", "/v1/secrets/db_password").status == 404)
+            expectEqual(wrong.status, 400)
+            #expect(!wrong.text.contains("sesame"))
+            try await expectEqual(server.request("PUT", "/v1/secrets/-x", body: bytes).status, 400)
+            try await expectEqual(server.request("DELETE", "/v1/secrets/db_password").status, 204)
+            try await expectEqual(server.request("DELETE", "/v1/secrets/db_password").status, 404)
         }
     }
 
     @Test(.enabled(if: TestAuthority.isAvailable, "needs openssl"))
     func `a node that is not ready says so but is healthy`() async throws {
         try await withServer(among: ["n1", "n2"]) { server, _ async throws in
-            #expect(try await server.request("GET", "/health").status == 200)
+            try await expectEqual(server.request("GET", "/health").status, 200)
             let ready = try await server.request("GET", "/ready")
-            #expect(ready.status == 503)
-            #expect(ready.problem?.code == .runtimeUnavailable)
+            expectEqual(ready.status, 503)
+            expectEqual(ready.problem?.code, .runtimeUnavailable)
         }
     }
 
@@ -140,7 +143,7 @@ import Testing
             try await server.node.deployWeb()
             _ = try await server.request("GET", "/v1/nothing")
             let answer = try await server.request("GET", "/metrics")
-            #expect(answer.headers["content-type"]?.hasPrefix("text/plain") == true)
+            expectEqual(answer.headers["content-type"]?.hasPrefix("text/plain"), true)
             #expect(answer.text.contains("hivemind_tasks{state=\"running\"} 1\n"))
             #expect(answer.text.contains("hivemind_api_requests_total{status=\"4xx\"} 1\n"))
         }
@@ -153,27 +156,27 @@ import Testing
                     "PUT", "/v1/configs/team%2Fa.json", headers: headers, body: "{\"data\":\"\(data)\"}")
             }
             let first = try await put("1", ["If-None-Match": "*"])
-            #expect(first.status == 200)
-            #expect(try first.json(ConfigView.self).name == "team/a.json")
-            #expect(try first.json(ConfigView.self).created == true)
+            expectEqual(first.status, 200)
+            try expectEqual(first.json(ConfigView.self).name, "team/a.json")
+            try expectEqual(first.json(ConfigView.self).created, true)
             let tag = try #require(first.headers["etag"])
-            #expect(tag == "\"\(try first.json(ConfigView.self).version)\"")
-            #expect(try await put("2", ["If-None-Match": "*"]).status == 412)
-            #expect(try await put("2", ["If-Match": "\"99\""]).problem?.code == .preconditionFailed)
+            expectEqual(tag, "\"\(try first.json(ConfigView.self).version)\"")
+            try await expectEqual(put("2", ["If-None-Match": "*"]).status, 412)
+            try await expectEqual(put("2", ["If-Match": "\"99\""]).problem?.code, .preconditionFailed)
             let second = try await put("2", ["If-Match": tag])
             #expect(second.status == 200 && second.headers["etag"] != tag)
-            #expect(try second.json(ConfigView.self).created == false)
+            try expectEqual(second.json(ConfigView.self).created, false)
             // The slash may also be written as it is.
             let read = try await server.request("GET", "/v1/configs/team/a.json")
-            #expect(try read.json(ConfigView.self).data == "2")
-            #expect(read.headers["etag"] == second.headers["etag"])
+            try expectEqual(read.json(ConfigView.self).data, "2")
+            expectEqual(read.headers["etag"], second.headers["etag"])
             let list = try await server.request("GET", "/v1/configs?prefix=team%2F")
-            #expect(try list.json(ItemList<ConfigView>.self).items.count == 1)
-            #expect(
-                try await server.request("DELETE", "/v1/configs/team%2Fa.json", headers: ["If-Match": tag]).status
-                    == 412)
-            #expect(try await server.request("DELETE", "/v1/configs/team%2Fa.json").status == 204)
-            #expect(try await server.request("GET", "/v1/configs/team%2Fa.json").status == 404)
+            try expectEqual(list.json(ItemList<ConfigView>.self).items.count, 1)
+            try await expectEqual(
+                server.request("DELETE", "/v1/configs/team%2Fa.json", headers: ["If-Match": tag]).status,
+                412)
+            try await expectEqual(server.request("DELETE", "/v1/configs/team%2Fa.json").status, 204)
+            try await expectEqual(server.request("GET", "/v1/configs/team%2Fa.json").status, 404)
         }
     }
 
@@ -190,10 +193,10 @@ import Testing
     @Test func `two conditions cannot be combined and If-None-Match takes only a star`() async throws {
         try await withServer { server async throws in
             let both = ["If-Match": "\"1\"", "If-None-Match": "*"]
-            #expect(try await server.request("PUT", "/v1/apps/web", headers: both, body: spec).status == 400)
-            #expect(
-                try await server.request("PUT", "/v1/apps/web", headers: ["If-None-Match": "\"1\""], body: spec).status
-                    == 400)
+            try await expectEqual(server.request("PUT", "/v1/apps/web", headers: both, body: spec).status, 400)
+            try await expectEqual(
+                server.request("PUT", "/v1/apps/web", headers: ["If-None-Match": "\"1\""], body: spec).status,
+                400)
         }
     }
 
@@ -206,7 +209,7 @@ import Testing
                     try connection.request("GET", $0).status
                 }
             }
-            #expect(statuses == [200, 404, 404, 200])
+            expectEqual(statuses, [200, 404, 404, 200])
         }
     }
 
@@ -220,11 +223,11 @@ import Testing
         try await withServer(SimulatedNode.Options(configure: { $0.webPorts.http = port })) { server async throws in
             try await server.node.deployWeb()
             let route = #"{"app":"web","port":80,"https":"off"}"#
-            #expect(try await server.request("PUT", "/v1/routes/*.a.example", body: route).status == 201)
+            try await expectEqual(server.request("PUT", "/v1/routes/*.a.example", body: route).status, 201)
             // The check of a wildcard makes no DNS query.
             let answer = try await server.request("GET", "/v1/route-checks/*.a.example")
             let steps = try answer.json(WebRouteCheckView.self).steps
-            #expect(steps.first { $0.what == "request" }?.passed == true, "\(answer.text)")
+            expectEqual(steps.first { $0.what == "request" }?.passed, true, "\(answer.text)")
         }
     }
 }

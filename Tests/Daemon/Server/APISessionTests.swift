@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -17,7 +18,7 @@ import Testing
         let task = try await server.node.deployWeb()
         let answer = try await server.request(
             "POST", "/v1/sessions", body: #"{"task":"\#(task.raw)","purpose":\#(purpose)}"#)
-        #expect(answer.status == 201, "\(answer.text)")
+        expectEqual(answer.status, 201, "\(answer.text)")
         return try answer.json(SessionView.self).id
     }
 
@@ -36,11 +37,11 @@ import Testing
         try await withServer { server async throws in
             let id = try await open(#"{"run":{"command":["hello","there"]}}"#, server)
             let output = try await server.request("GET", "/v1/sessions/\(id)/output")
-            #expect(try frames(output.body) == [.output(Array("hello there\n".utf8)), .ended(code: 0)])
-            #expect(try await server.request("GET", "/v1/sessions/\(id)/output").status == 404)
+            try expectEqual(frames(output.body), [.output(Array("hello there\n".utf8)), .ended(code: 0)])
+            try await expectEqual(server.request("GET", "/v1/sessions/\(id)/output").status, 404)
             let failing = try await open(#"{"run":{"command":["exit","7"]}}"#, server)
             let end = try await server.request("GET", "/v1/sessions/\(failing)/output")
-            #expect(try frames(end.body) == [.ended(code: 7)])
+            try expectEqual(frames(end.body), [.ended(code: 7)])
         }
     }
 
@@ -49,16 +50,16 @@ import Testing
             let id = try await open(#"{"run":{"command":["cat"],"has_input":true}}"#, server)
             async let output = server.request("GET", "/v1/sessions/\(id)/output")
             let sent = try await server.request("POST", "/v1/sessions/\(id)/input", body: "ping")
-            #expect(try sent.json(SessionInputView.self).taken == 4)
-            #expect(
-                try await server.request(
+            try expectEqual(sent.json(SessionInputView.self).taken, 4)
+            try await expectEqual(
+                server.request(
                     "POST", "/v1/sessions/\(id)/resize", body: #"{"columns":0,"rows":99999999}"#
-                ).status == 204)
+                ).status, 204)
             let signalled = try await server.request("POST", "/v1/sessions/\(id)/signal", body: #"{"signal":"FOO"}"#)
-            #expect(signalled.status == 400, "\(signalled.text)")
+            expectEqual(signalled.status, 400, "\(signalled.text)")
             _ = try await server.request("POST", "/v1/sessions/\(id)/input?end=true", body: "")
             let all = try frames(try await output.body)
-            #expect(all == [.output(Array("cat\n".utf8)), .output(Array("ping".utf8)), .ended(code: 0)])
+            expectEqual(all, [.output(Array("cat\n".utf8)), .output(Array("ping".utf8)), .ended(code: 0)])
         }
     }
 
@@ -69,16 +70,16 @@ import Testing
                 let items = try await server.request("GET", "/v1/audit").json(ItemList<TimelineView>.self).items
                 return items.isEmpty ? nil : items
             }
-            #expect(recorded.map(\.what) == ["exec"])
+            expectEqual(recorded.map(\.what), ["exec"])
             var task = try #require(
                 try await Tasks(server.node.backend).tasks(namespace: nil, app: "web", all: false).items.first)
             (task.namespace, task.app, task.service, task.replica) = ("team", "shop", "shop", 2)
             let purposes: [SessionPurpose] = [.run(ProgramSpec(command: ["sh"])), .join, .port(80), .readFiles("/srv")]
             let acts = purposes.map { Authorization.entering(task, by: .root, for: $0) }
-            #expect(acts.map(\.what) == ["exec", "attach", "port-forward", "cp"])
+            expectEqual(acts.map(\.what), ["exec", "attach", "port-forward", "cp"])
             #expect(acts.allSatisfy { $0.namespace == "team" && $0.name == "shop.2" && $0.app == "shop" })
             task.service = "db"
-            #expect(Authorization.entering(task, by: .root, for: .attach).name == "shop/db.2")
+            expectEqual(Authorization.entering(task, by: .root, for: .attach).name, "shop/db.2")
         }
     }
 
@@ -86,7 +87,7 @@ import Testing
         let text = #"{"run":{"command":["sh"],"terminal":{"columns":-1,"rows":99999999999}}}"#
         let purpose = try JSON.decode(SessionPurpose.self, from: Data(text.utf8))
         let size = TerminalSize(columns: 80, rows: TerminalSize.most)
-        #expect(purpose == .run(ProgramSpec(command: ["sh"], terminal: size)))
+        expectEqual(purpose, .run(ProgramSpec(command: ["sh"], terminal: size)))
     }
 
     @Test func `all of the input goes in as one stream, of any length`() async throws {
@@ -94,11 +95,11 @@ import Testing
             let id = try await open(#"{"run":{"command":["cat"],"has_input":true}}"#, server)
             async let output = server.request("GET", "/v1/sessions/\(id)/output")
             let text = String(repeating: "0123456789abcdef", count: 200_000)
-            #expect(try await server.request("PUT", "/v1/sessions/\(id)/input", body: text).status == 204)
+            try await expectEqual(server.request("PUT", "/v1/sessions/\(id)/input", body: text).status, 204)
             let parts = try frames(try await output.body).compactMap { frame -> [UInt8]? in
                 if case .output(let bytes) = frame { bytes } else { nil }
             }
-            #expect(Array(parts.joined()) == Array("cat\n\(text)".utf8))
+            expectEqual(Array(parts.joined()), Array("cat\n\(text)".utf8))
         }
     }
 
@@ -114,7 +115,7 @@ import Testing
                 return connection
             }
             let again = try await server.request("GET", "/v1/sessions/\(id)/output")
-            #expect(again.status == 409)
+            expectEqual(again.status, 409)
             connection.hangUp()
             #expect(
                 await eventually {
@@ -166,7 +167,7 @@ import Testing
         let refused = await #expect(throws: Problem.self) {
             try await sessions.add(SimulatedProgram(ProgramSpec(command: ["exit"])), of: owner)
         }
-        #expect(refused?.code == .busy)
+        expectEqual(refused?.code, .busy)
         await sessions.close(id)
         _ = try await sessions.add(SimulatedProgram(ProgramSpec(command: ["exit"])), of: owner)
     }
@@ -174,8 +175,8 @@ import Testing
     @Test func `frames that are none are refused, and unknown ones are passed over`() throws {
         var reader = SessionFrame.Reader()
         reader.feed([9, 0, 0, 0, 1, 65, 1, 0, 0, 0, 1, 66])
-        #expect(try reader.next() == .output([66]))
-        #expect(try reader.next() == nil)
+        try expectEqual(reader.next(), .output([66]))
+        try expectEqual(reader.next(), nil)
         reader.feed([1, 255, 0, 0, 0])
         #expect(throws: SessionFrame.Reader.Malformed.self) { try reader.next() }
     }
@@ -185,8 +186,8 @@ import Testing
             let bytes: Int = ExecInstances.memoryBytes(of: ProgramSpec(command: command))
             return ExecInstances.keptCount(of: [Int](repeating: bytes, count: 512), beside: bytes)
         }
-        #expect(kept(["true"]) == 511)
-        #expect(kept([String(repeating: "x", count: 250_000)]) == 32)
-        #expect(kept([String](repeating: "x", count: 60_000)) == 3)
+        expectEqual(kept(["true"]), 511)
+        expectEqual(kept([String(repeating: "x", count: 250_000)]), 32)
+        expectEqual(kept([String](repeating: "x", count: 60_000)), 3)
     }
 }

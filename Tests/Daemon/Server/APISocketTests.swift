@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Glibc
 import Model
@@ -20,9 +21,9 @@ import Testing
             try await node.withServer { server async throws in
                 path.value = server.socket
                 var status = stat()
-                #expect(lstat(server.socket, &status) == 0)
-                #expect(status.st_mode & 0o777 == 0o660)
-                #expect(status.st_mode & S_IFMT == S_IFSOCK)
+                expectEqual(lstat(server.socket, &status), 0)
+                expectEqual(status.st_mode & 0o777, 0o660)
+                expectEqual(status.st_mode & S_IFMT, S_IFSOCK)
             }
             #expect(!FileManager.default.fileExists(atPath: path.value))
         }
@@ -32,10 +33,10 @@ import Testing
         try await withServer { first async throws in
             let second = try server(first.socket, first.directory + "/other", of: first.node)
             let error = await #expect(throws: APIServerError.self) { try await second.run() }
-            #expect(error?.code == .socketInUse)
-            #expect(error?.message.contains(first.socket) == true)
-            #expect(error?.hint?.contains("--socket") == true)
-            #expect(try await first.request("GET", "/health").status == 200)
+            expectEqual(error?.code, .socketInUse)
+            expectEqual(error?.message.contains(first.socket), true)
+            expectEqual(error?.hint?.contains("--socket"), true)
+            try await expectEqual(first.request("GET", "/health").status, 200)
         }
     }
 
@@ -75,9 +76,9 @@ import Testing
         try Data("data".utf8).write(to: URL(fileURLWithPath: path))
         try await withSimulatedNode { node in
             let error = await #expect(throws: APIServerError.self) { try await server(path, directory, of: node).run() }
-            #expect(error?.code == .socketPath)
+            expectEqual(error?.code, .socketPath)
         }
-        #expect(try Data(contentsOf: URL(fileURLWithPath: path)) == Data("data".utf8))
+        try expectEqual(Data(contentsOf: URL(fileURLWithPath: path)), Data("data".utf8))
     }
 
     @Test(arguments: ["relative.sock", "/tmp/" + String(repeating: "x", count: 110)])
@@ -86,7 +87,7 @@ import Testing
             let error = await #expect(throws: APIServerError.self) {
                 try await server(path, node.directory.path, of: node).run()
             }
-            #expect(error?.code == .socketPath)
+            expectEqual(error?.code, .socketPath)
             #expect(error?.hint != nil)
         }
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -52,7 +53,7 @@ import Testing
             }
             try await rollOut(("PUT", "/v1/apps/web", Self.spec("nginx:1"), 202))
             let plan = try await server.request("POST", "/v1/apps/web/plan", body: Self.spec("nginx:2"))
-            #expect(plan.status == 200)
+            expectEqual(plan.status, 200)
             let id = try plan.json(AppPlanView.self).id
             try await rollOut(
                 ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:2"), 202),
@@ -219,9 +220,10 @@ import Testing
             ])
             // The request reaches the runtime, and only a real one copies files.
             let files = try await server.request("POST", "/v1/volumes/data/files?to=read")
-            #expect(files.status == 409 && files.problem?.detail == "a simulated node cannot copy files")
+            expectEqual(files.status, 409)
+            expectEqual(files.problem?.detail, "a simulated node cannot copy files")
             // A restore that fails leaves no app stopped.
-            #expect(try await server.request("POST", "/v1/volumes/data/files?to=write&stop=true").status == 409)
+            try await expectEqual(server.request("POST", "/v1/volumes/data/files?to=write&stop=true").status, 409)
             #expect(try await Apps(server.node.backend).app(ObjectKey(name: "web")).status != .stopped)
         }
     }
@@ -333,7 +335,7 @@ import Testing
                 defer { hub.stop() }
                 let body: String = #"{"model":"a/m\#(index)","endpoint":"\#(hub.url)"}"#
                 let answer = try await server.request("POST", "/v1/hub/model", body: body)
-                #expect(answer.status == item.status, "\(answer.text)")
+                expectEqual(answer.status, item.status, "\(answer.text)")
                 #expect(answer.text.contains(item.text), "\(answer.text)")
             }
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -44,9 +45,9 @@ extension RawConnection {
         try await withServer { server async throws in
             try await server.node.deployWebWithLines()
             let answer = try await server.request("GET", "/v1/apps/web/logs?tail=3")
-            #expect(answer.status == 200)
-            #expect(answer.headers["content-type"] == "application/x-ndjson")
-            #expect(try texts(answer.text) == ["line 1", "line 2", "line 3"])
+            expectEqual(answer.status, 200)
+            expectEqual(answer.headers["content-type"], "application/x-ndjson")
+            try expectEqual(texts(answer.text), ["line 1", "line 2", "line 3"])
         }
     }
 
@@ -64,20 +65,20 @@ extension RawConnection {
             }
             for number in 1...7 { write("line \(number)") }
             let path = "/v1/apps/web/logs"
-            #expect(try texts(try await server.request("GET", "\(path)?service=db&tail=1").text) == ["other db"])
+            try expectEqual(texts(try await server.request("GET", "\(path)?service=db&tail=1").text), ["other db"])
             #expect(try await server.request("GET", "\(path)?since=2999-01-01T00:00:00Z").text.isEmpty)
 
             let socket = server.socket
             let query = "follow=true&tail=5&service=web&task=\(task.raw)&since=2020-03-01T00:00:00Z"
             let connection = try await onThread { try RawConnection(socket) }
             try connection.send("GET \(path)?\(query) HTTP/1.1\r\nHost: h\r\n\r\n")
-            #expect(try await onThread { try connection.head() }.status == 200)
+            try await expectEqual(onThread { try connection.head() }.status, 200)
             func read(through last: String) async throws -> [String] {
                 try texts(try await onThread { try connection.text(until: last) })
             }
-            #expect(try await read(through: "line 7") == (3...7).map { "line \($0)" })
+            try await expectEqual(read(through: "line 7"), (3...7).map { "line \($0)" })
             write("now")
-            #expect(try await read(through: "now") == ["now"])
+            try await expectEqual(read(through: "now"), ["now"])
             connection.hangUp()
         }
     }
@@ -98,7 +99,7 @@ extension RawConnection {
             for number in 1...3 {
                 source.yield([Self.line("now \(number)")])
                 let chunk = try await onThread { try connection.chunk() }
-                #expect(chunk.map { String(decoding: $0, as: UTF8.self) }?.contains("now \(number)") == true)
+                expectEqual(chunk.map { String(decoding: $0, as: UTF8.self) }?.contains("now \(number)"), true)
             }
             #expect(!ended.withLock { $0 })
             connection.hangUp()
@@ -122,10 +123,10 @@ extension RawConnection {
             for _ in 0..<3 { #expect(try await onThread { try connection.chunk() } == Data(":\n\n".utf8)) }
             server.node.runtime.write("arrived", by: task)
             let rest = try await onThread { try connection.text(until: "arrived") }
-            #expect(rest.components(separatedBy: "data: ").count == 2, "\(rest)")
+            expectEqual(rest.components(separatedBy: "data: ").count, 2, "\(rest)")
         }
         // All of it is lines of JSON.
-        #expect(LogStream(lines: LogLines { $0.finish() }, follow: true).heartbeat == nil)
+        expectEqual(LogStream(lines: LogLines { $0.finish() }, follow: true).heartbeat, nil)
     }
 
     @Test func `a follower that takes nothing gives its place back`() async throws {
@@ -141,8 +142,8 @@ extension RawConnection {
                 return (connection, try connection.head().status)
             }
             let (first, status) = try await onThread { try beginning() }
-            #expect(status == 200)
-            #expect(try await onThread { try beginning().status } == 429)
+            expectEqual(status, 200)
+            try await expectEqual(onThread { try beginning().status }, 429)
             #expect(await eventually { (try? await onThread { try beginning().status }) == 200 })
             first.hangUp()
         }
@@ -169,15 +170,15 @@ extension RawConnection {
             let single = try #require(tasks.first { $0.app == "single" }).id.raw
             let path = "/v1/logs?namespace=blue&target=web,shop/db.2&task=\(single)&tail=5&grep=err%7Cwarn"
             let answer = try await server.request("GET", path)
-            #expect(try texts(answer.text).sorted() == ["err blue/shop.2", "err blue/single.1", "err blue/web.1"])
+            try expectEqual(texts(answer.text).sorted(), ["err blue/shop.2", "err blue/single.1", "err blue/web.1"])
 
-            #expect(try await server.request("GET", path + "&until=2026-03-01T00:00:00Z&previous=true").status == 200)
+            try await expectEqual(server.request("GET", path + "&until=2026-03-01T00:00:00Z&previous=true").status, 200)
             var wanted = LogSelection(
                 namespace: "blue",
                 targets: [.init(app: "web"), .init(app: "shop", service: "db", replica: 2), .init(task: single)])
             (wanted.isPrevious, wanted.tail) = (true, 5)
             (wanted.until, wanted.pattern) = (Timestamp("2026-03-01T00:00:00Z"), try LinePattern("err|warn"))
-            #expect(selections.value.last == wanted)
+            expectEqual(selections.value.last, wanted)
         }
     }
 
@@ -230,7 +231,7 @@ extension RawConnection {
                 try await server.request("GET", "/v1/apps/web/logs")
             }
             let health = try await server.request("GET", "/health")
-            #expect(health.status == 200)
+            expectEqual(health.status, 200)
         }
     }
 
@@ -262,7 +263,7 @@ extension RawConnection {
         if !readsNothing {
             // It was ended, not cut off.
             let connection = try #require(held.withLock { $0 })
-            #expect(try await onThread { try connection.chunk() } == nil)
+            try await expectEqual(onThread { try connection.chunk() }, nil)
         }
         source.finish()
     }
@@ -281,7 +282,7 @@ extension RawConnection {
             await server.stop()
             release.finish()
             let status = try await answer.status
-            #expect(status == 200)
+            expectEqual(status, 200)
         }
     }
 
@@ -299,7 +300,7 @@ extension RawConnection {
             for await _ in entered {}
             await server.stop()
             let problem = try await answer.problem
-            #expect(problem?.code == .runtimeUnavailable)
+            expectEqual(problem?.code, .runtimeUnavailable)
         }
     }
 }

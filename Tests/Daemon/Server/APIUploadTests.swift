@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -33,9 +34,10 @@ struct ImportedFiles: Sendable {
                 try RawConnection(socket).request(
                     "POST", "/v1/images/import?name=team%2Fapp:1", body: [UInt8](repeating: 7, count: 9_000_000))
             }
-            #expect(answer.status == 200, "\(answer.text)")
-            #expect(try answer.json(ItemList<ImageSummary>.self).items.first?.name == "team/app:1")
-            #expect(files.sizes == [9_000_000] && files.modes == [0o600])
+            expectEqual(answer.status, 200, "\(answer.text)")
+            try expectEqual(answer.json(ItemList<ImageSummary>.self).items.first?.name, "team/app:1")
+            expectEqual(files.sizes, [9_000_000])
+            expectEqual(files.modes, [0o600])
             #expect(server.spooled.isEmpty)
         }
     }
@@ -44,7 +46,7 @@ struct ImportedFiles: Sendable {
         try await withServer { server async throws in
             let answer = try await server.request(
                 "POST", "/v1/images/import", headers: ["Idempotency-Key": "two words"], body: "not a tar")
-            #expect(answer.problem?.code == .badRequest)
+            expectEqual(answer.problem?.code, .badRequest)
             #expect(server.spooled.isEmpty)
         }
     }
@@ -56,8 +58,8 @@ struct ImportedFiles: Sendable {
             faults.fail(.importImages, with: Reason(.imageInvalid, "no manifest"))
             server.node.runtime.setFaults(faults)
             let answer = try await server.request("POST", "/v1/images/import?name=app:1", body: "not a tar")
-            #expect(answer.problem?.code == .imageInvalid)
-            #expect(files.sizes.count == 1)
+            expectEqual(answer.problem?.code, .imageInvalid)
+            expectEqual(files.sizes.count, 1)
             #expect(server.spooled.isEmpty)
         }
     }
@@ -67,7 +69,7 @@ struct ImportedFiles: Sendable {
         limits.archiveBytesMax = 1000
         try await withServer(limits: limits) { server async throws in
             let large = String(repeating: "a", count: 1001)
-            #expect(try await server.request("POST", "/v1/images/import", body: large).status == 413)
+            try await expectEqual(server.request("POST", "/v1/images/import", body: large).status, 413)
             let socket = server.socket
             let chunked = try await onThread {
                 let connection = try RawConnection(socket)
@@ -75,14 +77,14 @@ struct ImportedFiles: Sendable {
                 try connection.send("3e9\r\n\(large)\r\n0\r\n\r\n")
                 return try connection.answer()
             }
-            #expect(chunked.status == 413)
+            expectEqual(chunked.status, 413)
             #expect(server.spooled.isEmpty)
         }
         limits.reserveBytes = .max
         try await withServer(limits: limits) { server async throws in
             let answer = try await server.request("POST", "/v1/images/import", body: "a")
-            #expect(answer.status == 507)
-            #expect(answer.problem?.code == .noSpace)
+            expectEqual(answer.status, 507)
+            expectEqual(answer.problem?.code, .noSpace)
         }
     }
 
@@ -114,6 +116,6 @@ struct ImportedFiles: Sendable {
             #expect(FileManager.default.createFile(atPath: "\(spool.directory)/\(name)", contents: nil))
         }
         try spool.prepare()
-        #expect(try FileManager.default.contentsOfDirectory(atPath: spool.directory) == ["mine.txt"])
+        try expectEqual(FileManager.default.contentsOfDirectory(atPath: spool.directory), ["mine.txt"])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -49,9 +50,11 @@ extension RawConnection {
             let socket = server.socket
             let connection = try await onThread { try RawConnection(socket) }
             let head = try await onThread { try connection.openWebSocket(path) }
-            #expect(head.status == 101 && head.headers["upgrade"] == "websocket")
-            #expect(head.headers["sec-websocket-accept"] == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
-            #expect(head.headers["transfer-encoding"] == nil && head.headers["content-length"] == nil)
+            expectEqual(head.status, 101)
+            expectEqual(head.headers["upgrade"], "websocket")
+            expectEqual(head.headers["sec-websocket-accept"], "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
+            expectEqual(head.headers["transfer-encoding"], nil)
+            expectEqual(head.headers["content-length"], nil)
             try await server.node.putConfig("a")
             try await server.node.putConfig("b")
             struct Message: Decodable {
@@ -62,14 +65,16 @@ extension RawConnection {
             for name in ["a", "b"] {
                 let text = try await onThread { try connection.event() }
                 let message = try JSON.decode(Message.self, from: Data(text.utf8))
-                #expect(message.event == "config" && message.data.name == name && message.id == "\(message.data.index)")
+                expectEqual(message.event, "config")
+                expectEqual(message.data.name, name)
+                expectEqual(message.id, "\(message.data.index)")
             }
             // Invalid text does not end the connection. A ping is answered, and so is the end.
             try connection.say(1, "hello")
             try connection.say(9, "there?")
-            #expect(try await onThread { try Self.next(10, connection) } == Array("there?".utf8))
+            try await expectEqual(onThread { try Self.next(10, connection) }, Array("there?".utf8))
             try connection.say(8, "\u{3}X")
-            #expect(try await onThread { try Self.next(8, connection) } == [3, 0x58])
+            try await expectEqual(onThread { try Self.next(8, connection) }, [3, 0x58])
         }
     }
 
@@ -83,12 +88,12 @@ extension RawConnection {
             let socket = server.socket
             let payload = try await onThread {
                 let connection = try RawConnection(socket)
-                #expect(try connection.openWebSocket("/ws").status == 101)
+                try expectEqual(connection.openWebSocket("/ws").status, 101)
                 try connection.send(frame)
                 return try Self.next(8, connection)
             }
-            #expect(payload.reduce(0) { $0 << 8 | Int($1) } == status)
-            #expect(try await server.request("GET", "/health").status == 200)
+            expectEqual(payload.reduce(0) { $0 << 8 | Int($1) }, status)
+            try await expectEqual(server.request("GET", "/health").status, 200)
         }
     }
 
@@ -106,22 +111,25 @@ extension RawConnection {
             let socket = server.socket
             let frames = try await onThread {
                 let connection = try RawConnection(socket)
-                #expect(try connection.openWebSocket("/api/realtime/logs?follow=false&target=web&tail=3").status == 101)
+                try expectEqual(
+                    connection.openWebSocket("/api/realtime/logs?follow=false&target=web&tail=3").status, 101)
                 return try (0..<4).map { _ in try connection.message() }
             }
-            #expect(frames.map(\.opcode) == [1, 1, 1, 8] && frames.last?.payload == [3, 0xe8])
+            expectEqual(frames.map(\.opcode), [1, 1, 1, 8])
+            expectEqual(frames.last?.payload, [3, 0xe8])
         }
     }
 
     @Test func `what is no WebSocket is told so, and what is no stream is answered as ever`() async throws {
         try await withServer { server async throws in
-            #expect(try await server.request("GET", "/ws").problem?.code == .badRequest)
+            try await expectEqual(server.request("GET", "/ws").problem?.code, .badRequest)
             let socket = server.socket
             let answer = try await onThread {
                 try RawConnection(socket).request(
                     "GET", "/v1/apps", headers: ["Upgrade": "h2c", "Connection": "Upgrade"])
             }
-            #expect(answer.status == 200 && answer.headers["connection"] == "close")
+            expectEqual(answer.status, 200)
+            expectEqual(answer.headers["connection"], "close")
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -11,9 +12,9 @@ import Testing
 
 @Suite struct AlertRouteTests {
     @Test func `a cluster that takes long to read is looked at less often`() {
-        #expect(AlertWatcher.pause(after: .milliseconds(3)) == .seconds(5))
-        #expect(AlertWatcher.pause(after: .seconds(2)) == .seconds(20))
-        #expect(AlertWatcher.pause(after: .seconds(60)) == .seconds(30))
+        expectEqual(AlertWatcher.pause(after: .milliseconds(3)), .seconds(5))
+        expectEqual(AlertWatcher.pause(after: .seconds(2)), .seconds(20))
+        expectEqual(AlertWatcher.pause(after: .seconds(60)), .seconds(30))
     }
 
     @Test func `a slow source of alerts is not asked in every round`() async throws {
@@ -22,16 +23,16 @@ import Testing
             return [Alert(rule: "app_short", kind: "app", namespace: "", name: "\(now.milliseconds)", message: "")]
         }
         _ = try await source([], Timestamp(milliseconds: 1))
-        #expect(try await source([], Timestamp(milliseconds: 2)).map(\.name) == ["1"])
+        try await expectEqual(source([], Timestamp(milliseconds: 2)).map(\.name), ["1"])
     }
 
     @Test func `a rule is switched by its name, for all namespaces`() async throws {
         try await withServer { server async throws in
             let rules = try await server.request("GET", "/v1/alert-rules").json(ItemList<AlertRuleView>.self)
-            #expect(rules.items.map(\.name).sorted() == AlertRule.allCases.map(\.rawValue).sorted())
+            expectEqual(rules.items.map(\.name).sorted(), AlertRule.allCases.map(\.rawValue).sorted())
             let off = try await server.request("PUT", "/v1/alert-rules/node_down", body: #"{"enabled":false}"#)
-            #expect(try off.json(AlertRuleView.self).enabled == false)
-            #expect(try await server.request("PUT", "/v1/alert-rules/moon", body: #"{"enabled":true}"#).status == 404)
+            try expectEqual(off.json(AlertRuleView.self).enabled, false)
+            try await expectEqual(server.request("PUT", "/v1/alert-rules/moon", body: #"{"enabled":true}"#).status, 404)
         }
     }
 
@@ -51,7 +52,7 @@ import Testing
         named.insert(AlertRule.secretStale.rawValue)
         named.formUnion([AlertRule.sourceFailed, .sourceDrift].map(\.rawValue))
         named.formUnion([AlertRule.imageVulnerable, .scanFailed, .scanOutdated].map(\.rawValue))
-        #expect(named == Set(AlertRule.allCases.map(\.rawValue)))
+        expectEqual(named, Set(AlertRule.allCases.map(\.rawValue)))
     }
 
     @Test func `whoever is bound to a namespace sees and answers its alerts alone`() async throws {
@@ -63,19 +64,19 @@ import Testing
             try await node.withServer(authentication: .browser(RateLimitedLogger(SimulatedNode.quiet))) {
                 server async throws in
                 let list = try await server.request("GET", "/v1/alerts", headers: bound)
-                #expect(try list.json(ItemList<AlertView>.self).items.map(\.name) == ["a"])
-                #expect(try await server.request("GET", "/v1/alerts?namespace=other", headers: bound).status == 403)
+                try expectEqual(list.json(ItemList<AlertView>.self).items.map(\.name), ["a"])
+                try await expectEqual(server.request("GET", "/v1/alerts?namespace=other", headers: bound).status, 403)
                 for (id, status) in [("shop/a", 200), ("other/b", 404), ("c", 404), ("shop/d", 404)] {
                     let body = #"{"id":"app_short/\#(id)","silence_milliseconds":60000}"#
                     let answer = try await server.request("POST", "/v1/alerts/answer", headers: bound, body: body)
-                    #expect(answer.status == status, "\(id): \(answer.text)")
+                    expectEqual(answer.status, status, "\(id): \(answer.text)")
                 }
-                #expect(try await node.audit().filter { $0.what == "answer" }.map(\.namespace) == ["shop"])
+                try await expectEqual(node.audit().filter { $0.what == "answer" }.map(\.namespace), ["shop"])
             }
             try await node.withServer { server async throws in
                 for (query, names) in [("", ["a", "b", "c"]), ("?namespace=shop", ["a", "c"])] {
                     let list = try await server.request("GET", "/v1/alerts\(query)")
-                    #expect(try list.json(ItemList<AlertView>.self).items.map(\.name).sorted() == names, "\(query)")
+                    try expectEqual(list.json(ItemList<AlertView>.self).items.map(\.name).sorted(), names, "\(query)")
                 }
             }
         }

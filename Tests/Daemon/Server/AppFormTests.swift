@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -29,11 +30,12 @@ import Testing
             }
             let answer = try await server.request("POST", "/v1/apps/web/rollback?dry_run=true")
             let preview: RollbackPreview = try answer.json(RollbackPreview.self)
-            #expect(preview.release == 1 && preview.warnings.isEmpty)
-            #expect(preview.losses.map(\.kind) == [.volume])
-            #expect(preview.specChanges.map(\.field) == ["env KEY", "image", "volume /data"])
+            expectEqual(preview.release, 1)
+            #expect(preview.warnings.isEmpty)
+            expectEqual(preview.losses.map(\.kind), [.volume])
+            expectEqual(preview.specChanges.map(\.field), ["env KEY", "image", "volume /data"])
             #expect(!answer.text.contains("two"))
-            #expect(try await server.request("GET", "/v1/apps/web").json(AppView.self).release == 2)
+            try await expectEqual(server.request("GET", "/v1/apps/web").json(AppView.self).release, 2)
         }
     }
 
@@ -43,9 +45,11 @@ import Testing
                 #""image":"shop:1","replicas":3,"environment":{"A":"b"},"ports":[{"container_port":80}]"#
             try await server.expect([("PUT", "/v1/apps/web", Self.app(fields), 202)])
             let job: JobSpec = try await server.request("GET", "/v1/apps/web/job-spec").json(JobSpec.self)
-            #expect(job.service.environment == ["A": "b"] && job.service.ports.isEmpty && job.service.replicas == 1)
-            #expect(RunOf(job.service) == RunOf(app: "web", service: "web"))
-            #expect(job.declaringService == nil)
+            expectEqual(job.service.environment, ["A": "b"])
+            #expect(job.service.ports.isEmpty)
+            expectEqual(job.service.replicas, 1)
+            expectEqual(RunOf(job.service), RunOf(app: "web", service: "web"))
+            expectEqual(job.declaringService, nil)
         }
     }
 
@@ -59,7 +63,7 @@ import Testing
                 ("PUT", "/v1/routes/shop.test", #"{"app":"web","port":80,"users":"users"}"#, 201),
             ])
             let open = try await server.request("PUT", "/v1/routes/shop.test/api", body: #"{"app":"web","port":80}"#)
-            #expect(try open.json(WebRouteView.self).warnings?.count == 1)
+            try expectEqual(open.json(WebRouteView.self).warnings?.count, 1)
         }
     }
 
@@ -68,6 +72,6 @@ import Testing
         let problem: Problem? = await #expect(throws: Problem.self) {
             try await PasswordHashes.file(of: SecretBytes(Array(text.utf8)))
         }
-        #expect(problem?.detail.contains("secret") == false)
+        expectEqual(problem?.detail.contains("secret"), false)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -202,10 +203,10 @@ import Testing
             spec.health = HealthCheck(probe, separate: SeparateProbes(liveness: other, startup: other))
             return spec
         }
-        #expect(reader.faults(try Self.value(specs), schema, at: "app") == [])
+        expectEqual(reader.faults(try Self.value(specs), schema, at: "app"), [])
         for (name, definition) in definitions {
             let fields = Set((definition["properties"] as? [String: Any] ?? [:]).keys)
-            #expect(reader.seen[name] == fields, "\(name): \(fields.symmetricDifference(reader.seen[name] ?? []))")
+            expectEqual(reader.seen[name], fields, "\(name): \(fields.symmetricDifference(reader.seen[name] ?? []))")
         }
     }
 
@@ -216,16 +217,17 @@ import Testing
             let value = try JSONSerialization.jsonObject(with: Data("{\"services\":[\(service)]}".utf8))
             return reader.faults(value, schema, at: "app")
         }
-        #expect(try faults(#"{"name": "web", "image": "nginx"}"#) == [])
+        try expectEqual(faults(#"{"name": "web", "image": "nginx"}"#), [])
         let short = #"{"name": "web", "image": "nginx", "resources": {}, "ports": [{"container_port": 80}]}"#
-        #expect(try faults(short) == [])
+        try expectEqual(faults(short), [])
         let spec = try JSON.decode(ServiceSpec.self, from: Data(short.utf8))
-        #expect(spec.resources == Resources() && spec.ports == [PortSpec(hostPort: nil, containerPort: 80)])
+        expectEqual(spec.resources, Resources())
+        expectEqual(spec.ports, [PortSpec(hostPort: nil, containerPort: 80)])
         for more in [
             #""replicas": 1001"#, #""restart": "sometimes""#, #""stop_timeout_milliseconds": -1"#, #""port": 80"#,
             #""health": {"http": {}, "tcp": {}}"#, #""ports": [{"container_port": 0, "protocol": "tcp"}]"#,
         ] {
-            #expect(try faults("{\"name\": \"web\", \"image\": \"nginx\", \(more)}").count == 1, "\(more)")
+            try expectEqual(faults("{\"name\": \"web\", \"image\": \"nginx\", \(more)}").count, 1, "\(more)")
         }
     }
 }

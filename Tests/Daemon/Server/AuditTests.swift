@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -26,11 +27,12 @@ import Testing
             let config = try await server.request("PUT", "/v1/configs/a%2Fb", body: #"{"data":""}"#).json(
                 ConfigView.self)
             let records = try await server.node.audit()
-            #expect(
-                records.map(Self.words) == [
+            expectEqual(
+                records.map(Self.words),
+                [
                     "root scale app shop/web", "root pull image /redis:7", "root put config default/a/b",
                 ])
-            #expect(records.last?.index == config.version)
+            expectEqual(records.last?.index, config.version)
         }
     }
 
@@ -38,16 +40,16 @@ import Testing
         try await withTokenServer { server in
             let client = try await server.client("ci", namespace: "team")
             let name = String(repeating: "n", count: 4_000_000)
-            #expect(
-                try await client.send("PUT", "/v1/network-default", #"{"default":"deny","name":"\#(name)"}"#).status
-                    == 200)
-            #expect(try await server.node.audit().map(Self.words) == ["ci put policy team/"])
+            try await expectEqual(
+                client.send("PUT", "/v1/network-default", #"{"default":"deny","name":"\#(name)"}"#).status,
+                200)
+            try await expectEqual(server.node.audit().map(Self.words), ["ci put policy team/"])
             try await client.send(
                 "POST", "/v1/jobs", #"{"name":"\#(name)","spec":{"service":{"name":"a","image":"a"}}}"#)
             let refusal = try await eventually("the refusal is recorded") {
                 try await server.node.audit().first { $0.what == "refused" }
             }
-            #expect(refusal.name.utf8.count == Act.textBytesMax)
+            expectEqual(refusal.name.utf8.count, Act.textBytesMax)
         }
     }
 
@@ -61,8 +63,9 @@ import Testing
                 let records = try await server.node.audit()
                 return records.count == 3 ? records : nil
             }
-            #expect(
-                Set(records.map(Self.words)) == [
+            expectEqual(
+                Set(records.map(Self.words)),
+                [
                     "ci refused token /", "ci refused app other/web", "unknown refused token /",
                 ])
             #expect(records.contains { $0.detail?.hasPrefix("delete: ") == true })
@@ -78,7 +81,8 @@ import Testing
             act.refusal = "no"
             ActRecorder.add(act, to: &acts)
         }
-        #expect(acts.count == ActRecorder.refusalsMax + 1 && acts.map(\.times).reduce(0, +) == 5_000)
+        expectEqual(acts.count, ActRecorder.refusalsMax + 1)
+        expectEqual(acts.map(\.times).reduce(0, +), 5_000)
     }
 
     @Test(arguments: [APIRole.viewer, .operator])
@@ -97,8 +101,8 @@ import Testing
             #expect(try await !other.send("GET", "/v1/timeline").text.contains("anna"))
             for table in ["audit_records", "timeline", "notify_targets", "log_targets", "api_token_limits"] {
                 let query = #"{"sql":"select * from \#(table)"}"#
-                #expect(try await other.send("POST", "/v1/query", query).status == 403, "\(table)")
-                #expect(try await admin.send("POST", "/v1/query", query).status == 200, "\(table)")
+                try await expectEqual(other.send("POST", "/v1/query", query).status, 403, "\(table)")
+                try await expectEqual(admin.send("POST", "/v1/query", query).status, 200, "\(table)")
             }
         }
     }
@@ -120,8 +124,8 @@ import Testing
         }
         let pending = PendingActs(path: path, log: SimulatedNode.quiet)
         for id in ["a", "b", "c"] { await pending.append(PendingActs.Entry(id: id, act: act)) }
-        #expect(await restart(taking: 1) == ["a"])
-        #expect(await restart(taking: 9) == ["b", "c"])
+        await expectEqual(restart(taking: 1), ["a"])
+        await expectEqual(restart(taking: 9), ["b", "c"])
         #expect(await restart(taking: 9).isEmpty)
     }
 }

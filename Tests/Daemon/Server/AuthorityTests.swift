@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -53,7 +54,7 @@ import Testing
             let guardAlone = await #expect(throws: Problem.self) {
                 try await Authority.withhold { try await SecretStore(backend).permit(toChangeSecret: Self.script) }
             }
-            #expect([withheld?.code, detached?.code, guardAlone?.code] == [.internal, .internal, .internal])
+            expectEqual([withheld?.code, detached?.code, guardAlone?.code], [.internal, .internal, .internal])
             await #expect(throws: Problem.self) { try await Configs(backend).config(Self.script) }
         }
     }
@@ -65,7 +66,7 @@ import Testing
             }
             try await node.withServer(handler: handler) { try await $0.expect([("GET", "/v1/configs", "", 500)]) }
             let api = try localAPI(of: node, replacing: handler)
-            #expect(await api.call(LocalCall("GET", "/v1/configs"), as: .root).status == 500)
+            await expectEqual(api.call(LocalCall("GET", "/v1/configs"), as: .root).status, 500)
             await #expect(throws: Problem.self) { try await Configs(node.backend).config(Self.script) }
         }
     }
@@ -82,7 +83,7 @@ import Testing
                         try await core.propose(Self.replaceScript, as: claim, deadline: .seconds(20))
                     }
                 }
-                #expect(problem?.code == .internal, "\(claim)")
+                expectEqual(problem?.code, .internal, "\(claim)")
             }
             await #expect(throws: Problem.self) { try await Configs(node.backend).config(Self.script) }
             // A duty may still do bookkeeping for the request.
@@ -97,7 +98,7 @@ import Testing
             let (api, term) = (try localAPI(of: node), node.backend.core.consensus.status.term)
             let call = LocalCall("PUT", "/v1/configs/script?namespace=team", body: Array(#"{"data":"new"}"#.utf8))
             let late = await Authority.leader(term: term - 1).perform { await api.call(call, as: Self.caller) }
-            #expect(late.status == CoreOwner.noLeader.status)
+            expectEqual(late.status, CoreOwner.noLeader.status)
             await #expect(throws: Problem.self) { try await Configs(node.backend).config(Self.script) }
             #expect(await Authority.leader(term: term).perform { await api.call(call, as: Self.caller) }.isSuccess)
         }
@@ -114,7 +115,8 @@ import Testing
             #expect(http.status == 403 && http.text.contains(Self.denial), "\(http.text)")
 
             let local = await api.call(LocalCall("PUT", path, body: Array(body.utf8)), as: Self.caller)
-            #expect(local.status == 403 && String(decoding: local.body, as: UTF8.self).contains(Self.denial))
+            expectEqual(local.status, 403)
+            #expect(String(decoding: local.body, as: UTF8.self).contains(Self.denial))
 
             let command = #"{"type":"command","payload":{"method":"PUT","path":"\#(path)","body":\#(body)}}"#
             let message = try await webSocketError(after: command, client)
@@ -128,9 +130,9 @@ import Testing
 
             let (audited, bare) = try await dockerReplies(node, api)
             #expect(audited.status == 403 && audited.text.contains(Self.denial), "\(audited.text)")
-            #expect(bare.status == 500, "\(bare.text)")
+            expectEqual(bare.status, 500, "\(bare.text)")
 
-            #expect(try await Configs(node.backend).config(Self.script).data == "old")
+            try await expectEqual(Configs(node.backend).config(Self.script).data, "old")
         }
     }
 
@@ -161,7 +163,7 @@ import Testing
                 defer { group.cancelAll() }
                 return try await onThread { try RawConnection(path).request("POST", "/pull", headers: headers) }
             }
-            #expect(answer.text == "own: true, foreign: false")
+            expectEqual(answer.text, "own: true, foreign: false")
         }
     }
 

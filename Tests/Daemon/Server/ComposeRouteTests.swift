@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import HTTPAPI
 import Model
 import Synchronization
@@ -14,15 +15,17 @@ import Testing
             let path = "/v1/compose/check"
             let answer = try await server.request(
                 "POST", path, body: #"{"text":"services: {web: {image: nginx}}","name":"shop"}"#)
-            #expect(answer.status == 200)
+            expectEqual(answer.status, 200)
             let view = try answer.json(ComposeCheckView.self)
-            #expect(view.app == "shop" && view.findings.first?.verdict == .honoured)
+            expectEqual(view.app, "shop")
+            expectEqual(view.findings.first?.verdict, .honoured)
             #expect(try await server.node.audit().isEmpty)
-            #expect(try await server.request("POST", path, body: #"{"text":"a","name":"A b"}"#).status == 400)
-            #expect(try await server.request("POST", path, body: #"{"name":"shop"}"#).status == 400)
+            try await expectEqual(server.request("POST", path, body: #"{"text":"a","name":"A b"}"#).status, 400)
+            try await expectEqual(server.request("POST", path, body: #"{"name":"shop"}"#).status, 400)
             let large = String(repeating: "a", count: (1 << 20) + 1)
             let refusal = try await server.request("POST", path, body: #"{"text":"\#(large)"}"#)
-            #expect(refusal.status == 413 && refusal.problem?.hint?.contains("hivemind up") == true)
+            expectEqual(refusal.status, 413)
+            expectEqual(refusal.problem?.hint?.contains("hivemind up"), true)
         }
     }
 

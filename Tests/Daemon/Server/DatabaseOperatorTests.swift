@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Control
+import Expectations
 import Model
 import ResourcePlan
 import Store
@@ -24,7 +25,7 @@ import Testing
             try await server.expect([("PUT", "/v1/databases/db", "{}", 201)])
             let answer = try await server.request(
                 "DELETE", "/v1/databases/db/data", headers: [CallerLimits.header: "without=secret"])
-            #expect(answer.status == 403, "\(answer.text)")
+            expectEqual(answer.status, 403, "\(answer.text)")
         }
     }
 
@@ -34,7 +35,7 @@ import Testing
             for body in [#"{"image":"postgres:18"}"#, #"{"undo":true}"#, #"{"delete_old":true}"#] {
                 let answer = try await server.request(
                     "POST", "/v1/databases/db/upgrade", headers: [CallerLimits.header: "without=secret"], body: body)
-                #expect(answer.status == 403, "\(answer.text)")
+                expectEqual(answer.status, 403, "\(answer.text)")
             }
         }
     }

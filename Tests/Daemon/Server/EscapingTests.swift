@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Logging
 import TestSupport
 import Testing
@@ -14,7 +15,7 @@ import Testing
                 let next = byte == 92 ? bytes.next() ?? 0 : byte
                 read.append(byte == 92 && next == UInt8(ascii: "n") ? 10 : next)
             }
-            #expect(read == Array(value.utf8), "\(value.debugDescription)")
+            expectEqual(read, Array(value.utf8), "\(value.debugDescription)")
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import Model
 import Testing
 
@@ -20,7 +21,7 @@ import Testing
     @Test func `every PUT and PATCH takes a condition, or has a reason not to`() async throws {
         let writes = try await allRoutes().routes.filter { [.put, .patch].contains($0.endpoint.method) }
         let without = writes.filter { !$0.takesCondition }.map { "\($0.endpoint.method.rawValue) \($0.endpoint.path)" }
-        #expect(Set(without) == Set(Self.unconditional.keys), "add the object to `EditableObject.all`")
+        expectEqual(Set(without), Set(Self.unconditional.keys), "add the object to `EditableObject.all`")
     }
 
     @Test func `the settings of each editable object are fields of its reply`() async throws {
@@ -60,7 +61,7 @@ import Testing
             object.tag(of: try #require(JSONValue(parsing: json)), lastEdit: lastEdit)
         }
         let first = try tag(#"{"rule":1,"state":"a","items":[{"limit":1,"used":0}]}"#)
-        #expect(try tag(#"{"state":"b","rule":1,"items":[{"used":1},{"limit":1,"used":5}]}"#) == first)
+        try expectEqual(tag(#"{"state":"b","rule":1,"items":[{"used":1},{"limit":1,"used":5}]}"#), first)
         #expect(try tag(#"{"rule":2,"items":[{"limit":1}]}"#) != first)
         #expect(try tag(#"{"rule":1,"items":[{"limit":2}]}"#) != first)
         #expect(try tag(#"{"rule":1,"items":[{"limit":1}]}"#, lastEdit: 7) != first)
@@ -75,8 +76,8 @@ import Testing
         #expect(endpoints(.viewer).contains("GET /v1/apps") && !endpoints(.viewer).contains("PUT /v1/apps/{name}"))
         let (route, node, secret) = ("PUT /v1/routes/{name}", "PATCH /v1/nodes/{id}", "PUT /v1/secrets/{name}")
         #expect(endpoints(.operator).isSuperset(of: [route, node, secret]))
-        #expect(
-            endpoints(.operator, namespace: "shop", without: [.secret]).intersection([route, node, secret]) == [route])
+        expectEqual(
+            endpoints(.operator, namespace: "shop", without: [.secret]).intersection([route, node, secret]), [route])
         #expect(endpoints(.admin).subtracting(endpoints(.operator)).contains("POST /v1/tokens"))
     }
 
@@ -98,7 +99,7 @@ import Testing
     func `an error names its fields`(method: String, target: String, body: String, paths: String) async throws {
         try await withServer { server async throws in
             let answer = try await server.request(method, target, body: body)
-            #expect(answer.problem?.fields?.map(\.path).joined(separator: " ") == paths, "\(answer.text)")
+            expectEqual(answer.problem?.fields?.map(\.path).joined(separator: " "), paths, "\(answer.text)")
         }
     }
 }

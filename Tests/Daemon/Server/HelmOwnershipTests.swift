@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FeatureAPI
 import Model
 import Testing
@@ -56,7 +57,7 @@ import Testing
     @Test func `an object that is deleted and created again is no longer the release's`() async throws {
         try await withServer { server async throws in
             try await install(server)
-            #expect(try await stored(server).objects == Self.all)
+            try await expectEqual(stored(server).objects, Self.all)
             for object in Self.objects {
                 if object.kind == .networkDefault {
                     try await send("PUT", object.path, #"{"default":"allow"}"#, to: server)
@@ -73,7 +74,7 @@ import Testing
             // A later operation does not make them its own again.
             try await post("begin", begin(.upgrade, after: 1), to: server)
             try await post("end", HelmEnd(id: "lock", failure: "failed"), to: server)
-            #expect(try await stored(server).objects == [])
+            try await expectEqual(stored(server).objects, [])
         }
     }
 
@@ -86,7 +87,7 @@ import Testing
                 let answer = try await server.request(
                     "PUT", "/v1/secrets/a?namespace=default", headers: [CallerLimits.header: limits],
                     body: #"{"data":"x"}"#)
-                #expect(answer.status == status, "\(limits): \(answer.text)")
+                expectEqual(answer.status, status, "\(limits): \(answer.text)")
             }
         }
     }
@@ -110,16 +111,16 @@ import Testing
             try await postAsTeam("end", HelmEnd(id: "lock", objects: [own, kept, listed]))
 
             let release = try await stored(server)
-            #expect(release.objects.map(\.limits) == [nil, team, team])
+            expectEqual(release.objects.map(\.limits), [nil, team, team])
             #expect(release.history.allSatisfy { $0.grant == nil })
             for (revision, limits) in [(1, nil), (2, team)] {
                 let answer = try await server.request("POST", "\(Self.release)/content?revision=\(revision)")
-                #expect(try answer.json(HelmContent.self).limits == limits)
+                try expectEqual(answer.json(HelmContent.self).limits, limits)
             }
             let released = try await server.request(
                 "POST", "\(Self.release)/begin", headers: ["User-Agent": "hivemind/0.3.0"],
                 body: #"{"id":"old","action":"uninstall","after":2}"#)
-            #expect(released.status == 403, "\(released.text)")
+            expectEqual(released.status, 403, "\(released.text)")
         }
     }
 
@@ -128,10 +129,10 @@ import Testing
             try await install(server)
             for path in ["/v1/configs/a", "/v1/secrets/a"] { try await send("PUT", path, #"{"data":"y"}"#, to: server) }
             try await send("PUT", "/v1/apps/web", Self.app.replacing("web:1", with: "web:2"), to: server)
-            #expect(try await stored(server).objects == Self.all)
+            try await expectEqual(stored(server).objects, Self.all)
             let label = #""labels":{"com.docker.compose.project":"web"},"replicas""#
             try await send("PUT", "/v1/apps/web", Self.app.replacing(#""replicas""#, with: label), to: server)
-            #expect(try await stored(server).replaced?.map(\.id) == ["app/default/web"])
+            try await expectEqual(stored(server).replaced?.map(\.id), ["app/default/web"])
         }
     }
 }

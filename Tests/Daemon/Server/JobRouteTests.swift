@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -25,22 +26,24 @@ import Testing
             }
             _ = try await server.node.startJob("first", namespace: "shop")
             let made = try await post(#"{"name":"load",\#(Self.waiting)}"#)
-            #expect(made.status == 201, "\(made.text)")
+            expectEqual(made.status, 201, "\(made.text)")
             let job = try made.json(JobView.self)
-            #expect(job.id == "load-\(made.headers["hivemind-index"] ?? "")")
-            #expect(job.state == .queued && job.spec.service.restart == .no)
-            #expect(job.spec.service.name == "load" && job.spec.retryPauseMilliseconds == 10_000)
+            expectEqual(job.id, "load-\(made.headers["hivemind-index"] ?? "")")
+            expectEqual(job.state, .queued)
+            expectEqual(job.spec.service.restart, .no)
+            expectEqual(job.spec.service.name, "load")
+            expectEqual(job.spec.retryPauseMilliseconds, 10_000)
             let repeated = try await post(#"{"name":"load",\#(Self.waiting)}"#)
-            #expect(try repeated.json(JobView.self).id == job.id, "the idempotency key is the same")
+            try expectEqual(repeated.json(JobView.self).id, job.id, "the idempotency key is the same")
             for name in ["load", job.id] {
-                #expect(
-                    try await server.request("GET", "/v1/jobs/\(name)?namespace=shop").json(JobView.self).id == job.id)
+                try await expectEqual(
+                    server.request("GET", "/v1/jobs/\(name)?namespace=shop").json(JobView.self).id, job.id)
             }
             for (query, count) in [
                 ("state=queued", 1), ("state=running&name=load", 0), ("name=load", 1), ("", 2), ("limit=1", 1),
             ] {
                 let list = try await server.request("GET", "/v1/jobs?\(query)").json(ItemList<JobView>.self)
-                #expect(list.items.count == count, "\(query)")
+                expectEqual(list.items.count, count, "\(query)")
             }
             try await server.expect([
                 ("GET", "/v1/jobs/none", "", 404), ("GET", "/v1/jobs?state=lost", "", 400),
@@ -78,8 +81,8 @@ import Testing
             for path in ["/v1/jobs/load/retry", "/jobs/load/retry", "/v1/crons/night/trigger"] {
                 let answer = try await post(path, body: #"{"parameters":{"B":"3","new_one":""}}"#)
                 let made = try answer.json(JobView.self).spec.service
-                #expect(made.environment == ["A": "1", "B": "3", "new_one": ""], "\(path)")
-                #expect(made.labels == ["hivemind.parameters": "A B new_one"], "\(path)")
+                expectEqual(made.environment, ["A": "1", "B": "3", "new_one": ""], "\(path)")
+                expectEqual(made.labels, ["hivemind.parameters": "A B new_one"], "\(path)")
                 for body in [#"{"parameters":{"a b":"1"}}"#, #"{"parameters":{"A":1}}"#] {
                     let status = try await post(path, body: body).status
                     #expect([400, 422].contains(status), "\(path) \(body)")
@@ -101,9 +104,9 @@ import Testing
             line("t2", "::result \(long)"), line("earlier", "::result no"), AppLogLine(notice: "b is silent", at: at),
         ])
         let wanted: [String?] = [" last", String(long.prefix(JobResults.bytesMax / 2)), nil]
-        #expect(results.items.map(\.result) == wanted)
-        #expect(results.items.map(\.truncated) == [false, true, false])
-        #expect(results.notices == ["b is silent"])
+        expectEqual(results.items.map(\.result), wanted)
+        expectEqual(results.items.map(\.truncated), [false, true, false])
+        expectEqual(results.notices, ["b is silent"])
     }
 
     @Test func `the installation of a model is a job, and is listed for those who ask`() async throws {
@@ -118,10 +121,11 @@ import Testing
                 ] {
                     let answer = try await server.request("GET", "/v1/jobs?installations=true\(query)")
                     let found = try answer.json(ItemList<JobView>.self).items.map(\.id).sorted()
-                    #expect(found == ids, "\(query)")
+                    expectEqual(found, ids, "\(query)")
                 }
                 let job = try await server.request("GET", "/v1/jobs/m.install").json(JobView.self)
-                #expect(job.state == .running && job.spec.service.command == ["hivemind", "model", "install", "a/m"])
+                expectEqual(job.state, .running)
+                expectEqual(job.spec.service.command, ["hivemind", "model", "install", "a/m"])
                 try await server.expect([
                     ("POST", "/v1/jobs/there.install/cancel", "", 409), ("DELETE", "/v1/jobs/m.install", "", 409),
                     ("POST", "/v1/jobs/m.install/retry", "", 202),
@@ -143,27 +147,27 @@ import Testing
                 ], createdAt: Timestamp(milliseconds: 0))
         }
         let copying = Installations.why(model(.copying))
-        #expect(copying.answer == "job `m.install` is running")
-        #expect(copying.items.map(\.about) == ["volume model-m-2"])
+        expectEqual(copying.answer, "job `m.install` is running")
+        expectEqual(copying.items.map(\.about), ["volume model-m-2"])
         let failed = model(.failed, Reason(.noSpace, "the disk is full"))
-        #expect(Installations.why(failed).answer == "job `m.install` is failed: the disk is full")
+        expectEqual(Installations.why(failed).answer, "job `m.install` is failed: the disk is full")
 
         try Installations.checkFollowable(model(.ready))
         let early = #expect(throws: Problem.self) { try Installations.checkFollowable(model(.copying)) }
-        #expect(early?.hint == "hivemind job wait m.install, then run this job")
+        expectEqual(early?.hint, "hivemind job wait m.install, then run this job")
         #expect(throws: Problem.self) { try Installations.checkFollowable(failed) }
     }
 
     @Test func `a schedule is put, paused and run by hand`() async throws {
         try await withServer { server async throws in
             let body = #"{"schedule":"0 3 * * *","zone":"UTC",\#(Self.work)}"#
-            #expect(try await server.request("PUT", "/v1/crons/night", body: body).status == 201)
+            try await expectEqual(server.request("PUT", "/v1/crons/night", body: body).status, 201)
             for (method, path, status) in [
                 ("GET", "/v1/crons", 200), ("GET", "/v1/crons/night", 200), ("POST", "/v1/crons/night/pause", 200),
                 ("POST", "/v1/crons/night/resume", 200), ("POST", "/v1/crons/night/trigger", 201),
                 ("DELETE", "/v1/crons/night", 204), ("GET", "/v1/crons/day", 404),
             ] {
-                #expect(try await server.request(method, path).status == status, "\(path)")
+                try await expectEqual(server.request(method, path).status, status, "\(path)")
             }
         }
     }
@@ -179,8 +183,9 @@ import Testing
             let due: Timestamp = try #require(before.nextAt)
             _ = try await server.node.write(.fireCron(FireCron(cron: key, due: due, at: due, next: nil, isLate: true)))
             let after: CronView = try await Crons(server.node.backend).cron(key)
-            #expect(after.nextAt == nil, "the run came due")
-            #expect(after.lastAt == before.lastAt && after.lastJob == before.lastJob)
+            expectEqual(after.nextAt, nil, "the run came due")
+            expectEqual(after.lastAt, before.lastAt)
+            expectEqual(after.lastJob, before.lastJob)
         }
     }
 
@@ -209,7 +214,7 @@ import Testing
                 try await server.request("PUT", path, body: body).status
             }
             let good = #"{"to":"shop/db:5432","from":["web","namespace:ops","10.0.0.0/8"]}"#
-            #expect(try await put("/v1/network-policies/guard", good) == 201)
+            try await expectEqual(put("/v1/network-policies/guard", good), 201)
             for body in [
                 #"{"to":"shop/db:x","from":["web"]}"#, #"{"to":"shop","from":[]}"#, #"{"to":"a/b/c","from":["web"]}"#,
                 #"{"to":"shop","from":["namespace:"]}"#, #"{"to":"shop"}"#,
@@ -217,27 +222,27 @@ import Testing
                 #expect([400, 422].contains(try await put("/v1/network-policies/guard", body)), "\(body)")
             }
             let calls = #"{"from":"shop/api","to":["db:5432","namespace:ops","10.0.0.0/8:443"]}"#
-            #expect(try await put("/v1/egress-policies/out", calls) == 201)
+            try await expectEqual(put("/v1/egress-policies/out", calls), 201)
             for body in [#"{"from":"shop:80","to":["db"]}"#, #"{"from":"shop","to":[]}"#, #"{"from":"shop"}"#] {
                 #expect([400, 422].contains(try await put("/v1/egress-policies/out", body)), "\(body)")
             }
-            #expect(try await put("/v1/external-services/pay", #"{"external":"pay.example.org:443"}"#) == 201)
+            try await expectEqual(put("/v1/external-services/pay", #"{"external":"pay.example.org:443"}"#), 201)
             for place in ["localhost:80", "https://pay.example.org", ""] {
                 let status = try await put("/v1/external-services/pay", #"{"external":"\#(place)"}"#)
                 #expect([400, 422].contains(status), "\(place)")
             }
-            #expect(try await put("/v1/route-fronts", #"{"trusted_ips":["10.0.0.0/8"]}"#) == 200)
+            try await expectEqual(put("/v1/route-fronts", #"{"trusted_ips":["10.0.0.0/8"]}"#), 200)
             #expect([400, 422].contains(try await put("/v1/route-fronts", #"{"trusted_ips":[]}"#)))
-            #expect(try await put("/v1/network-default", #"{"default":"deny"}"#) == 200)
-            #expect(try await put("/v1/network-default", #"{"default":"deny","egress":true}"#) == 200)
+            try await expectEqual(put("/v1/network-default", #"{"default":"deny"}"#), 200)
+            try await expectEqual(put("/v1/network-default", #"{"default":"deny","egress":true}"#), 200)
             #expect([400, 422].contains(try await put("/v1/network-default", #"{"default":"maybe"}"#)))
         }
     }
 
     @Test func `zones come from this machine's database, and no other file does`() throws {
         let berlin = try ZoneFile.rule(of: "Europe/Berlin").description
-        #expect(berlin == "CET-1CEST,M3.5.0,M10.5.0/3")
-        #expect(try ZoneFile.rule(of: "UTC") == .utc)
+        expectEqual(berlin, "CET-1CEST,M3.5.0,M10.5.0/3")
+        try expectEqual(ZoneFile.rule(of: "UTC"), .utc)
         for name in ["Europe/Nowhere", "../../../etc/passwd", "", "/etc/passwd", "Europe", "Europe//Berlin"] {
             #expect(throws: Problem.self, "\(name)") { try ZoneFile.rule(of: name) }
         }
@@ -252,7 +257,9 @@ import Testing
         ] as [(String, Int?, String?)])
     func `a line of the output says how far a job is`(line: String, percent: Int?, text: String?) {
         let progress = JobProgress(line)
-        #expect(progress?.percent == percent && progress?.text == text)
-        #expect(JobProgress("::progress") == nil && JobProgress("progress 42") == nil)
+        expectEqual(progress?.percent, percent)
+        expectEqual(progress?.text, text)
+        expectEqual(JobProgress("::progress"), nil)
+        expectEqual(JobProgress("progress 42"), nil)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -15,29 +16,30 @@ import Testing
                 let index = try await server.node.putConfig("last")
                 for path in ["/v1/models", "/models/status"] {
                     let answer = try await server.request("GET", path)
-                    #expect(answer.headers["hivemind-index"] == "\(index)")
+                    expectEqual(answer.headers["hivemind-index"], "\(index)")
                     #expect(try answer.json(ItemList<ServedModelView>.self).items.isEmpty, "an app is no model")
                 }
-                #expect(try await server.request("GET", "/models").text == "[]")
+                try await expectEqual(server.request("GET", "/models").text, "[]")
                 for path in ["/v1/models/check", "/catalog/validate"] {
                     let report = try await server.request("POST", path, body: #"{"text":"name: chat"}"#)
-                    #expect(try report.json(ServedModelReport.self).model == "chat")
+                    try expectEqual(report.json(ServedModelReport.self).model, "chat")
                     let large = String(repeating: "a", count: (1 << 20) + 1)
-                    #expect(try await server.request("POST", path, body: #"{"text":"\#(large)"}"#).status == 413)
+                    try await expectEqual(server.request("POST", path, body: #"{"text":"\#(large)"}"#).status, 413)
                 }
                 #expect(try await server.node.audit().isEmpty, "nothing was changed")
                 let found = try await server.request("GET", "/huggingface/search?q=qwen&limit=5&endpoint=\(hub)")
-                #expect(try found.json(ItemList<HubModelSummary>.self).items.map(\.model) == ["a/m"])
-                #expect(try await server.request("GET", "/huggingface/search").status == 400)
-                #expect(
-                    try await server.request("GET", "/huggingface/search?q=a&limit=many&endpoint=\(hub)").status == 400)
+                try expectEqual(found.json(ItemList<HubModelSummary>.self).items.map(\.model), ["a/m"])
+                try await expectEqual(server.request("GET", "/huggingface/search").status, 400)
+                try await expectEqual(
+                    server.request("GET", "/huggingface/search?q=a&limit=many&endpoint=\(hub)").status, 400)
                 let installed = try await server.request(
                     "POST", "/weights/install", body: #"{"model":"a/m","endpoint":"\#(hub)"}"#)
-                #expect(installed.status == 202)
+                expectEqual(installed.status, 202)
                 let own = try await server.request("GET", "/v1/jobs/none"),
                     other = try await server.request("GET", "/jobs/none")
-                #expect(own.status == other.status && own.problem?.detail == other.problem?.detail)
-                #expect(try await server.request("GET", "/system/info").json(StatusView.self).node == "n1")
+                expectEqual(own.status, other.status)
+                expectEqual(own.problem?.detail, other.problem?.detail)
+                try await expectEqual(server.request("GET", "/system/info").json(StatusView.self).node, "n1")
             }
         }
     }
@@ -62,9 +64,9 @@ import Testing
         for (theirs, ours) in own {
             let (first, second) = try (route(theirs), route(ours))
             #expect(first.verb == second.verb && first.kind == second.kind && first.kind != .other, "\(theirs)")
-            #expect(first.isPublic == second.isPublic, "\(theirs)")
+            expectEqual(first.isPublic, second.isPublic, "\(theirs)")
         }
         let aliases = routes.filter { route in if case .aliasOf = route.endpoint.access { true } else { false } }
-        #expect(aliases.count == own.count)
+        expectEqual(aliases.count, own.count)
     }
 }

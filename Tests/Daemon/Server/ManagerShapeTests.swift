@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -18,17 +19,19 @@ import Testing
             try await withServer { server async throws in
                 let answer = try await server.request(
                     "POST", "/weights/install", body: #"{\#(fields),"endpoint":"\#(hub)"}"#)
-                #expect(answer.status == 202)
-                #expect(try answer.json(WeightsView.self).name == "m")
+                expectEqual(answer.status, 202)
+                try expectEqual(answer.json(WeightsView.self).name, "m")
                 let begun = try object(answer)
                 let job = try #require(begun["job"] as? [String: Any])
-                #expect(job["id"] as? String == "m.install" && begun["jobUrl"] as? String == "/jobs/m.install")
+                expectEqual(job["id"] as? String, "m.install")
+                expectEqual(begun["jobUrl"] as? String, "/jobs/m.install")
                 let found = try await server.request("GET", "/jobs/m.install")
-                #expect(try found.json(JobView.self).state == .running)
+                try expectEqual(found.json(JobView.self).state, .running)
                 let theirs = try object(found)
-                #expect(theirs["status"] as? String == "running" && theirs["type"] as? String == "weight_install")
-                #expect((theirs["payload"] as? [String: Any])?["hfModelId"] as? String == "a/m")
-                #expect(theirs["createdAt"] as? String == theirs["created_at"] as? String)
+                expectEqual(theirs["status"] as? String, "running")
+                expectEqual(theirs["type"] as? String, "weight_install")
+                expectEqual((theirs["payload"] as? [String: Any])?["hfModelId"] as? String, "a/m")
+                expectEqual(theirs["createdAt"] as? String, theirs["created_at"] as? String)
             }
         }
     }
@@ -51,8 +54,8 @@ import Testing
                     let jobs = try #require(try object(answer)["jobs"] as? [[String: Any]])
                     #expect(ours.sorted() == ids && jobs.compactMap { $0["id"] as? String }.sorted() == ids, "\(query)")
                 }
-                #expect(try await server.request("GET", "/jobs?status=lost").status == 400)
-                #expect(try await server.request("GET", "/v1/jobs").json(ItemList<JobView>.self).items.count == 2)
+                try await expectEqual(server.request("GET", "/jobs?status=lost").status, 400)
+                try await expectEqual(server.request("GET", "/v1/jobs").json(ItemList<JobView>.self).items.count, 2)
             }
         }
     }
@@ -62,13 +65,14 @@ import Testing
             try await withServer { server async throws in
                 try await server.node.installCompleteModel(from: hub)
                 try await server.node.installEndlessModel(from: hub)
-                #expect(try await server.request("POST", "/jobs/m.install/retry").status == 202)
+                try await expectEqual(server.request("POST", "/jobs/m.install/retry").status, 202)
                 let cancelled = try await server.request("POST", "/jobs/m.install/cancel")
-                #expect(try cancelled.json(JobView.self).state == .cancelled)
+                try expectEqual(cancelled.json(JobView.self).state, .cancelled)
                 let job = try #require(try object(cancelled)["job"] as? [String: Any])
-                #expect(cancelled.status == 200 && job["status"] as? String == "cancelled")
-                #expect(try await server.request("POST", "/jobs/there.install/cancel").status == 409)
-                #expect(try await server.request("POST", "/jobs/M.install/retry").status == 400)
+                expectEqual(cancelled.status, 200)
+                expectEqual(job["status"] as? String, "cancelled")
+                try await expectEqual(server.request("POST", "/jobs/there.install/cancel").status, 409)
+                try await expectEqual(server.request("POST", "/jobs/M.install/retry").status, 400)
             }
         }
     }
@@ -87,16 +91,16 @@ import Testing
                 #expect(answer.status == 200 && result["valid"] as? Bool == true, "\(answer.text)")
                 let weights = try await server.request("GET", "/v1/weights/m").json(WeightsView.self)
                 let entry = try JSONDecoder().decode(ManagerCatalogModel.self, from: Data(model.utf8))
-                #expect(
-                    try entry.definition(installed: [weights])
-                        == #"{"arguments":["--dtype","float16"],"context":4096,"env":{},"name":"chat-1","resources":{"gpus":2},"#
+                try expectEqual(
+                    entry.definition(installed: [weights]),
+                    #"{"arguments":["--dtype","float16"],"context":4096,"env":{},"name":"chat-1","resources":{"gpus":2},"#
                         + #""runtime":"vllm","secrets":{"HF_TOKEN":"hub"},"weights":"m"}"#)
                 let checks = try #require(result["checks"] as? [[String: String]])
-                #expect(checks.map { $0["status"] } == ["pass", "warn", "warn", "warn"], "\(checks)")
+                expectEqual(checks.map { $0["status"] }, ["pass", "warn", "warn", "warn"], "\(checks)")
                 let unknown = try await server.request(
                     "POST", "/catalog/validate", body: #"{"id":"a","hfModelId":"a/m","runtime":"none"}"#)
                 #expect(try unknown.status == 400 && object(unknown)["valid"] as? Bool == false, "\(unknown.text)")
-                #expect(try await server.request("POST", "/catalog/validate", body: "{}").status == 400)
+                try await expectEqual(server.request("POST", "/catalog/validate", body: "{}").status, 400)
             }
         }
     }
@@ -110,11 +114,12 @@ import Testing
         let label = ServedModelLabel(runtime: "vllm", port: 8000, volume: "model-m")
         let model = ServedModelView(AppView.sample("chat"), service, label)
         let theirs = ManagerModel(model, installed: [installed])
-        #expect(theirs.hfModelId == "a/m")
+        expectEqual(theirs.hfModelId, "a/m")
         let text = String(decoding: try ManagerRoutes.joined(model, theirs), as: UTF8.self)
         #expect(text.contains(#","displayName":"chat","hfModelId":"a/m","id":"chat"}"#), "\(text)")
         let status = ManagerRuntimeStatus([model], at: .epoch)
-        #expect(status.inferenceService?.ready == "True" && status.deployments.map(\.readyReplicas) == [1])
+        expectEqual(status.inferenceService?.ready, "True")
+        expectEqual(status.deployments.map(\.readyReplicas), [1])
     }
 
     @Test func `a model that was rolled back twice has the version that last worked`() {
@@ -125,17 +130,17 @@ import Testing
         }
         let failed: [ReleaseView] = [release(4, .rolledBack), release(3, .rolledBack)]
         let worked: [ReleaseView] = [release(2, .succeeded), release(1, .succeeded)]
-        #expect(ModelRoutes.version(among: failed + worked) == 2)
-        #expect(ModelRoutes.version(among: failed) == nil)
+        expectEqual(ModelRoutes.version(among: failed + worked), 2)
+        expectEqual(ModelRoutes.version(among: failed), nil)
     }
 
     @Test func `a model of a catalog fails when none of its installed files has weights`() {
         let model = ManagerCatalogModel(id: "chat", hfModelId: "a/m")
         var installed = WeightsView.sample("there", .ready)
         let without: [ServedModelReport.Verdict] = model.remarks(installed: [installed]).map(\.verdict)
-        #expect(without == [.fail])
+        expectEqual(without, [.fail])
         installed.files = [WeightsFile(path: "model.safetensors", sizeBytes: 5, digest: nil)]
         let with: [ServedModelReport.Verdict] = model.remarks(installed: [installed]).map(\.verdict)
-        #expect(with == [.pass])
+        expectEqual(with, [.pass])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -14,17 +15,23 @@ import Testing
         try await withServer { server async throws in
             try await server.node.deployWeb()
             let health = try await server.request("GET", "/api/health/detailed").json(MonitorHealthView.self)
-            #expect(health.agent.agentId == "n1" && health.cluster.connected && health.cluster.apps == 1)
+            expectEqual(health.agent.agentId, "n1")
+            #expect(health.cluster.connected)
+            expectEqual(health.cluster.apps, 1)
             // The simulated runtime reports itself as a problem. Without that the node is healthy.
             var status = try await server.node.features.status.status(visibleIn: nil)
-            #expect(health.status == .degraded && health.problems == status.runtime.conditions)
+            expectEqual(health.status, .degraded)
+            expectEqual(health.problems, status.runtime.conditions)
             (status.conditions, status.uptimeSeconds) = ([], 1)
             let healthy = MonitorHealthView(status, [], at: .epoch)
-            #expect(healthy.status == .healthy && healthy.agent.uptime == "1s")
+            expectEqual(healthy.status, .healthy)
+            expectEqual(healthy.agent.uptime, "1s")
             let features = try await server.request("GET", "/api/status/features").json(MonitorFeaturesView.self)
-            #expect(features.features["containers"] == true && features.features["websocket"] == true)
+            expectEqual(features.features["containers"], true)
+            expectEqual(features.features["websocket"], true)
             let ways = try await server.request("GET", "/api/status/connectivity").json(MonitorConnectivityView.self)
-            #expect(ways.overallStatus == .healthy && ways.tests["leader"]?.status == true)
+            expectEqual(ways.overallStatus, .healthy)
+            expectEqual(ways.tests["leader"]?.status, true)
             let runtime = try await server.request("GET", "/api/metrics/runtime").json(MonitorRuntimeView.self)
             #expect(
                 runtime.metrics["hivemind_raft_is_leader"] == 1 && runtime.uptimeSeconds >= health.agent.uptimeSeconds)
@@ -36,10 +43,11 @@ import Testing
             let task = try await server.node.deployWeb()
             for number in 1...12 { server.node.runtime.write("line \(number)", by: task) }
             let answer = try await server.request("GET", "/api/realtime/logs?follow=false&target=web")
-            #expect(answer.headers["content-type"] == "text/event-stream")
+            expectEqual(answer.headers["content-type"], "text/event-stream")
             let events = answer.text.components(separatedBy: "\n\n").filter { !$0.isEmpty }
-            #expect(events.count == 10 && events.allSatisfy { $0.hasPrefix("data: {") && !$0.contains("\n") })
-            #expect(events.first?.contains("line 3") == true, "the last ten lines")
+            expectEqual(events.count, 10)
+            #expect(events.allSatisfy { $0.hasPrefix("data: {") && !$0.contains("\n") })
+            expectEqual(events.first?.contains("line 3"), true, "the last ten lines")
         }
     }
 
@@ -72,11 +80,13 @@ import Testing
             broken
             """
         let view = MonitorRuntimeView(status, metrics: text, at: Timestamp(milliseconds: 0))
-        #expect(
-            Set(view.metrics.keys) == [
+        expectEqual(
+            Set(view.metrics.keys),
+            [
                 "hivemind_raft_term", "hivemind_node_cpu_percent", "process_resident_memory_bytes",
             ])
-        #expect(view.memory.sysMb == 100 && view.uptime == "1h")
+        expectEqual(view.memory.sysMb, 100)
+        expectEqual(view.uptime, "1h")
         let ways = MonitorConnectivityView(status, [], at: Timestamp(milliseconds: 0))
         #expect(ways.overallStatus == .degraded && ways.tests["leader"]?.error != nil)
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
+import Expectations
 import Foundation
 import Model
 import Synchronization
@@ -46,8 +47,9 @@ import Testing
             let answer = try await api.request(
                 "POST", "/openai/v1/chat/completions", headers: ["Authorization": "Bearer hidden"],
                 body: #"{"model": "chat", "messages": []}"#)
-            #expect(answer.status == 422 && answer.text == #"{"a":"b"}"#)
-            #expect(answer.headers["content-type"] == "application/json")
+            expectEqual(answer.status, 422)
+            expectEqual(answer.text, #"{"a":"b"}"#)
+            expectEqual(answer.headers["content-type"], "application/json")
         }
         let request = try #require(server.requests.first)
         #expect(request.hasPrefix("POST /v1/chat/completions HTTP/1.1\r\n"))
@@ -75,17 +77,17 @@ import Testing
                 try connection.send(
                     "POST /openai/v1/\(route) HTTP/1.1\r\nHost: h\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
                 )
-                #expect(try connection.head().headers["content-type"] == "text/event-stream")
-                #expect(try connection.chunk().map { String(decoding: $0, as: UTF8.self) } == "data: one\n\n")
+                try expectEqual(connection.head().headers["content-type"], "text/event-stream")
+                try expectEqual(connection.chunk().map { String(decoding: $0, as: UTF8.self) }, "data: one\n\n")
                 return connection
             }
             gate.signal()
             let next = try await onThread { try connection.chunk() }
-            #expect(next.map { String(decoding: $0, as: UTF8.self) }?.hasPrefix("data: more") == true)
+            expectEqual(next.map { String(decoding: $0, as: UTF8.self) }?.hasPrefix("data: more"), true)
             connection.hangUp()
             #expect(await eventually { hasEnded.withLock { $0 } })
         }
-        #expect(server.requests.first?.hasPrefix("POST /v1/\(route) ") == true)
+        expectEqual(server.requests.first?.hasPrefix("POST /v1/\(route) "), true)
     }
 
     @Test func `models that answer are listed, and others say why not`() async throws {
@@ -93,19 +95,22 @@ import Testing
             try await Self.serveThreeModels(on: server)
             let list = try await server.request("GET", "/openai/v1/models").json(OpenAIModelList.self)
             let created = try await Apps(server.node.backend).app(ObjectKey(name: "chat")).createdAt.milliseconds / 1000
-            #expect(list.data.map(\.id) == ["blue/code", "chat"] && list.data.last?.created == created)
+            expectEqual(list.data.map(\.id), ["blue/code", "chat"])
+            expectEqual(list.data.last?.created, created)
             func ask(_ body: String) async throws -> (Int, OpenAIFailure.Details) {
                 let answer = try await server.request("POST", "/openai/v1/embeddings", body: body)
                 return (answer.status, try answer.json(OpenAIFailure.self).error)
             }
             let (unknown, what) = try await ask(#"{"model":"chatt"}"#)
-            #expect(unknown == 404 && what.code == "model_not_found" && what.param == "model")
+            expectEqual(unknown, 404)
+            expectEqual(what.code, "model_not_found")
+            expectEqual(what.param, "model")
             #expect(what.message.contains("blue/code, chat"), "\(what)")
             let (silent, why) = try await ask(#"{"model":"web"}"#)
             #expect(silent == 503 && why.code == "model_not_ready" && why.type == "server_error", "\(why)")
             let (bad, fault) = try await ask("[]")
             #expect(bad == 400 && fault.type == "invalid_request_error", "\(fault)")
-            #expect(try await ask(#"{"model":"\#(String(repeating: "a", count: 5 << 20))"}"#).0 == 413)
+            try await expectEqual(ask(#"{"model":"\#(String(repeating: "a", count: 5 << 20))"}"#).0, 413)
         }
     }
 
@@ -116,7 +121,7 @@ import Testing
         try await withServer { api async throws in
             try await Self.serve("chat", port: server.port, on: api)
             let answer = try await api.request("POST", "/openai/v1/completions", body: #"{"model":"chat"}"#)
-            #expect(answer.status == 503, "\(answer.text)")
+            expectEqual(answer.status, 503, "\(answer.text)")
             #expect(try answer.json(OpenAIFailure.self).error.message.contains("chat"))
         }
     }
@@ -126,12 +131,14 @@ import Testing
             try await Self.serveThreeModels(on: server)
             for (path, id) in [("chat", "chat"), ("blue/code", "blue/code"), ("blue%2Fcode", "blue/code")] {
                 let found = try await server.request("GET", "/openai/v1/models/\(path)").json(OpenAIModel.self)
-                #expect(found.id == id && found.object == "model")
+                expectEqual(found.id, id)
+                expectEqual(found.object, "model")
             }
             let unknown = try await server.request("GET", "/openai/v1/models/code")
             let failure = try unknown.json(OpenAIFailure.self)
-            #expect(unknown.status == 404 && failure.error.code == "model_not_found")
-            #expect(try await server.request("GET", "/openai/v1/models/web").status == 503)
+            expectEqual(unknown.status, 404)
+            expectEqual(failure.error.code, "model_not_found")
+            try await expectEqual(server.request("GET", "/openai/v1/models/web").status, 503)
         }
     }
 
@@ -155,7 +162,7 @@ import Testing
                 )
                 _ = try connection.head()
                 let first: Data = try connection.chunk() ?? Data()
-                #expect(String(decoding: first, as: UTF8.self) == "data: one\n\n")
+                expectEqual(String(decoding: first, as: UTF8.self), "data: one\n\n")
                 gate.signal()
                 let last: Data = try connection.chunk() ?? Data()
                 return String(decoding: last, as: UTF8.self)

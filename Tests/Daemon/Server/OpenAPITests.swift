@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import Foundation
 import Model
 import Testing
@@ -26,9 +27,10 @@ import Testing
             $0.path != "/" && !$0.path.hasPrefix("/page/") && !$0.path.hasPrefix("/oidc/")
         }
         let expected = served.map { "\($0.method.rawValue) \($0.path.replacing("...", with: ""))" }
-        #expect(described.sorted() == expected.sorted())
+        expectEqual(described.sorted(), expected.sorted())
         let ids = paths.values.flatMap { $0.values.compactMap { $0["operationId"] as? String } }
-        #expect(ids.count == described.count && Set(ids).count == ids.count)
+        expectEqual(ids.count, described.count)
+        expectEqual(Set(ids).count, ids.count)
     }
 
     @Test func `schemas keep their released names, whichever module has the type`() async throws {
@@ -38,7 +40,7 @@ import Testing
             "Problem", "AppView", "APITokenView", "ItemListAPITokenView", "ItemListSwiftString", "JobResultsCopy",
             "JoinWelcome", "NodeFileSeed", "OpenAIFailureDetails", "ScrapeTarget",
         ]
-        #expect(released.filter { schemas[$0] == nil } == [])
+        expectEqual(released.filter { schemas[$0] == nil }, [])
     }
 
     @Test(arguments: [
@@ -71,10 +73,10 @@ import Testing
             let found = parameter(method, path, name)
             #expect(found.needed == needed && found.type == type, "\(method) \(path) \(name): \(found)")
         }
-        #expect(parameter("post", "/v1/apps/{name}/scale", "If-Match").needed == nil)
+        expectEqual(parameter("post", "/v1/apps/{name}/scale", "If-Match").needed, nil)
         for (path, needed) in [("/v1/apps/{name}/rollback", false), ("/v1/apps/{name}/scale", true)] {
             let body = paths[path]?["post"]?["requestBody"] as? [String: Any]
-            #expect(body?["required"] as? Bool == needed, "\(path)")
+            expectEqual(body?["required"] as? Bool, needed, "\(path)")
         }
         let output = paths["/v1/sessions/{id}/output"]?["get"]?["responses"] as? [String: [String: Any]]
         #expect((output?["200"]?["content"] as? [String: Any])?["application/vnd.hivemind.session"] != nil)
@@ -89,9 +91,9 @@ import Testing
     func `a field has the format that a form needs`(type: String, field: String, format: String) async throws {
         let text = try OpenAPIDocument.make(try await allRoutes(), version: Self.version).text
         let schemas = try #require(JSONValue(parsing: text)?["components"]?["schemas"])
-        #expect(schemas[type]?["properties"]?[field]?["format"]?.text == format)
+        expectEqual(schemas[type]?["properties"]?[field]?["format"]?.text, format)
         let role = schemas["APITokenRequest"]?["properties"]?["role"]?["anyOf"]?.array?.first
-        #expect(role?["enum"]?.array?.contains(.text("operator")) == true)
+        expectEqual(role?["enum"]?.array?.contains(.text("operator")), true)
     }
 
     @Test func `real answers have the shape that is promised`() async throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import NIOCore
@@ -16,7 +17,7 @@ import Testing
         return try await onThread {
             let connection = try RawConnection(socket)
             let head = try connection.openEvents("?overview=true")
-            #expect(head.status == 200)
+            expectEqual(head.status, 200)
             return connection
         }
     }
@@ -49,8 +50,8 @@ import Testing
             let connection = try await opened(server)
             let parts = ["alerts", "timeline", "status", "cluster", "use"].map { "overview.\($0)" }
             let first = try await told(parts + ["live"], by: connection)
-            #expect(Set(first.keys) == Set(parts + ["live"]))
-            #expect(first["overview.alerts"] == "[]")
+            expectEqual(Set(first.keys), Set(parts + ["live"]))
+            expectEqual(first["overview.alerts"], "[]")
 
             try await server.node.putConfig("a")
             let unchanged = try await told(["config"], by: connection)
@@ -62,14 +63,14 @@ import Testing
             try await server.node.deployWeb()
             let then = try await told(by: connection) { $0["overview.app"]?.contains(#""ready":1"#) == true }
             #expect(then["service"] != nil)
-            #expect(then["overview.app"]?.contains(#""ready":1"#) == true)
-            #expect(then["overview.alerts"]?.contains("app_short") == true)
+            expectEqual(then["overview.app"]?.contains(#""ready":1"#), true)
+            expectEqual(then["overview.alerts"]?.contains("app_short"), true)
 
             _ = try await Apps(server.node.backend).deleteApp(ObjectKey(name: "web"), .none)
             let gone = #"{"name":"web","namespace":"default"}"#
             let last = try await told(by: connection) { $0["overview.app"] == gone && $0["overview.cluster"] != nil }
-            #expect(last["overview.app"] == gone)
-            #expect(last["overview.cluster"]?.contains(#""leader":"n1""#) == true)
+            expectEqual(last["overview.app"], gone)
+            expectEqual(last["overview.cluster"]?.contains(#""leader":"n1""#), true)
             connection.hangUp()
         }
     }
@@ -82,10 +83,10 @@ import Testing
             server.node.runtime.write("::progress 10", by: task)
             let connection = try await opened(server)
             let first = try await told(by: connection) { $0["job"]?.contains(#""progress":10"#) == true }
-            #expect(first["job"]?.contains(#""progress":10"#) == true)
+            expectEqual(first["job"]?.contains(#""progress":10"#), true)
             server.node.runtime.write("::progress 42", by: task)
             let then = try await told(by: connection) { $0["job"]?.contains(#""progress":42"#) == true }
-            #expect(then["job"]?.contains(#""progress":42"#) == true)
+            expectEqual(then["job"]?.contains(#""progress":42"#), true)
             connection.hangUp()
         }
     }
@@ -109,9 +110,9 @@ import Testing
             let all = try await step(nil)
             let bound = try await step("shop")
             #expect(all.frames.readableBytes > 0)
-            #expect(bound.frames.readableBytes == 0)
-            #expect(try names(all) == ["ours", "theirs", "machine"])
-            #expect(try names(bound) == ["ours"])
+            expectEqual(bound.frames.readableBytes, 0)
+            try expectEqual(names(all), ["ours", "theirs", "machine"])
+            try expectEqual(names(bound), ["ours"])
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import HummingbirdCore
 import Model
@@ -26,8 +27,8 @@ import Testing
             try JSON.decode(PageSessions.Saved.self, from: JSON.encode(before.saved(now: Self.now))), now: Self.now)
         let found = logins.map { after.caller($0.cookie, proof: $0.proof, now: Self.now) }
         #expect(found.map { $0?.kind } == [.socket, .token, nil, nil] && found[1]?.token == "t1")
-        #expect(after.cookieName == before.cookieName)
-        #expect(after.caller(logins[0].cookie, proof: logins[0].proof, now: logins[0].until) == nil)
+        expectEqual(after.cookieName, before.cookieName)
+        expectEqual(after.caller(logins[0].cookie, proof: logins[0].proof, now: logins[0].until), nil)
     }
 
     @Test func `a link logs in once, for two minutes, and a login ends`() throws {
@@ -38,18 +39,18 @@ import Testing
             sessions.caller(login.cookie, proof: login.proof, now: Self.now + milliseconds)
         }
         #expect(sessions.enter(code, now: Self.now) == nil, "once")
-        #expect(caller(login, after: 3_600_000)?.role == .admin)
-        #expect(caller(login, after: 86_400_000) == nil)
+        expectEqual(caller(login, after: 3_600_000)?.role, .admin)
+        expectEqual(caller(login, after: 86_400_000), nil)
         for half in ["", "1", login.cookie] {
-            #expect(sessions.caller(login.cookie, proof: half, now: Self.now) == nil, "half of a login is none")
+            expectEqual(sessions.caller(login.cookie, proof: half, now: Self.now), nil, "half of a login is none")
         }
         sessions.end(login.cookie)
-        #expect(caller(login, after: 0) == nil)
+        expectEqual(caller(login, after: 0), nil)
         #expect(sessions.enter(sessions.invite(.root, now: Self.now).code, now: Self.now + 120_000) == nil, "late")
         var viewer = Caller.nobody
         viewer.expiresAt = Self.now + 1_000
         let short = try #require(sessions.enter(sessions.invite(viewer, now: Self.now).code, now: Self.now))
-        #expect(caller(short, after: 2_000) == nil, "no longer than whoever asked")
+        expectEqual(caller(short, after: 2_000), nil, "no longer than whoever asked")
         for _ in 0..<1_200 { _ = sessions.invite(.root, now: Self.now) }
     }
 
@@ -69,11 +70,12 @@ import Testing
             let code = server.node.backend.page.invite(.root, now: Clock.now()).code
             let entered = try await server.request("GET", "/page/enter/\(code)")
             let place = try #require(entered.headers["location"])
-            #expect(entered.status == 303 && place.hasPrefix("/#login="))
+            expectEqual(entered.status, 303)
+            #expect(place.hasPrefix("/#login="))
             let proof = String(place.dropFirst("/#login=".count))
             for (shown, status) in [(nil, 403), ("1", 401), (proof, 200)] as [(String?, Int)] {
                 let answer = try await server.request("GET", "/v1/apps", headers: Self.said(entered, proof: shown))
-                #expect(answer.status == status, "\(shown ?? "nothing"): \(answer.text)")
+                expectEqual(answer.status, status, "\(shown ?? "nothing"): \(answer.text)")
             }
         }
     }
@@ -85,11 +87,12 @@ import Testing
             try await server.node.putToken(token, name: "ana", role: .viewer)
             let body = #"{"token":"\#(token.text)"}"#
             // As a form of another site would be sent.
-            #expect(try await server.request("POST", "/page/login", body: body).status == 403)
-            #expect(try await server.request("POST", "/page/logout").status == 403)
+            try await expectEqual(server.request("POST", "/page/login", body: body).status, 403)
+            try await expectEqual(server.request("POST", "/page/logout").status, 403)
             let login = try await server.request(
                 "POST", "/page/login", headers: ["X-Hivemind-Page": "1"], body: body)
-            #expect(login.status == 204 && login.headers["set-cookie"]?.contains("hm_") == false)
+            expectEqual(login.status, 204)
+            expectEqual(login.headers["set-cookie"]?.contains("hm_"), false)
             let proof = try #require(login.headers["x-hivemind-page"])
             let said = Self.said(login, proof: proof)
             var ana = Caller(kind: .token, name: "ana", token: token.id, role: .admin)
@@ -99,11 +102,11 @@ import Testing
             let other = Self.said(linked, proof: String(linked.headers["location"]?.dropFirst(8) ?? ""))
             for headers in [said, other] {
                 let who = try await server.request("GET", "/v1/whoami", headers: headers)
-                #expect(try who.json(IdentityView.self).role == "viewer", "as the token is now")
+                try expectEqual(who.json(IdentityView.self).role, "viewer", "as the token is now")
             }
             _ = try await APITokens(server.node.backend).revokeAPIToken(token.id)
             for headers in [said, other] {
-                #expect(try await server.request("GET", "/v1/whoami", headers: headers).status == 401)
+                try await expectEqual(server.request("GET", "/v1/whoami", headers: headers).status, 401)
             }
         }
     }
@@ -111,35 +114,39 @@ import Testing
     @Test func `the page comes with a strict policy, and each of its files is there`() async throws {
         try await withServer { server async throws in
             let page = try await server.request("GET", "/")
-            #expect(page.status == 200 && page.headers["content-type"] == "text/html; charset=utf-8")
-            #expect(page.headers["content-security-policy"]?.contains("default-src 'none'") == true)
+            expectEqual(page.status, 200)
+            expectEqual(page.headers["content-type"], "text/html; charset=utf-8")
+            expectEqual(page.headers["content-security-policy"]?.contains("default-src 'none'"), true)
             let tag = try #require(page.headers["etag"])
-            #expect(try await server.request("GET", "/", headers: ["If-None-Match": tag]).status == 304)
+            try await expectEqual(server.request("GET", "/", headers: ["If-None-Match": tag]).status, 304)
             let names = page.text.matches(of: /(?:src|href)="\/page\/([^"]+)"/).map { String($0.1) }
             #expect(!names.isEmpty)
-            for name in names { #expect(try await server.request("GET", "/page/\(name)").status == 200, "\(name)") }
+            for name in names { try await expectEqual(server.request("GET", "/page/\(name)").status, 200, "\(name)") }
             #expect(!page.text.contains("style=\"") && !page.text.contains("<script>"))
-            #expect(try await server.request("GET", "/page/none.js").status == 404)
-            #expect(try await server.request("GET", "/page/enter/none").status == 401)
+            try await expectEqual(server.request("GET", "/page/none.js").status, 404)
+            try await expectEqual(server.request("GET", "/page/enter/none").status, 401)
             let login = try await server.request(
                 "POST", "/page/login", headers: ["X-Hivemind-Page": "1"], body: #"{"token":"hm_x"}"#)
-            #expect(login.status == 401)
-            #expect(try await server.request("POST", "/v1/page/links").status == 201)
+            expectEqual(login.status, 401)
+            try await expectEqual(server.request("POST", "/v1/page/links").status, 201)
         }
     }
 
     @Test func `the page travels packed where the browser takes that, and its first screen is light`() async throws {
         try await withServer { server async throws in
             let plain = try await server.request("GET", "/")
-            #expect(plain.headers["content-encoding"] == nil && plain.headers["vary"] == "Accept-Encoding")
+            expectEqual(plain.headers["content-encoding"], nil)
+            expectEqual(plain.headers["vary"], "Accept-Encoding")
             let gzip = ["Accept-Encoding": "br, gzip;q=0.8"]
             let packed = try await server.request("GET", "/", headers: gzip)
-            #expect(packed.headers["content-encoding"] == "gzip" && packed.body.prefix(2) == Data([0x1f, 0x8b]))
+            expectEqual(packed.headers["content-encoding"], "gzip")
+            expectEqual(packed.body.prefix(2), Data([0x1f, 0x8b]))
             #expect(packed.body.count < plain.body.count / 2)
             let tag = try #require(packed.headers["etag"])
             #expect(tag != plain.headers["etag"], "they are other bytes")
             let known = try await server.request("GET", "/", headers: gzip.merging(["If-None-Match": tag]) { $1 })
-            #expect(known.status == 304 && known.body.isEmpty)
+            expectEqual(known.status, 304)
+            #expect(known.body.isEmpty)
             var weight = packed.body.count
             for name in Set(plain.text.matches(of: /(?:src|href)="\/page\/([^"]+)"/).map { String($0.1) }) {
                 weight += try await server.request("GET", "/page/\(name)", headers: gzip).body.count
@@ -151,12 +158,12 @@ import Testing
     @Test func `a browser asks for all files of the page at once, and keeps them until one changes`() async throws {
         try await withServer { server async throws in
             let page = try await server.request("GET", "/")
-            #expect(page.headers["cache-control"] == "no-cache")
+            expectEqual(page.headers["cache-control"], "no-cache")
             let paths = page.text.matches(of: /(?:src|href)="(\/page\/[^"]+)"/).map { String($0.1) }
             let names = paths.compactMap { $0.split(separator: "/").last }
             for path in paths {
                 let file = try await server.request("GET", path)
-                #expect(file.headers["cache-control"]?.contains("immutable") == true, "\(path)")
+                expectEqual(file.headers["cache-control"]?.contains("immutable"), true, "\(path)")
                 for needed in file.text.matches(of: /from '\.[^']*\/([^'\/]+)';/) {
                     #expect(names.contains(needed.1), "\(path) needs it")
                 }
@@ -178,7 +185,7 @@ import Testing
             "base/c.js": "import { early } from '../early.js';",
         ]
         let modules = PageEdition.modules(from: "main.js", in: files.mapValues { Array($0.utf8) })
-        #expect(modules == ["main.js", "apps/a.js", "apps/b.js", "base/c.js", "early.js"])
+        expectEqual(modules, ["main.js", "apps/a.js", "apps/b.js", "base/c.js", "early.js"])
     }
 
     @Test func `the folder of HIVEMIND_PAGE_DIR serves only its own assets`() {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -25,7 +26,7 @@ import Testing
             ServiceSpec(name: "x", image: "x", options: ContainerOptions(hostProcesses: true)),
         ] {
             let problem = #expect(throws: Problem.self) { try judge(other) }
-            #expect(problem?.code == .forbidden)
+            expectEqual(problem?.code, .forbidden)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import NIOCore
@@ -19,7 +20,7 @@ import Testing
         }
         let read = try JSON.decode([Reason].self, from: Data(buffer.readableBytesView))
         let caused = Reason(.waiting, "lent", cause: .removalFailed, subject: "train")
-        #expect(read == [Reason(.waiting, quoted), Reason(.waiting, "late", hint: "set it"), reasons[2], caused])
+        expectEqual(read, [Reason(.waiting, quoted), Reason(.waiting, "late", hint: "set it"), reasons[2], caused])
     }
 
     @Test func `a reply without later codes is not copied`() throws {
@@ -29,7 +30,7 @@ import Testing
         }
         let reply: APIReply = try APIReply.json([Reason(.exited, "with 1")])
         let readable: APIReply = ReleasedReasons.readable(reply, by: "hivemind")
-        #expect(address(of: readable) == address(of: reply))
+        expectEqual(address(of: readable), address(of: reply))
     }
 
     @Test(arguments: [
@@ -37,6 +38,6 @@ import Testing
         ("curl/8.0", nil), ("hivemind-fleet/0.3.0", nil),
     ])
     func `the user agent of a CLI gives the level it knows`(agent: String, level: FeatureLevel?) {
-        #expect(ReleasedReasons.level(ofUserAgent: agent) == level)
+        expectEqual(ReleasedReasons.level(ofUserAgent: agent), level)
     }
 }

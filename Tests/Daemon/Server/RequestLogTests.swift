@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -27,17 +28,19 @@ import Testing
         for record in [
             try Self.record("shop.example.com/cart"), try Self.record("x.example", route: nil, namespace: nil),
             try Self.record("a.example.com/b", route: "*.example.com/b", fault: .appLeft),
-        ] { #expect(RequestRecord(record.text, endedAt: record.request.endedAt) == record, "\(record.text)") }
+        ] { expectEqual(RequestRecord(record.text, endedAt: record.request.endedAt), record, "\(record.text)") }
         let line = try Self.record("shop.example.com/cart").line(node: "a")
-        #expect(line.text == "203.0.113.9 - GET shop.example.com/cart 200 12ms 5123B shop/web.2")
-        #expect(line.name == "shop/web.2" && line.request?.node == "a" && line.request?.route == "shop.example.com")
+        expectEqual(line.text, "203.0.113.9 - GET shop.example.com/cart 200 12ms 5123B shop/web.2")
+        expectEqual(line.name, "shop/web.2")
+        expectEqual(line.request?.node, "a")
+        expectEqual(line.request?.route, "shop.example.com")
         var json: [UInt8] = []
         line.append(to: &json)
-        #expect(String(decoding: json, as: UTF8.self) == String(decoding: try JSON.encode(line), as: UTF8.self))
-        #expect(RequestRecord("nothing of ours", endedAt: line.at) == nil)
+        expectEqual(String(decoding: json, as: UTF8.self), String(decoding: try JSON.encode(line), as: UTF8.self))
+        expectEqual(RequestRecord("nothing of ours", endedAt: line.at), nil)
         let text = try Self.record("shop.example.com/cart").text
         for damaged in [".", "/", "/.2"] {
-            #expect(RequestRecord(text.replacing("shop/web.2", with: damaged), endedAt: line.at) == nil, "\(damaged)")
+            expectEqual(RequestRecord(text.replacing("shop/web.2", with: damaged), endedAt: line.at), nil, "\(damaged)")
         }
     }
 
@@ -50,9 +53,9 @@ import Testing
         ]
         let recent: RecentRequests = RecentRequests()
         recent.add(records, versions: [kept: 1, deleted: 1])
-        #expect(recent.records(of: deleted, version: 1).count == 1)
+        expectEqual(recent.records(of: deleted, version: 1).count, 1)
         recent.keep(only: [kept])
-        #expect(recent.records(of: kept, version: 1).count == 1)
+        expectEqual(recent.records(of: kept, version: 1).count, 1)
         #expect(recent.records(of: deleted, version: 1).isEmpty)
     }
 
@@ -83,16 +86,16 @@ import Testing
             }
             return lines
         }
-        #expect(try await found(nil) == urls.map(\.0))
-        #expect(try await found("shop.example.com") == urls.prefix(3).map(\.0))
-        #expect(try await found("shop.example.com/api") == ["shop.example.com/api/x"])
-        #expect(try await found("*.example.com") == ["a.example.com/"])
-        #expect(try await found("a.example.com") == ["a.example.com/"])
-        #expect(try await found(nil, in: "blue") == ["a.example.com/"])
+        try await expectEqual(found(nil), urls.map(\.0))
+        try await expectEqual(found("shop.example.com"), urls.prefix(3).map(\.0))
+        try await expectEqual(found("shop.example.com/api"), ["shop.example.com/api/x"])
+        try await expectEqual(found("*.example.com"), ["a.example.com/"])
+        try await expectEqual(found("a.example.com"), ["a.example.com/"])
+        try await expectEqual(found(nil, in: "blue"), ["a.example.com/"])
         #expect(try await found("a.example.com", in: "default").isEmpty)
-        #expect(try await found("shop.example.com", tail: 1) == ["shop.example.com/apis"])
+        try await expectEqual(found("shop.example.com", tail: 1), ["shop.example.com/apis"])
         #expect(try await found(nil, grep: "^203.*GET shop.*/api ").isEmpty)
-        #expect(try await found(nil, grep: "GET shop.*/apis 200 ") == ["shop.example.com/apis"])
+        try await expectEqual(found(nil, grep: "GET shop.*/apis 200 "), ["shop.example.com/apis"])
         #expect(try await found(nil, grep: "default").isEmpty, "what is not shown is not searched")
     }
 
@@ -112,7 +115,7 @@ import Testing
         #expect(bytes > (RequestLog.filesMax - 2) * RequestLog.fileBytesMax)
         var last: Timestamp?
         for try await batch in log.lines(TaskLogQuery(task: "", tail: 1)) { last = batch.lines.last?.at ?? last }
-        #expect(
-            last == Timestamp(milliseconds: 1_772_368_205_000 + Int64((RequestLog.filesMax + 2) * 6 - 1) * 1_000 + 499))
+        expectEqual(
+            last, Timestamp(milliseconds: 1_772_368_205_000 + Int64((RequestLog.filesMax + 2) * 6 - 1) * 1_000 + 499))
     }
 }

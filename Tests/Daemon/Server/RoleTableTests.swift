@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import HTTPTypes
 import Model
@@ -155,7 +156,7 @@ import Testing
                     let isOpen = (method == "GET" ? row.read : row.change) == "anyone"
                     let target = path.replacing(/\{[^}]+\}/, with: "absent") + "?allowed"
                     let status = try await server.request(method, target).status
-                    #expect(status == (isOpen ? 204 : 401), "\(method) \(path)")
+                    expectEqual(status, (isOpen ? 204 : 401), "\(method) \(path)")
                 }
             }
         }
@@ -166,13 +167,13 @@ import Testing
         for (route, row) in try Self.rows(of: routes) {
             let method: String = route.method.rawValue
             let role: String = method == "GET" ? row.read : row.change
-            #expect(APIRoutesPage.role(of: route) == role, "\(method) \(route.endpoint.path)")
+            expectEqual(APIRoutesPage.role(of: route), role, "\(method) \(route.endpoint.path)")
         }
     }
 
     @Test func `both copies of the role table are the same, and name only routes that exist`() async throws {
         let (copy, original) = (try Self.lines(of: "SECURITY.md"), try Self.lines(of: "docs/explanation/security.md"))
-        #expect(copy == original)
+        expectEqual(copy, original)
         let routes = try await allRoutes().routes
         let patterns = try Self.table().flatMap(\.patterns)
         #expect(patterns.count > 50)

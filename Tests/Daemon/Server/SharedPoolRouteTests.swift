@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import Model
 import NIOCore
@@ -95,7 +96,7 @@ import Testing
                 }
                 try await eventually("the slow reads have started") { reads.running.withLock { $0 >= 2 } }
                 _ = try await Self.tenant.withShare { try await state.read { try $0.meta().appliedIndex } }
-                #expect(reads.running.withLock { $0 } == 2)
+                expectEqual(reads.running.withLock { $0 }, 2)
             }
         }
     }
@@ -108,9 +109,9 @@ import Testing
         if target == "/v1/events" { limits.streamsMax = 16 } else { limits.connectionsMax = 32 }
         try await withTokens(limits) { server, tokens in
             let held = try await Self.hold(40, target, tokens.team, server)
-            #expect(held.map(\.status) == [200, 200, 200] + Array(repeating: 429, count: 37))
+            expectEqual(held.map(\.status), [200, 200, 200] + Array(repeating: 429, count: 37))
             for token in [tokens.shop, tokens.admin] {
-                #expect(try await Self.hold(1, target, token, server).first?.status == 200)
+                try await expectEqual(Self.hold(1, target, token, server).first?.status, 200)
             }
             for item in held { item.connection.hangUp() }
             try await eventually("the slots are free again") {
@@ -125,8 +126,8 @@ import Testing
             for namespace in ["team", "shop"] { try await server.node.putConfig("large", data, namespace: namespace) }
             let target = "/v1/configs/large?namespace="
             let held = try await Self.hold(40, target + "team", tokens.team, server)
-            #expect(held.map(\.status) == Array(repeating: 200, count: 33) + Array(repeating: 429, count: 7))
-            #expect(try await Self.hold(1, target + "shop", tokens.shop, server).first?.status == 200)
+            expectEqual(held.map(\.status), Array(repeating: 200, count: 33) + Array(repeating: 429, count: 7))
+            try await expectEqual(Self.hold(1, target + "shop", tokens.shop, server).first?.status, 200)
             for item in held { item.connection.hangUp() }
             try await eventually("the share is free again") {
                 try await Self.hold(1, target + "team", tokens.team, server).first?.status == 200
@@ -145,7 +146,7 @@ import Testing
             try #require(begun.status == 200)
             let target = "/v1/helm-releases/big/content?revision=1"
             let held = try await Self.hold(40, target, tokens.team, server, method: "POST")
-            #expect(held.map(\.status) == Array(repeating: 200, count: 33) + Array(repeating: 429, count: 7))
+            expectEqual(held.map(\.status), Array(repeating: 200, count: 33) + Array(repeating: 429, count: 7))
             for item in held { item.connection.hangUp() }
         }
     }
@@ -173,7 +174,7 @@ import Testing
                         return (connection, try connection.head().status)
                     }
                 }
-                #expect(held.map(\.status) == Array(repeating: 200, count: 8) + [429, 429])
+                expectEqual(held.map(\.status), Array(repeating: 200, count: 8) + [429, 429])
                 for item in held { item.connection.hangUp() }
                 try await eventually("the share is free again, and a reply arrives whole") {
                     try await onThread { try RawConnection(path).request("GET", "/large").text } == content
@@ -202,7 +203,8 @@ import Testing
                 let other = try await server.request("GET", target, headers: shop)
                 for slot in held { slot.release() }
                 let own = try await waiting
-                #expect(other.status == 200 && own.status == 200)
+                expectEqual(other.status, 200)
+                expectEqual(own.status, 200)
             }
         }
     }
@@ -214,10 +216,10 @@ import Testing
             let slot = try await Routes.ImageRoutes.imports.take(for: "importer", within: nil)
             async let status: Int = first.send("POST", "/v1/images/import?name=a:1", "tar").status
             try await eventually("the import waits") { Routes.ImageRoutes.imports.waitingCount > 0 }
-            #expect(try await other.send("POST", "/v1/images/import?name=b:1", "tar").status == 200)
+            try await expectEqual(other.send("POST", "/v1/images/import?name=b:1", "tar").status, 200)
             slot.release()
             let answer: Int = try await status
-            #expect(answer == 200)
+            expectEqual(answer, 200)
         }
     }
 
@@ -252,7 +254,7 @@ import Testing
             for (body, status) in [(#"{"data":"a","x":[\#(numbers)0]}"#, 413), (#"{"data":"\"\#(numbers)"}"#, 200)] {
                 let answer = try await server.request(
                     "PUT", "/v1/configs/a", headers: ["Authorization": tokens.team], body: body)
-                #expect(answer.status == status)
+                expectEqual(answer.status, status)
             }
         }
     }
@@ -286,9 +288,9 @@ import Testing
             _ = sessions.begin(Self.tenant, now: now + 1)
             _ = sessions.invite(Self.tenant, now: now + 1)
         }
-        #expect(sessions.caller(login.cookie, proof: login.proof, now: now + 2) == .root)
+        expectEqual(sessions.caller(login.cookie, proof: login.proof, now: now + 2), .root)
         #expect(sessions.enter(link.code, now: now + 2) != nil)
-        #expect(sessions.caller(first.cookie, proof: first.proof, now: now + 2) == nil)
+        expectEqual(sessions.caller(first.cookie, proof: first.proof, now: now + 2), nil)
     }
 
     @Test func `the page logins of many sessions of one trust rule log out no other user`() {
@@ -299,7 +301,7 @@ import Testing
             job.session = TokenSession(source: "trust:ci", version: 1, owner: "trust:ci")
             _ = sessions.begin(job, now: now + 1)
         }
-        #expect(sessions.caller(login.cookie, proof: login.proof, now: now + 2) == .root)
+        expectEqual(sessions.caller(login.cookie, proof: login.proof, now: now + 2), .root)
     }
 
     @Test func `a token gets its share of sessions`() async throws {
@@ -309,7 +311,7 @@ import Testing
         }
         var count = 0
         while await open(Self.tenant) { count += 1 }
-        #expect(count == 48)
+        expectEqual(count, 48)
         #expect(await open(.root))
     }
 
@@ -318,9 +320,9 @@ import Testing
             let data = String(repeating: "é\"", count: 200_000)
             for number in 1...5 { try await server.node.putConfig("c\(number)", data) }
             let answer = try await server.request("GET", "/v1/configs")
-            #expect(answer.headers["transfer-encoding"] == "chunked")
+            expectEqual(answer.headers["transfer-encoding"], "chunked")
             let list = try answer.json(ItemList<ConfigView>.self)
-            #expect(list.items.map(\.name) == ["c1", "c2", "c3", "c4", "c5"])
+            expectEqual(list.items.map(\.name), ["c1", "c2", "c3", "c4", "c5"])
             #expect(list.items.allSatisfy { $0.data == data } && list.index > 0)
         }
     }
@@ -347,7 +349,7 @@ import Testing
                 let answer = try await server.request(
                     step.method, "/v1/\(step.path)?namespace=team", headers: ["Authorization": step.token],
                     body: step.body)
-                #expect(answer.status == step.status, "\(step.method) \(step.path): \(answer.text)")
+                expectEqual(answer.status, step.status, "\(step.method) \(step.path): \(answer.text)")
             }
         }
     }

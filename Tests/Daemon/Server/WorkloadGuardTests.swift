@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FeatureAPI
 import Model
 import Store
@@ -61,17 +62,17 @@ import Testing
                 ("POST", "/v1/volumes/data/restore", #"{"from":"latest"}"#), ("DELETE", "/v1/apps/db", nil),
             ] as [(String, String, String?)] {
                 let answer = try await client.send(method, target, body)
-                #expect(answer.status == 403, "\(method) \(target) \(body ?? ""): \(answer.text)")
+                expectEqual(answer.status, 403, "\(method) \(target) \(body ?? ""): \(answer.text)")
             }
-            #expect(
-                try await Configs(server.node.backend).config(ObjectKey(namespace: "team", name: "script")).data
-                    == "now")
+            try await expectEqual(
+                Configs(server.node.backend).config(ObjectKey(namespace: "team", name: "script")).data,
+                "now")
 
-            #expect(try await client.send("PUT", "/v1/configs/other", #"{"data":"x"}"#).status == 200)
-            #expect(try await client.deploy(ServiceSpec(name: "web", image: "nginx")).status == 202)
-            #expect(try await client.send("POST", "/v1/apps/db/scale", #"{"replicas":1}"#).status == 202)
+            try await expectEqual(client.send("PUT", "/v1/configs/other", #"{"data":"x"}"#).status, 200)
+            try await expectEqual(client.deploy(ServiceSpec(name: "web", image: "nginx")).status, 202)
+            try await expectEqual(client.send("POST", "/v1/apps/db/scale", #"{"replicas":1}"#).status, 202)
             let full = try await server.client("ops")
-            #expect(try await full.send("PUT", "/v1/configs/script?namespace=team", #"{"data":"x"}"#).status == 200)
+            try await expectEqual(full.send("PUT", "/v1/configs/script?namespace=team", #"{"data":"x"}"#).status, 200)
         }
     }
 
@@ -94,10 +95,10 @@ import Testing
                 ),
             ] as [(String, String, String?)] {
                 let answer = try await client.send(method, target, body)
-                #expect(answer.status == 403, "\(method) \(target): \(answer.text)")
+                expectEqual(answer.status, 403, "\(method) \(target): \(answer.text)")
             }
-            #expect(try await client.send("POST", "/v1/images/import?name=other:1", "tar").status == 200)
-            #expect(try await owner.send("POST", "/v1/crons/report/trigger").status == 201)
+            try await expectEqual(client.send("POST", "/v1/images/import?name=other:1", "tar").status, 200)
+            try await expectEqual(owner.send("POST", "/v1/crons/report/trigger").status, 201)
         }
     }
 
@@ -109,14 +110,14 @@ import Testing
             let namespace: String? = isBound ? "team" : nil
             let without: [APIRight] = isBound ? [] : [.secret]
             let client = try await server.client("ci", namespace: namespace, without: without)
-            #expect(try await client.send("POST", "/v1/images/import?name=own:1", "tar").status == 200)
+            try await expectEqual(client.send("POST", "/v1/images/import?name=own:1", "tar").status, 200)
             let imported = try await client.send("POST", "/v1/images/import?name=\(image)", "tar")
             let tagged = try await client.send("POST", "/v1/images/tag", #"{"image":"own:1","target":"\#(image)"}"#)
             for answer in [imported, tagged] {
                 #expect(answer.status == 403 && answer.text.contains("reserved"), "\(answer.text)")
             }
             let full = try await server.client("ops")
-            #expect(try await full.send("POST", "/v1/images/import?name=\(image)", "tar").status == 200)
+            try await expectEqual(full.send("POST", "/v1/images/import?name=\(image)", "tar").status, 200)
 
             let caller = Caller(kind: .token, name: "ci", role: .operator, namespace: namespace, without: without)
             let check = try await server.node.backend.imageNameCheck(for: caller, projectPrefix: job.imagePrefix)
@@ -152,7 +153,7 @@ import Testing
                 #expect(answer.status == 403 && answer.text.contains("volume `data`"), "\(action): \(answer.text)")
             }
             let full = try await server.client("ops")
-            #expect(try await full.send("PUT", "/v1/volumes/cache/standby?namespace=team", rule).status == 200)
+            try await expectEqual(full.send("PUT", "/v1/volumes/cache/standby?namespace=team", rule).status, 200)
         }
     }
 
@@ -194,9 +195,9 @@ import Testing
     }
 
     @Test func `a message of another program loses the secrets that it repeats`() {
-        #expect(Secret.hide([Secret("<red"), Secret("ted>")], in: "<red") == "<redacted>")
+        expectEqual(Secret.hide([Secret("<red"), Secret("ted>")], in: "<red"), "<redacted>")
         let text = Secret.hide(
             [Secret("AKIA1234"), Secret("AKIA1234/key"), Secret("a")], in: "bad \u{600}AKIA1234/key and AKIA1234")
-        #expect(text == "bad \u{600}<redacted> and <redacted>")
+        expectEqual(text, "bad \u{600}<redacted> and <redacted>")
     }
 }

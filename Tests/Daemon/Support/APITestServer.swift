@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Foundation
 import HTTPTypes
 import Model
@@ -38,8 +39,8 @@ struct TestServer: Sendable {
     ) async throws {
         for row in rows {
             let answer = try await request(row.method, row.target, body: row.body.isEmpty ? nil : row.body)
-            #expect(answer.status == row.status, "\(row): \(answer.text.prefix(500))", sourceLocation: sourceLocation)
-            #expect(answer.headers["x-request-id"]?.isEmpty == false, "\(row)", sourceLocation: sourceLocation)
+            expectEqual(answer.status, row.status, "\(row): \(answer.text.prefix(500))", sourceLocation: sourceLocation)
+            expectEqual(answer.headers["x-request-id"]?.isEmpty, false, "\(row)", sourceLocation: sourceLocation)
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -43,168 +44,169 @@ import Testing
 
     @Test func `JSON has the keys and the order of Compose`() throws {
         let json = try project(Self.text, environment: ["KEY": "secret"]).canonicalJSON
-        #expect(
-            json == """
-                {
-                  "configs": {
-                    "conf": {
-                      "name": "shop_conf",
-                      "content": "text"
+        expectEqual(
+            json,
+            """
+            {
+              "configs": {
+                "conf": {
+                  "name": "shop_conf",
+                  "content": "text"
+                }
+              },
+              "name": "shop",
+              "networks": {
+                "default": {
+                  "name": "shop_default",
+                  "ipam": {}
+                }
+              },
+              "secrets": {
+                "key": {
+                  "name": "shop_key",
+                  "environment": "KEY"
+                }
+              },
+              "services": {
+                "db": {
+                  "command": [
+                    "a",
+                    "b c"
+                  ],
+                  "devices": [
+                    {
+                      "source": "/dev/a",
+                      "target": "/dev/a",
+                      "permissions": "rwm"
                     }
+                  ],
+                  "entrypoint": [],
+                  "image": "postgres",
+                  "mem_limit": "1073741824",
+                  "network_mode": "host",
+                  "ulimits": {
+                    "nofile": {
+                      "soft": 1,
+                      "hard": 2
+                    },
+                    "nproc": 65535
+                  }
+                },
+                "web": {
+                  "build": {
+                    "context": "/app",
+                    "dockerfile": "Dockerfile",
+                    "args": {
+                      "A": "1"
+                    },
+                    "shm_size": "1048576"
                   },
-                  "name": "shop",
-                  "networks": {
-                    "default": {
-                      "name": "shop_default",
-                      "ipam": {}
+                  "command": null,
+                  "configs": [
+                    {
+                      "source": "conf",
+                      "target": "/c",
+                      "mode": "0440"
                     }
-                  },
-                  "secrets": {
-                    "key": {
-                      "name": "shop_key",
-                      "environment": "KEY"
-                    }
-                  },
-                  "services": {
+                  ],
+                  "depends_on": {
                     "db": {
-                      "command": [
-                        "a",
-                        "b c"
-                      ],
-                      "devices": [
-                        {
-                          "source": "/dev/a",
-                          "target": "/dev/a",
-                          "permissions": "rwm"
-                        }
-                      ],
-                      "entrypoint": [],
-                      "image": "postgres",
-                      "mem_limit": "1073741824",
-                      "network_mode": "host",
-                      "ulimits": {
-                        "nofile": {
-                          "soft": 1,
-                          "hard": 2
-                        },
-                        "nproc": 65535
+                      "condition": "service_started",
+                      "required": true
+                    }
+                  },
+                  "deploy": {
+                    "replicas": 0,
+                    "update_config": {
+                      "delay": "1m30s",
+                      "max_failure_ratio": 0.3
+                    },
+                    "resources": {
+                      "limits": {
+                        "cpus": 0.001,
+                        "memory": "52428800"
                       }
                     },
-                    "web": {
-                      "build": {
-                        "context": "/app",
-                        "dockerfile": "Dockerfile",
-                        "args": {
-                          "A": "1"
-                        },
-                        "shm_size": "1048576"
-                      },
-                      "command": null,
-                      "configs": [
-                        {
-                          "source": "conf",
-                          "target": "/c",
-                          "mode": "0440"
-                        }
-                      ],
-                      "depends_on": {
-                        "db": {
-                          "condition": "service_started",
-                          "required": true
-                        }
-                      },
-                      "deploy": {
-                        "replicas": 0,
-                        "update_config": {
-                          "delay": "1m30s",
-                          "max_failure_ratio": 0.3
-                        },
-                        "resources": {
-                          "limits": {
-                            "cpus": 0.001,
-                            "memory": "52428800"
-                          }
-                        },
-                        "placement": {}
-                      },
-                      "entrypoint": null,
-                      "environment": {
-                        "EMPTY": "",
-                        "NONE": null,
-                        "PRICE": "$$5",
-                        "TAG": "\\u003c\\u0026\\u003e"
-                      },
-                      "extra_hosts": [
-                        "a=::1",
-                        "z=1.1.1.1"
-                      ],
-                      "image": "nginx",
-                      "init": false,
-                      "networks": {
-                        "default": null
-                      },
-                      "ports": [
-                        {
-                          "mode": "ingress",
-                          "host_ip": "127.0.0.1",
-                          "target": 80,
-                          "published": "8080",
-                          "protocol": "tcp"
-                        },
-                        {
-                          "mode": "ingress",
-                          "target": 9000,
-                          "protocol": "tcp"
-                        }
-                      ],
-                      "secrets": [
-                        {
-                          "source": "key",
-                          "target": "/run/secrets/key"
-                        }
-                      ],
-                      "stop_grace_period": "1.5s",
-                      "volumes": [
-                        {
-                          "type": "bind",
-                          "source": "/app/html",
-                          "target": "/html",
-                          "read_only": true,
-                          "bind": {}
-                        },
-                        {
-                          "type": "volume",
-                          "source": "data",
-                          "target": "/data",
-                          "volume": {}
-                        },
-                        {
-                          "type": "volume",
-                          "target": "/cache",
-                          "volume": {}
-                        }
-                      ]
-                    }
+                    "placement": {}
                   },
-                  "volumes": {
-                    "data": {
-                      "name": "shop_data",
-                      "driver": "local",
-                      "labels": {
-                        "a": "1",
-                        "b": ""
-                      }
-                    }
+                  "entrypoint": null,
+                  "environment": {
+                    "EMPTY": "",
+                    "NONE": null,
+                    "PRICE": "$$5",
+                    "TAG": "\\u003c\\u0026\\u003e"
                   },
-                  "x-note": {
-                    "a": [
-                      1,
-                      0.5,
-                      "yes"
-                    ]
+                  "extra_hosts": [
+                    "a=::1",
+                    "z=1.1.1.1"
+                  ],
+                  "image": "nginx",
+                  "init": false,
+                  "networks": {
+                    "default": null
+                  },
+                  "ports": [
+                    {
+                      "mode": "ingress",
+                      "host_ip": "127.0.0.1",
+                      "target": 80,
+                      "published": "8080",
+                      "protocol": "tcp"
+                    },
+                    {
+                      "mode": "ingress",
+                      "target": 9000,
+                      "protocol": "tcp"
+                    }
+                  ],
+                  "secrets": [
+                    {
+                      "source": "key",
+                      "target": "/run/secrets/key"
+                    }
+                  ],
+                  "stop_grace_period": "1.5s",
+                  "volumes": [
+                    {
+                      "type": "bind",
+                      "source": "/app/html",
+                      "target": "/html",
+                      "read_only": true,
+                      "bind": {}
+                    },
+                    {
+                      "type": "volume",
+                      "source": "data",
+                      "target": "/data",
+                      "volume": {}
+                    },
+                    {
+                      "type": "volume",
+                      "target": "/cache",
+                      "volume": {}
+                    }
+                  ]
+                }
+              },
+              "volumes": {
+                "data": {
+                  "name": "shop_data",
+                  "driver": "local",
+                  "labels": {
+                    "a": "1",
+                    "b": ""
                   }
                 }
-                """)
+              },
+              "x-note": {
+                "a": [
+                  1,
+                  0.5,
+                  "yes"
+                ]
+              }
+            }
+            """)
     }
 
     @Test(arguments: [
@@ -242,8 +244,8 @@ import Testing
         #expect(yaml.hasPrefix("name: shop\nservices:\n  db:\n    command:\n      - a\n      - b c\n"))
         var samples = Samples(["other/compose.yaml": yaml], environment: ["KEY": "secret"])
         samples.request.files = ["other/compose.yaml"]
-        #expect(try samples.load().canonicalJSON == project.canonicalJSON)
-        #expect(try samples.load().canonicalYAML == yaml)
+        try expectEqual(samples.load().canonicalJSON, project.canonicalJSON)
+        try expectEqual(samples.load().canonicalYAML, yaml)
     }
 
     @Test(arguments: UInt64(1)...300)
@@ -262,7 +264,7 @@ import Testing
         values["services"]?[key: "web"]?[key: "labels"] = Value(.map(labels.sorted()), at: place)
         var first = try project(web("labels: {a: b}"))
         first.values = values
-        #expect(try project(first.canonicalYAML).services[0].labels == ["k": text, text + "x": "v"], "seed \(seed)")
+        try expectEqual(project(first.canonicalYAML).services[0].labels, ["k": text, text + "x": "v"], "seed \(seed)")
     }
 
     @Test(arguments: [
@@ -271,7 +273,7 @@ import Testing
         (-2.5, "-2.5"), (0.000001, "0.000001"),
     ])
     func `numbers are written as Go writes them`(number: Double, text: String) {
-        #expect(NumberText.json(number) == text)
+        expectEqual(NumberText.json(number), text)
     }
 
     @Test(arguments: [

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import Expectations
 import TestSupport
 import Testing
 
@@ -12,11 +13,11 @@ import Testing
         let environment = Dictionary(uniqueKeysWithValues: values.enumerated().map { ("V\($0)", $1) })
         let first = try project("services:\n  a:\n    image: a\n    environment:\n" + lines, environment: environment)
         let second = try project(first.canonicalYAML)
-        #expect(second.services.first?.environment == first.services.first?.environment)
+        expectEqual(second.services.first?.environment, first.services.first?.environment)
     }
 
     @Test func `a hidden slash still separates the parts of a path`() {
-        #expect(PathText.clean("/a/b\u{600}/../c") == "/a/c")
-        #expect(PathText.clean("/a/../\u{301}c").containsBytes("..") == false)
+        expectEqual(PathText.clean("/a/b\u{600}/../c"), "/a/c")
+        expectEqual(PathText.clean("/a/../\u{301}c").containsBytes(".."), false)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -71,7 +72,7 @@ import Testing
     @Test func `independent faults come together, ten at most`() {
         let lines = (0..<30).map { "no\($0)thing: 1" }.joined(separator: "\n")
         let text = fault(web(lines))
-        #expect(text.split(separator: "\n").filter { $0.contains("unknown key") }.count == 10)
+        expectEqual(text.split(separator: "\n").filter { $0.contains("unknown key") }.count, 10)
         #expect(text.contains("compose.yaml:4: ") && text.contains("compose.yaml:13: "))
         var samples = Samples(["a.yaml": web("prts: 1"), "b.yaml": web("usr: 1")])
         samples.request.files = ["a.yaml", "b.yaml"]
@@ -82,8 +83,8 @@ import Testing
     @Test func `services that wait for each other never start`() {
         let text =
             "services:\n  a: {image: a, depends_on: [b]}\n  b: {image: b, links: ['c:x']}\n  c: {image: c, network_mode: 'service:a'}\n"
-        #expect(
-            fault(text) == "/app/compose.yaml:2: services.a.depends_on: dependency cycle between services: a, b, c, a")
+        expectEqual(
+            fault(text), "/app/compose.yaml:2: services.a.depends_on: dependency cycle between services: a, b, c, a")
         #expect(fault("services: {a: {image: a, depends_on: [a]}}").contains("cycle between services: a, a"))
     }
 
@@ -96,9 +97,9 @@ import Testing
               c: {image: a}
             """
         let needs = try project(text).services[0].dependencies
-        #expect(needs.map(\.service) == ["a", "b", "c"])
-        #expect(needs.map(\.condition) == [.healthy, .started, .started])
-        #expect(needs.map(\.restarts) == [false, true, false])
+        expectEqual(needs.map(\.service), ["a", "b", "c"])
+        expectEqual(needs.map(\.condition), [.healthy, .started, .started])
+        expectEqual(needs.map(\.restarts), [false, true, false])
     }
 
     @Test func `what a service depends on must exist`() {
@@ -112,11 +113,12 @@ import Testing
 
     @Test func `two services cannot have one port`() throws {
         let other = "  two:\n    image: a\n    ports:\n      - "
-        #expect(
-            fault(web("ports: ['8080:80']") + other + "8080:81\n") == """
-                /app/compose.yaml:8: services.two.ports[0]: host port 8080 is already published by `web`
-                hint: publish another host port, such as "8081:81"
-                """)
+        expectEqual(
+            fault(web("ports: ['8080:80']") + other + "8080:81\n"),
+            """
+            /app/compose.yaml:8: services.two.ports[0]: host port 8080 is already published by `web`
+            hint: publish another host port, such as "8081:81"
+            """)
         #expect(fault(web("ports: ['127.0.0.1:80:80']") + other + "80:80\n").contains("already published by `web`"))
         #expect(fault(web("ports: ['80:80', '80:81']")).contains("already published by the same service"))
         for free in ["8080:80/udp", "127.0.0.2:8080:80", "8080-8090:80", "8080"] {
@@ -153,10 +155,10 @@ import Testing
     }
 
     @Test func `numbers that are said twice, and are the same, are fine`() throws {
-        #expect(try service("scale: 2\ndeploy: {replicas: 2}").replicas == 2)
+        try expectEqual(service("scale: 2\ndeploy: {replicas: 2}").replicas, 2)
         // As `docker compose config` shows it.
-        #expect(try service("scale: 2\ndeploy: {mode: replicated}").deploy?.replicas == 2)
-        #expect(try service("mem_limit: 1g\ndeploy: {resources: {limits: {memory: 1024m}}}").memoryBytes == 1 << 30)
+        try expectEqual(service("scale: 2\ndeploy: {mode: replicated}").deploy?.replicas, 2)
+        try expectEqual(service("mem_limit: 1g\ndeploy: {resources: {limits: {memory: 1024m}}}").memoryBytes, 1 << 30)
     }
 
     @Test func `secrets and configs need bytes`() {
@@ -171,7 +173,7 @@ import Testing
     @Test func `a thousand services are no trouble, and a chain of them ends somewhere`() throws {
         let many = (0..<1000).map { "  s\($0): {image: a, ports: ['\($0 + 1):80'], depends_on: [s\(max(1, $0) - 1)]}" }
         let text = "services:\n  s: {image: a}\n" + many.dropFirst().joined(separator: "\n") + "\n  s0: {image: a}\n"
-        #expect(try project(text).services.count == 1001)
+        try expectEqual(project(text).services.count, 1001)
         let chain = (1...200).reversed().map { "  s\($0): {extends: s\($0 - 1)}\n" }.joined()
         #expect(
             fault("services:\n" + chain + "  s0: {image: a}\n").contains("chain is longer than 100 services"))
@@ -180,15 +182,15 @@ import Testing
     @Test func `host network and ports together are taken: many files have both`() throws {
         let service = try service("network_mode: host\nports: ['8123:8123']")
         #expect(service.networks.isEmpty)
-        #expect(service.ports.count == 1)
+        expectEqual(service.ports.count, 1)
     }
 
     @Test func `two wrong keys in one line are two faults, and a wrong anchor is one`() {
-        #expect(
-            fault(web("deploy: {a1: 1, b2: 2}")).split(separator: "\n").filter { $0.contains("unknown key") }.count == 2
+        expectEqual(
+            fault(web("deploy: {a1: 1, b2: 2}")).split(separator: "\n").filter { $0.contains("unknown key") }.count, 2
         )
         let text = "x-a: &a {image: a, prots: []}\nservices:\n  one: {<<: *a}\n  two: {<<: *a}\n"
-        #expect(fault(text).split(separator: "\n").filter { $0.contains("unknown key") }.count == 1)
+        expectEqual(fault(text).split(separator: "\n").filter { $0.contains("unknown key") }.count, 1)
     }
 
     /// Files as they are while somebody types: they are read, or refused, and nothing else.
@@ -233,7 +235,7 @@ import Testing
             // What was read once is read again.
             samples.files["/app/compose.yaml"] = Array(project.canonicalYAML.utf8)
             let again = try samples.load()
-            #expect(again.canonicalYAML == project.canonicalYAML, "seed \(seed)")
+            expectEqual(again.canonicalYAML, project.canonicalYAML, "seed \(seed)")
         } catch {
             #expect((1...10).contains(error.faults.count), "seed \(seed)")
             if String(decoding: text, as: UTF8.self)

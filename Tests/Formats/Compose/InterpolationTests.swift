@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -22,7 +23,7 @@ import Testing
             ("${X}${Y}", "valueother"), ("${N:-{}", "{"),
         ] as [(String, String)])
     func `variables are put in`(written: String, result: String) throws {
-        #expect(try expand(written) == result)
+        try expectEqual(expand(written), result)
     }
 
     @Test(arguments: ["${", "${ X}", "${X!}", "${}", "${X:}", "a ${X", "${1}", "${X:=a}"])
@@ -53,44 +54,45 @@ import Testing
         let parts = ["$", "{", "}", ":", "-", "?", "+", "X", "N", " ", "ä", "$$", "${X:-", "1"]
         let text = (0..<random.next(below: 30)).map { _ in parts[random.next(below: parts.count)] }.joined()
         let result = try? expand(text)
-        if !text.contains("$") { #expect(result == text, "seed \(seed)") }
+        if !text.contains("$") { expectEqual(result, text, "seed \(seed)") }
     }
 
     @Test func `keys and comments are left alone`() throws {
         let web = try service("environment:\n  $X: 1  # ${\nlabels:\n  ${Y}: a")
-        #expect(web.variable("$X") == "1")
-        #expect(web.labels == ["${Y}": "a"])
+        expectEqual(web.variable("$X"), "1")
+        expectEqual(web.labels, ["${Y}": "a"])
     }
 
     @Test func `a variable that is nowhere set is empty, with one remark`() throws {
         let project = try project(web("user: \"${UID}:${GID}\"\nhostname: a$UID"))
-        #expect(project.services[0].user == ":")
-        #expect(
-            project.remarks.map(\.message)
-                == ["UID", "GID"].map { "environment variable `\($0)` is not set and defaults to an empty string" })
-        #expect(project.remarks[0].service == "web")
-        #expect(project.remarks[0].key == "services.web.user")
-        #expect(project.remarks[0].place?.line == 4)
+        expectEqual(project.services[0].user, ":")
+        expectEqual(
+            project.remarks.map(\.message),
+            ["UID", "GID"].map { "environment variable `\($0)` is not set and defaults to an empty string" })
+        expectEqual(project.remarks[0].service, "web")
+        expectEqual(project.remarks[0].key, "services.web.user")
+        expectEqual(project.remarks[0].place?.line, 4)
     }
 
     @Test func `a file counts whole: also what a profile turns off must have its variables`() {
         let text = web("tty: true") + "  off:\n    image: ${MUST:?tell me}\n    profiles: [x]\n"
-        #expect(
-            fault(text) == """
-                /app/compose.yaml:6: services.off.image: environment variable `MUST` is not set: tell me
-                hint: set MUST in the shell or in `.env`
-                """)
+        expectEqual(
+            fault(text),
+            """
+            /app/compose.yaml:6: services.off.image: environment variable `MUST` is not set: tell me
+            hint: set MUST in the shell or in `.env`
+            """)
     }
 
     @Test func `the name of the project and PWD are always set`() throws {
         let web = try service("labels:\n  a: $COMPOSE_PROJECT_NAME\n  b: ${PWD}")
-        #expect(web.labels == ["a": "app", "b": "/app"])
+        expectEqual(web.labels, ["a": "app", "b": "/app"])
     }
 
     @Test func `text of a variable is not read as YAML`() throws {
         let web = try service("environment:\n  A: ${V}\n  B: '${V}'", environment: ["V": "1.10"])
-        #expect(web.variable("A") == "1.10")
-        #expect(web.variable("B") == "1.10")
+        expectEqual(web.variable("A"), "1.10")
+        expectEqual(web.variable("B"), "1.10")
     }
 }
 

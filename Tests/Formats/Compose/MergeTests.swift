@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -16,17 +17,17 @@ import Testing
         let web = try merged(
             "user: a\ncommand: a b\nentrypoint: [x]\nhealthcheck: {test: [CMD, a], interval: 1s}\nread_only: true",
             "user: b\ncommand: c\nentrypoint: y z\nhealthcheck: {test: b}\nread_only: false")
-        #expect(web.user == "b")
-        #expect(web.command == ["c"])
-        #expect(web.entrypoint == ["y", "z"])
-        #expect(web.healthCheck?.test == .shell("b"))
-        #expect(web.healthCheck?.interval == .seconds(1))
+        expectEqual(web.user, "b")
+        expectEqual(web.command, ["c"])
+        expectEqual(web.entrypoint, ["y", "z"])
+        expectEqual(web.healthCheck?.test, .shell("b"))
+        expectEqual(web.healthCheck?.interval, .seconds(1))
         #expect(!web.isReadOnly)
     }
 
     @Test func `a tag inside deeply nested lists is removed without hanging`() throws {
         let nested = String(repeating: "[", count: 40) + "!override 1" + String(repeating: "]", count: 40)
-        #expect(try merged("user: a\nx-deep: \(nested)", "user: b").user == "b")
+        try expectEqual(merged("user: a\nx-deep: \(nested)", "user: b").user, "b")
     }
 
     @Test func `maps merge by name, in either form`() throws {
@@ -47,14 +48,14 @@ import Testing
             networks: {one: {aliases: [w]}, two: }
             ulimits: {nofile: {soft: 3}, core: 4}
             """, below: "  db: {image: a, healthcheck: {test: a}}\n  cache: {image: a}\nnetworks: {one: , two: }")
-        #expect(web.environment.map { "\($0.name)=\($0.value ?? "-")" } == ["A=1", "B=2", "C=2"])
-        #expect(web.labels == ["a": "1", "b": "2", "c": "2"])
-        #expect(web.sysctls == ["x": "2"])
-        #expect(web.dependencies.map(\.service) == ["cache", "db"])
-        #expect(web.dependencies.map(\.condition) == [.started, .healthy])
-        #expect(web.networks.map(\.network) == ["one", "two"])
-        #expect(web.networks.map(\.aliases) == [["w"], []])
-        #expect(web.limits == ["nofile": .init(soft: 3, hard: 2), "core": .init(soft: 4, hard: 4)])
+        expectEqual(web.environment.map { "\($0.name)=\($0.value ?? "-")" }, ["A=1", "B=2", "C=2"])
+        expectEqual(web.labels, ["a": "1", "b": "2", "c": "2"])
+        expectEqual(web.sysctls, ["x": "2"])
+        expectEqual(web.dependencies.map(\.service), ["cache", "db"])
+        expectEqual(web.dependencies.map(\.condition), [.started, .healthy])
+        expectEqual(web.networks.map(\.network), ["one", "two"])
+        expectEqual(web.networks.map(\.aliases), [["w"], []])
+        expectEqual(web.limits, ["nofile": .init(soft: 3, hard: 2), "core": .init(soft: 4, hard: 4)])
     }
 
     @Test func `volumes, devices, secrets and configs merge by target`() throws {
@@ -62,11 +63,11 @@ import Testing
             "volumes: ['./a:/x', './b:/y']\ndevices: ['/dev/a:/dev/x']\nsecrets: [{source: s, target: /t}]\nconfigs: [{source: c, target: /t2}]",
             "volumes: ['./c:/x:ro']\ndevices: ['/dev/b:/dev/x']\nsecrets: [{source: u, target: /t}]\nconfigs: [{source: d, target: /t2}]",
             below: "secrets: {s: {file: s}, u: {file: u}}\nconfigs: {c: {file: c}, d: {file: d}}")
-        #expect(web.mounts.map(\.source) == ["/app/c", "/app/b"])
-        #expect(web.mounts.map(\.isReadOnly) == [true, false])
-        #expect(web.devices.map(\.source) == ["/dev/b"])
-        #expect(web.secrets.map(\.source) == ["u"])
-        #expect(web.configs.map(\.source) == ["d"])
+        expectEqual(web.mounts.map(\.source), ["/app/c", "/app/b"])
+        expectEqual(web.mounts.map(\.isReadOnly), [true, false])
+        expectEqual(web.devices.map(\.source), ["/dev/b"])
+        expectEqual(web.secrets.map(\.source), ["u"])
+        expectEqual(web.configs.map(\.source), ["d"])
     }
 
     @Test func `lists are appended, and equal ones count once`() throws {
@@ -74,22 +75,22 @@ import Testing
             "ports: ['80:80', '81:81']\nexpose: [1]\ncap_add: [A]\ndns: 1.1.1.1\nextra_hosts: ['a:1.1.1.1']\ntmpfs: /a\nsecurity_opt: [x]",
             "ports: ['80:80', '82:81']\nexpose: ['1', 2]\ncap_add: [B, A]\ndns: [2.2.2.2]\nextra_hosts: {a: 1.1.1.1, b: 2.2.2.2}\ntmpfs: [/b]\nsecurity_opt: [x, y]"
         )
-        #expect(web.ports.map(\.published) == [80...80, 81...81, 82...82])
-        #expect(web.exposed == ["1", "2"])
-        #expect(web.capabilitiesAdded == ["A", "B"])
-        #expect(web.dns == ["1.1.1.1", "2.2.2.2"])
-        #expect(web.extraHosts == ["a=1.1.1.1", "b=2.2.2.2"])
-        #expect(web.temporary == ["/a", "/b"])
-        #expect(web.securityOptions == ["x", "y"])
+        expectEqual(web.ports.map(\.published), [80...80, 81...81, 82...82])
+        expectEqual(web.exposed, ["1", "2"])
+        expectEqual(web.capabilitiesAdded, ["A", "B"])
+        expectEqual(web.dns, ["1.1.1.1", "2.2.2.2"])
+        expectEqual(web.extraHosts, ["a=1.1.1.1", "b=2.2.2.2"])
+        expectEqual(web.temporary, ["/a", "/b"])
+        expectEqual(web.securityOptions, ["x", "y"])
     }
 
     @Test func `a port that says more is the same port`() throws {
         let web = try merged(
             "ports: ['80:80', '81:81']", "ports: [{target: 80, published: 80, mode: host}, '0.0.0.0:81:81']")
-        #expect(web.ports.map(\.published) == [80...80, 81...81])
-        #expect(web.ports.map(\.mode) == ["host", "ingress"])
+        expectEqual(web.ports.map(\.published), [80...80, 81...81])
+        expectEqual(web.ports.map(\.mode), ["host", "ingress"])
         let others = try merged("ports: ['127.0.0.1:80:80', '53:53']", "ports: ['127.0.0.2:80:80', '53:53/udp']")
-        #expect(others.ports.count == 4)
+        expectEqual(others.ports.count, 4)
     }
 
     @Test func `a secret or config without a target is called like its source`() throws {
@@ -97,29 +98,29 @@ import Testing
             "secrets: [key]\nconfigs: [conf]",
             "secrets: [{source: key, mode: 0400}]\nconfigs: [{source: other, target: /conf}]",
             below: "secrets: {key: {file: a}}\nconfigs: {conf: {file: a}, other: {file: b}}")
-        #expect(web.secrets.map(\.mode) == [0o400])
-        #expect(web.configs.map(\.source) == ["other"])
+        expectEqual(web.secrets.map(\.mode), [0o400])
+        expectEqual(web.configs.map(\.source), ["other"])
     }
 
     @Test func `a later note takes the place of an earlier one`() throws {
         let web = try merged("x-note: {a: 1, b: [1]}", "x-note: {b: [2]}")
-        #expect(web["x-note"]?.map?.keys == ["b"])
-        #expect(web["x-note"]?["b"]?.list?.map(\.integer) == [2])
+        expectEqual(web["x-note"]?.map?.keys, ["b"])
+        expectEqual(web["x-note"]?["b"]?.list?.map(\.integer), [2])
     }
 
     @Test func `logging of another driver takes the place of all`() throws {
         let base = "logging: {driver: json-file, options: {max-size: 1m}}"
-        #expect(try merged(base, "logging: {options: {max-file: 3}}")["logging"]?["options"]?.map?.count == 2)
-        #expect(try merged(base, "logging: {driver: none}")["logging"]?["options"] == nil)
+        try expectEqual(merged(base, "logging: {options: {max-file: 3}}")["logging"]?["options"]?.map?.count, 2)
+        try expectEqual(merged(base, "logging: {driver: none}")["logging"]?["options"], nil)
     }
 
     @Test func `null changes nothing, but for the command and the entry point`() throws {
         let web = try merged(
             "user: a\nports: ['80:80']\ncommand: a\nentrypoint: b", "user:\nports:\ncommand:\nentrypoint:")
-        #expect(web.user == "a")
-        #expect(web.ports.count == 1)
-        #expect(web.command == nil)
-        #expect(web.entrypoint == nil)
+        expectEqual(web.user, "a")
+        expectEqual(web.ports.count, 1)
+        expectEqual(web.command, nil)
+        expectEqual(web.entrypoint, nil)
     }
 
     @Test func `reset takes away, and override takes the place without merging`() throws {
@@ -127,28 +128,28 @@ import Testing
             "ports: ['80:80']\nenvironment: {A: 1, B: 1}\nvolumes: ['./a:/x']\nuser: a",
             "ports: !reset []\nenvironment:\n  A: !reset null\n  C: 1\nvolumes: !override ['./b:/y']\nuser: !reset")
         #expect(web.ports.isEmpty)
-        #expect(web.environment.map(\.name) == ["B", "C"])
-        #expect(web.mounts.map(\.source) == ["/app/b"])
-        #expect(web.user == nil)
+        expectEqual(web.environment.map(\.name), ["B", "C"])
+        expectEqual(web.mounts.map(\.source), ["/app/b"])
+        expectEqual(web.user, nil)
     }
 
     @Test func `a mistyped tag says nothing, with a remark`() throws {
         let project = try project(web("ports: !rest []"))
-        #expect(project.remarks.map(\.message) == ["unknown tag `!rest` is ignored; did you mean `!reset`?"])
+        expectEqual(project.remarks.map(\.message), ["unknown tag `!rest` is ignored; did you mean `!reset`?"])
     }
 
     @Test func `paths of all files are relative to the directory of the first`() throws {
         var samples = Samples(["x/a.yaml": web("volumes: ['./a:/a']"), "y/b.yaml": web("volumes: ['./b:/b']")])
         samples.request.files = ["x/a.yaml", "y/b.yaml"]
-        #expect(try samples.load().services[0].mounts.map(\.source) == ["/app/x/a", "/app/x/b"])
+        try expectEqual(samples.load().services[0].mounts.map(\.source), ["/app/x/a", "/app/x/b"])
         samples.request.projectDirectory = "z"
-        #expect(try samples.load().services[0].mounts.map(\.source) == ["/app/z/a", "/app/z/b"])
+        try expectEqual(samples.load().services[0].mounts.map(\.source), ["/app/z/a", "/app/z/b"])
     }
 
     @Test func `the place is that of the file that said it last`() throws {
         let web = try merged("user: a\nhostname: h", "tty: true\nuser: b")
-        #expect(web.place(of: "user") == Place(file: "/app/b.yaml", line: 4))
-        #expect(web.place(of: "hostname") == Place(file: "/app/a.yaml", line: 5))
+        expectEqual(web.place(of: "user"), Place(file: "/app/b.yaml", line: 4))
+        expectEqual(web.place(of: "hostname"), Place(file: "/app/a.yaml", line: 5))
     }
 
     /// Any project of these parts, merged with a file that says nothing new.
@@ -172,8 +173,9 @@ import Testing
             samples.request.files = ["a.yaml", "b.yaml"]
             var expected = alone.values
             if other.hasPrefix("x-") { expected["x-a"] = nil }
-            #expect(try samples.load().values["services"] == expected["services"], "seed \(seed), \(other.prefix(10))")
+            try expectEqual(
+                samples.load().values["services"], expected["services"], "seed \(seed), \(other.prefix(10))")
         }
-        #expect(try project(alone.canonicalYAML).canonicalJSON == alone.canonicalJSON, "seed \(seed)")
+        try expectEqual(project(alone.canonicalYAML).canonicalJSON, alone.canonicalJSON, "seed \(seed)")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -18,39 +19,40 @@ import Testing
         ])
         samples.request.currentDirectory = "/app/x/y"
         let project = try samples.load()
-        #expect(project.services[0].image == "second")
-        #expect(project.services[0].user == "over")
-        #expect(project.directory == "/app")
-        #expect(project.name == "app")
-        #expect(
-            project.remarks.map(\.message) == [
+        expectEqual(project.services[0].image, "second")
+        expectEqual(project.services[0].user, "over")
+        expectEqual(project.directory, "/app")
+        expectEqual(project.name, "app")
+        expectEqual(
+            project.remarks.map(\.message),
+            [
                 "`/app/docker-compose.yml` is ignored because `/app/compose.yml` also exists"
             ])
     }
 
     @Test func `with files that are named, the override counts only when it is named`() throws {
         var samples = Samples(["compose.yaml": one, "compose.override.yaml": "services: {a: {image: over}}"])
-        #expect(try image(samples) == "over")
+        try expectEqual(image(samples), "over")
         samples.request.files = ["compose.yaml"]
-        #expect(try image(samples) == "one")
+        try expectEqual(image(samples), "one")
     }
 
     @Test func `no file at all says what to do`() {
-        #expect(
-            Samples([:]).fault()
-                == "no compose.yaml found in `/app` or its parent directories\nhint: specify the file with -f")
+        expectEqual(
+            Samples([:]).fault(),
+            "no compose.yaml found in `/app` or its parent directories\nhint: specify the file with -f")
         var samples = Samples([:])
         samples.request.files = ["no.yaml"]
-        #expect(samples.fault() == "file `/app/no.yaml` does not exist")
+        expectEqual(samples.fault(), "file `/app/no.yaml` does not exist")
         samples.directories = ["/app/no.yaml"]
-        #expect(samples.fault() == "`/app/no.yaml` is a directory, not a file")
+        expectEqual(samples.fault(), "`/app/no.yaml` is a directory, not a file")
     }
 
     @Test func `standard input is a file, too`() throws {
         var samples = Samples([:])
         samples.files["-"] = Array("services: {a: {image: a, volumes: ['./b:/b']}}".utf8)
         samples.request.files = ["-"]
-        #expect(try samples.load().services[0].mounts[0].source == "/app/b")
+        try expectEqual(samples.load().services[0].mounts[0].source, "/app/b")
     }
 
     // MARK: .env
@@ -61,13 +63,13 @@ import Testing
             "y.env": "A=y",
         ])
         samples.request.files = ["x/c.yaml"]
-        #expect(try image(samples) == "x")
+        try expectEqual(image(samples), "x")
         samples.request.projectDirectory = "."
-        #expect(try image(samples) == "here")
+        try expectEqual(image(samples), "here")
         samples.request.environmentFiles = ["y.env", "z.env"]
-        #expect(try image(samples) == "z")
+        try expectEqual(image(samples), "z")
         samples.request.environment["A"] = "shell"
-        #expect(try image(samples) == "shell")
+        try expectEqual(image(samples), "shell")
     }
 
     @Test func `.env may steer`() throws {
@@ -76,11 +78,11 @@ import Testing
             "a.yaml": one, "b.yaml": "services: {b: {image: b, profiles: [db]}, c: {image: c, profiles: [other]}}",
         ])
         let project = try samples.load()
-        #expect(project.name == "steered")
-        #expect(project.services.map(\.name) == ["a", "b"])
-        #expect(project.leftOut == ["c"])
+        expectEqual(project.name, "steered")
+        expectEqual(project.services.map(\.name), ["a", "b"])
+        expectEqual(project.leftOut, ["c"])
         samples.files["/app/.env"] = Array("COMPOSE_PATH_SEPARATOR=;\nCOMPOSE_FILE=a.yaml;b.yaml".utf8)
-        #expect(try samples.load().services.map(\.name) == ["a"])
+        try expectEqual(samples.load().services.map(\.name), ["a"])
         samples.request.environment["COMPOSE_FILE"] = "a.yaml"
         #expect(try samples.load().leftOut.isEmpty)
         samples.request.environment["COMPOSE_DISABLE_ENV_FILE"] = "1"
@@ -91,23 +93,23 @@ import Testing
     @Test func `a .env that is a directory is an error, but for an environment of Python`() throws {
         var samples = Samples(["compose.yaml": "services: {a: {image: \"a$X\"}}"])
         samples.directories = ["/app/.env"]
-        #expect(samples.fault() == "`/app/.env` is a directory, not a file")
+        expectEqual(samples.fault(), "`/app/.env` is a directory, not a file")
         samples.files["/app/.env/pyvenv.cfg"] = []
-        #expect(try samples.load().remarks.map(\.code) == [.ignored, .unsetVariable])
+        try expectEqual(samples.load().remarks.map(\.code), [.ignored, .unsetVariable])
         samples.request.environmentFiles = [".env"]
-        #expect(samples.fault() == "`/app/.env` is a directory, not a file")
+        expectEqual(samples.fault(), "`/app/.env` is a directory, not a file")
         samples.request.environmentFiles = []
         samples.files["/app/compose.yaml"] = Array(web("env_file: .env").utf8)
-        #expect(
-            samples.fault()
-                == "/app/compose.yaml:4: services.web.env_file[0]: `/app/.env` is a directory, not a file")
+        expectEqual(
+            samples.fault(),
+            "/app/compose.yaml:4: services.web.env_file[0]: `/app/.env` is a directory, not a file")
     }
 
     @Test func `a fault in .env names its line`() {
         let samples = Samples(["compose.yaml": one, ".env": "A=1\nB C"])
-        #expect(
-            samples.fault()
-                == "/app/.env:2: unexpected `C` after the name `B`\nhint: use the format NAME=value; the value may contain spaces"
+        expectEqual(
+            samples.fault(),
+            "/app/.env:2: unexpected `C` after the name `B`\nhint: use the format NAME=value; the value may contain spaces"
         )
     }
 
@@ -116,13 +118,13 @@ import Testing
     @Test func `the name comes from -p, then the variable, then the file, then the directory`() throws {
         var samples = Samples(["My App/compose.yaml": "name: The $N!\n\(one)"], environment: ["N": "Shop_1"])
         samples.request.files = ["My App/compose.yaml"]
-        #expect(try samples.load().name == "theshop_1")
+        try expectEqual(samples.load().name, "theshop_1")
         samples.files["/app/My App/compose.yaml"] = Array(one.utf8)
-        #expect(try samples.load().name == "myapp")
+        try expectEqual(samples.load().name, "myapp")
         samples.request.environment["COMPOSE_PROJECT_NAME"] = "variable"
-        #expect(try samples.load().name == "variable")
+        try expectEqual(samples.load().name, "variable")
         samples.request.projectName = "option"
-        #expect(try samples.load().name == "option")
+        try expectEqual(samples.load().name, "option")
         samples.request.projectName = "No Name"
         #expect(samples.fault().hasSuffix("hint: use `noname`"))
     }
@@ -130,8 +132,8 @@ import Testing
     @Test func `names of services and volumes stay as they are written`() throws {
         let text = "services:\n  Web_server.1:\n    image: a\n    volumes: ['My_Data:/x']\nvolumes: {My_Data: }"
         let project = try project(text)
-        #expect(project.services[0].name == "Web_server.1")
-        #expect(project.volumes.map(\.realName) == ["app_My_Data"])
+        expectEqual(project.services[0].name, "Web_server.1")
+        expectEqual(project.volumes.map(\.realName), ["app_My_Data"])
         #expect(fault("services: {\"a b\": {image: a}}").contains("a service name may contain only letters"))
     }
 
@@ -148,11 +150,11 @@ import Testing
             networks: {n: {internal: true, name: net}}
             """
         let project = try project(text)
-        #expect(project.volumes.map(\.name) == ["four", "one", "three", "two"])
-        #expect(project.volumes.map(\.realName) == ["old", "app_one", "three", "real"])
-        #expect(project.volumes.map(\.isExternal) == [true, false, true, false])
-        #expect(project.networks.map(\.realName) == ["app_default", "net"])
-        #expect(project.networks.map(\.isInternal) == [false, true])
+        expectEqual(project.volumes.map(\.name), ["four", "one", "three", "two"])
+        expectEqual(project.volumes.map(\.realName), ["old", "app_one", "three", "real"])
+        expectEqual(project.volumes.map(\.isExternal), [true, false, true, false])
+        expectEqual(project.networks.map(\.realName), ["app_default", "net"])
+        expectEqual(project.networks.map(\.isInternal), [false, true])
     }
 
     // MARK: Profiles
@@ -178,8 +180,8 @@ import Testing
         samples.request.profiles = profiles
         samples.request.services = services
         let project = try samples.load()
-        #expect(project.services.map(\.name) == on)
-        #expect(Set(project.leftOut + on) == ["web", "tool", "extra", "alone"])
+        expectEqual(project.services.map(\.name), on)
+        expectEqual(Set(project.leftOut + on), ["web", "tool", "extra", "alone"])
     }
 
     @Test func `profiles that exclude each other are read together for their names alone`() throws {
@@ -194,28 +196,30 @@ import Testing
         samples.request.profiles = ["*"]
         #expect(samples.fault().contains("container name `ai` is already used"))
         samples.request.isForNames = true
-        #expect(try samples.load().services.map(\.name) == ["cpu", "gpu", "web"])
+        try expectEqual(samples.load().services.map(\.name), ["cpu", "gpu", "web"])
 
         samples.request.profiles = []
         samples.request.isForNames = false
         samples.request.namedServices = ["gpu", "nobody"]
         let project = try samples.load()
-        #expect(project.services.map(\.name) == ["gpu", "web"] && project.leftOut == ["cpu"])
+        expectEqual(project.services.map(\.name), ["gpu", "web"])
+        expectEqual(project.leftOut, ["cpu"])
     }
 
     @Test func `a service that does not exist is not found in silence`() {
         var samples = Samples(["compose.yaml": Self.profiled])
         samples.request.services = ["wbe"]
-        #expect(samples.fault() == "services: service `wbe` is not defined\nhint: did you mean `web`?")
+        expectEqual(samples.fault(), "services: service `wbe` is not defined\nhint: did you mean `web`?")
     }
 
     @Test func `to depend on a service that is off is an error, unless it may be missing`() throws {
         let off = "  db:\n    image: db\n    profiles: [data]\n"
-        #expect(
-            fault(web("depends_on:\n  - db") + off) == """
-                /app/compose.yaml:5: services.web.depends_on: service `db` is not enabled
-                hint: enable it with --profile data, or set `required: false`
-                """)
+        expectEqual(
+            fault(web("depends_on:\n  - db") + off),
+            """
+            /app/compose.yaml:5: services.web.depends_on: service `db` is not enabled
+            hint: enable it with --profile data, or set `required: false`
+            """)
         let service = try service("depends_on:\n  db: {condition: service_started, required: false}", below: off)
         #expect(service.dependencies.isEmpty)
     }

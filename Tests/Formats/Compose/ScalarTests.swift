@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -7,15 +8,15 @@ import Testing
 @Suite struct ScalarTests {
     @Test func `ports below 60 are no numbers in base 60`() throws {
         let ports = try service("ports:\n  - 22:22\n  - 25:25").ports
-        #expect(ports.map(\.target) == [22, 25])
-        #expect(ports.map(\.published) == [22...22, 25...25])
+        expectEqual(ports.map(\.target), [22, 25])
+        expectEqual(ports.map(\.published), [22...22, 25...25])
     }
 
     @Test func `only true and false are booleans, and the rest stays as it is written`() throws {
         let web = try service("restart: no\nenvironment:\n  A: off\n  B: yes\n  C: true\n  D: True\n  E: ~\n  F: on")
-        #expect(web.restart == .no)
-        #expect(web["restart"]?.text == "no")
-        #expect(["A", "B", "C", "D", "E", "F"].map(web.variable) == ["off", "yes", "true", "true", "-", "on"])
+        expectEqual(web.restart, .no)
+        expectEqual(web["restart"]?.text, "no")
+        expectEqual(["A", "B", "C", "D", "E", "F"].map(web.variable), ["off", "yes", "true", "true", "-", "on"])
     }
 
     @Test(arguments: [
@@ -26,13 +27,13 @@ import Testing
         ("20260101.1", "2.02601011e+07"), ("1e6", "1e+06"), ("100000.5", "100000.5"), ("1000000", "1000000"),
     ])
     func `numbers of variables go through a number`(written: String, arrives: String) throws {
-        #expect(try service("environment:\n  A: \(written)").variable("A") == arrives)
+        try expectEqual(service("environment:\n  A: \(written)").variable("A"), arrives)
     }
 
     @Test func `a number that arrives otherwise than written is worth a remark, which does not show it`() throws {
         let project = try project(
             web("environment: {A: 1.10, B: '1.10', C: 5, D: True, E: 1.5}\nlabels: {F: 0755, G: text}"))
-        #expect(project.remarks.map(\.key) == ["services.web.environment.A", "services.web.labels.F"])
+        expectEqual(project.remarks.map(\.key), ["services.web.environment.A", "services.web.labels.F"])
         #expect(project.remarks.allSatisfy { $0.code == .doubtful && !$0.message.contains("1") })
     }
 
@@ -41,14 +42,14 @@ import Testing
         let web = try service(
             "configs:\n  - source: a\n    mode: \(written)", environment: ["M": "0440"],
             below: "configs:\n  a:\n    content: x")
-        #expect(web.configs.map(\.mode) == [mode])
+        expectEqual(web.configs.map(\.mode), [mode])
     }
 
     @Test func `rights without a zero are decimal, which is worth a remark`() throws {
         let project = try project(web("configs:\n  - source: a\n    mode: 440") + "configs:\n  a:\n    content: x")
-        #expect(project.services[0].configs[0].mode == 0o670)
-        #expect(project.remarks.map(\.code) == [.doubtful])
-        #expect(project.remarks[0].place == Place(file: "/app/compose.yaml", line: 6))
+        expectEqual(project.services[0].configs[0].mode, 0o670)
+        expectEqual(project.remarks.map(\.code), [.doubtful])
+        expectEqual(project.remarks[0].place, Place(file: "/app/compose.yaml", line: 6))
     }
 
     @Test(arguments: ["true", "yes", "on", "Y", "\"true\""])
@@ -66,8 +67,8 @@ import Testing
 
     @Test func `what comes out of a variable becomes what the key needs`() throws {
         let service = try service("deploy:\n  replicas: ${N:-2}\nmem_limit: ${M}", environment: ["M": "64m"])
-        #expect(service.replicas == 2)
-        #expect(service.memoryBytes == 64 << 20)
+        expectEqual(service.replicas, 2)
+        expectEqual(service.memoryBytes, 64 << 20)
         #expect(fault(web("scale: ${N}")).contains("expected an integer, got ``"))
     }
 
@@ -77,7 +78,7 @@ import Testing
         ("7b", 7), ("1t", 1 << 40),
     ])
     func `sizes go by 1024`(written: String, bytes: Int) throws {
-        #expect(try service("shm_size: \(written)").sharedMemoryBytes == bytes)
+        try expectEqual(service("shm_size: \(written)").sharedMemoryBytes, bytes)
     }
 
     @Test func `2Gi is not a size`() {
@@ -90,7 +91,7 @@ import Testing
         ("0", 0),
     ])
     func `durations have a unit`(written: String, milliseconds: Int) throws {
-        #expect(try service("stop_grace_period: \(written)").stopGracePeriod == .milliseconds(milliseconds))
+        try expectEqual(service("stop_grace_period: \(written)").stopGracePeriod, .milliseconds(milliseconds))
     }
 
     @Test func `a number alone is not a duration`() {
@@ -98,13 +99,13 @@ import Testing
     }
 
     @Test func `CPUs may be text or number`() throws {
-        #expect(try service("cpus: 0.5").cpus == 0.5)
-        #expect(try service("cpus: \"0.5\"").cpus == 0.5)
+        try expectEqual(service("cpus: 0.5").cpus, 0.5)
+        try expectEqual(service("cpus: \"0.5\"").cpus, 0.5)
     }
 
     @Test func `any version loads alike`() throws {
         for version in ["version: 2.2\n", "version: '3.8'\n", ""] {
-            #expect(try project(version + web("tty: true")).canonicalJSON == project(web("tty: true")).canonicalJSON)
+            try expectEqual(project(version + web("tty: true")).canonicalJSON, project(web("tty: true")).canonicalJSON)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -18,14 +19,14 @@ import Testing
         let samples = Samples(["compose.yaml": text.replacing("'80:80'", with: "'80'")])
         let services = try samples.load().services
         let (web, deep) = (services[1], services[2])
-        #expect(web.image == "a")
-        #expect(web.ports.map(\.target) == [80])
-        #expect(web.dependencies.map(\.service) == ["db"])
-        #expect(["A", "B"].map(web.variable) == ["1", "2"])
-        #expect(deep.image == "b")
-        #expect(deep.ports.map(\.published) == [81...81])
-        #expect(["A", "B"].map(deep.variable) == ["1", "2"])
-        #expect(web["extends"] == nil)
+        expectEqual(web.image, "a")
+        expectEqual(web.ports.map(\.target), [80])
+        expectEqual(web.dependencies.map(\.service), ["db"])
+        expectEqual(["A", "B"].map(web.variable), ["1", "2"])
+        expectEqual(deep.image, "b")
+        expectEqual(deep.ports.map(\.published), [81...81])
+        expectEqual(["A", "B"].map(deep.variable), ["1", "2"])
+        expectEqual(web["extends"], nil)
     }
 
     @Test func `paths of another file are relative to it, and what it includes does not count`() throws {
@@ -41,10 +42,10 @@ import Testing
             "lib/x.env": "A=1", ".env": "T=7",
         ])
         let web = try samples.load().services[0]
-        #expect(web.mounts.map(\.source) == ["/app/core/c", "/app/lib/a", "/app/b"])
-        #expect(web.image == "i:7")
-        #expect(web.build?.context == "/app/lib")
-        #expect(web.variable("A") == "1")
+        expectEqual(web.mounts.map(\.source), ["/app/core/c", "/app/lib/a", "/app/b"])
+        expectEqual(web.image, "i:7")
+        expectEqual(web.build?.context, "/app/lib")
+        expectEqual(web.variable("A"), "1")
     }
 
     @Test func `volumes that are inherited must be declared here`() {
@@ -56,14 +57,15 @@ import Testing
     }
 
     @Test func `what cannot be extended names file, line and key`() {
-        #expect(
-            fault(web("extends: bse") + "  base: {image: a}\n") == """
-                /app/compose.yaml:4: services.web.extends: service `bse` is not defined in /app/compose.yaml
-                hint: did you mean `base`?
-                """)
-        #expect(
-            fault("services:\n  a: {extends: b}\n  b: {extends: a}\n")
-                == "/app/compose.yaml:2: services.a.extends: cycle in `extends`: "
+        expectEqual(
+            fault(web("extends: bse") + "  base: {image: a}\n"),
+            """
+            /app/compose.yaml:4: services.web.extends: service `bse` is not defined in /app/compose.yaml
+            hint: did you mean `base`?
+            """)
+        expectEqual(
+            fault("services:\n  a: {extends: b}\n  b: {extends: a}\n"),
+            "/app/compose.yaml:2: services.a.extends: cycle in `extends`: "
                 + "`a` in /app/compose.yaml, `b` in /app/compose.yaml, `a` in /app/compose.yaml")
         #expect(
             fault(web("extends: {file: no.yaml, service: a}")).hasPrefix(
@@ -87,10 +89,10 @@ import Testing
             ])
         let project = try samples.load()
         let db = try #require(project.services.first { $0.name == "db" })
-        #expect(db.image == "db:subouter")
-        #expect(db.mounts.map(\.source) == ["/app/sub/data", "v"])
-        #expect(project.volumes.map(\.realName) == ["app_v"])
-        #expect(project.services.first { $0.name == "web" }?.hostname == "outer")
+        expectEqual(db.image, "db:subouter")
+        expectEqual(db.mounts.map(\.source), ["/app/sub/data", "v"])
+        expectEqual(project.volumes.map(\.realName), ["app_v"])
+        expectEqual(project.services.first { $0.name == "web" }?.hostname, "outer")
     }
 
     @Test func `names without a value are those of the included project's .env`() throws {
@@ -106,9 +108,9 @@ import Testing
             ], environment: ["PORT": "2"])
         let project = try samples.load()
         let db = try #require(project.services.first { $0.name == "db" })
-        #expect(["DB_PASS", "PORT", "NOWHERE"].map(db.variable) == ["inner", "2", "-"])
-        #expect(project.secrets.map(\.content) == [.variable("DB_PASS", value: "inner")])
-        #expect(project.services.first { $0.name == "web" }?.variable("DB_PASS") == "-")
+        expectEqual(["DB_PASS", "PORT", "NOWHERE"].map(db.variable), ["inner", "2", "-"])
+        expectEqual(project.secrets.map(\.content), [.variable("DB_PASS", value: "inner")])
+        expectEqual(project.services.first { $0.name == "web" }?.variable("DB_PASS"), "-")
     }
 
     @Test func `the including file is merged over what it includes`() throws {
@@ -126,10 +128,10 @@ import Testing
             "two.yaml": "services:\n  db: {environment: {B: 2}}", "x.env": "I=image",
         ])
         let db = try samples.load().services[0]
-        #expect(db.image == "image")
-        #expect(["A", "B", "C"].map(db.variable) == ["1", "2", "3"])
+        expectEqual(db.image, "image")
+        expectEqual(["A", "B", "C"].map(db.variable), ["1", "2", "3"])
         #expect(db.ports.isEmpty)
-        #expect(db.mounts.map(\.source) == ["/app/other/d"])
+        expectEqual(db.mounts.map(\.source), ["/app/other/d"])
     }
 
     @Test func `what two ways lead to counts once`() throws {
@@ -139,8 +141,8 @@ import Testing
             "c.yaml": "services: {c: {image: c, ports: ['80']}}",
         ])
         let project = try samples.load()
-        #expect(Set(project.services.map(\.name)) == ["a", "b", "c"])
-        #expect(project.services.first { $0.name == "c" }?.ports.count == 1)
+        expectEqual(Set(project.services.map(\.name)), ["a", "b", "c"])
+        expectEqual(project.services.first { $0.name == "c" }?.ports.count, 1)
     }
 
     @Test func `a service may extend an included one`() throws {
@@ -148,7 +150,7 @@ import Testing
             "compose.yaml": "include: [a.yaml]\nservices: {b: {extends: a, tty: true}}",
             "a.yaml": "services: {a: {image: a}}",
         ])
-        #expect(try samples.load().services.first { $0.name == "b" }?.image == "a")
+        try expectEqual(samples.load().services.first { $0.name == "b" }?.image, "a")
     }
 
     @Test func `what cannot be included names file, line and key`() {
@@ -161,9 +163,9 @@ import Testing
         let samples = Samples([
             "compose.yaml": "include: [b.yaml]", "b.yaml": "include: [c.yaml]", "c.yaml": "include: [b.yaml]",
         ])
-        #expect(
-            samples.fault()
-                == "/app/c.yaml:1: include[0]: cycle in `include`: /app/compose.yaml, /app/b.yaml, /app/c.yaml, /app/b.yaml"
+        expectEqual(
+            samples.fault(),
+            "/app/c.yaml:1: include[0]: cycle in `include`: /app/compose.yaml, /app/b.yaml, /app/c.yaml, /app/b.yaml"
         )
         #expect(
             fault("include: [{path: a.yaml, env_file: no.env}]").contains(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -29,18 +30,18 @@ import Testing
                 name: web
             """
         ).ports
-        #expect(ports.map(\.target) == [3000, 80, 5432, 53, 53, 80, 80, 9999, 443, 444])
-        #expect(ports.map(\.published?.lowerBound) == [nil, 8080, 5432, 53, 53, 81, 82, 9999, 8443, 8444])
-        #expect(ports.map(\.hostAddress) == [nil, nil, "127.0.0.1", nil, nil, "::1", "::1", nil, nil, "10.0.0.1"])
-        #expect(ports.map(\.kind) == [.tcp, .tcp, .tcp, .udp, .tcp, .tcp, .tcp, .sctp, .udp, .tcp])
-        #expect(ports.map(\.mode) == Array(repeating: "ingress", count: 9) + ["host"])
+        expectEqual(ports.map(\.target), [3000, 80, 5432, 53, 53, 80, 80, 9999, 443, 444])
+        expectEqual(ports.map(\.published?.lowerBound), [nil, 8080, 5432, 53, 53, 81, 82, 9999, 8443, 8444])
+        expectEqual(ports.map(\.hostAddress), [nil, nil, "127.0.0.1", nil, nil, "::1", "::1", nil, nil, "10.0.0.1"])
+        expectEqual(ports.map(\.kind), [.tcp, .tcp, .tcp, .udp, .tcp, .tcp, .tcp, .sctp, .udp, .tcp])
+        expectEqual(ports.map(\.mode), Array(repeating: "ingress", count: 9) + ["host"])
     }
 
     @Test func `ranges are opened up, and one port takes a free one of many`() throws {
         let ports = try service("ports:\n  - 3000-3005:4000-4005\n  - 8000-9000:80\n  - 7000-7001").ports
-        #expect(ports.map(\.target) == [4000, 4001, 4002, 4003, 4004, 4005, 80, 7000, 7001])
-        #expect(
-            ports.map(\.published) == [3000, 3001, 3002, 3003, 3004, 3005].map { $0...$0 } + [8000...9000, nil, nil])
+        expectEqual(ports.map(\.target), [4000, 4001, 4002, 4003, 4004, 4005, 80, 7000, 7001])
+        expectEqual(
+            ports.map(\.published), [3000, 3001, 3002, 3003, 3004, 3005].map { $0...$0 } + [8000...9000, nil, nil])
     }
 
     @Test(arguments: [
@@ -90,46 +91,48 @@ import Testing
               - {type: volume, source: data, target: /j, volume: {subpath: x}, read_only: true}
             """, below: "volumes:\n  data:"
         ).mounts
-        #expect(mounts.map(\.kind) == [.bind, .bind, .bind, .bind, .volume, .volume, .bind, .bind, .tmpfs, .volume])
-        #expect(
-            mounts.map(\.source) == [
+        expectEqual(mounts.map(\.kind), [.bind, .bind, .bind, .bind, .volume, .volume, .bind, .bind, .tmpfs, .volume])
+        expectEqual(
+            mounts.map(\.source),
+            [
                 "/app/a", "/b", "/home/ann/c", "/d", "data", nil, "C:\\data", "/app/h", nil, "data",
             ])
-        #expect(mounts.map(\.target) == ["/a", "/b", "/c", "/d", "/e", "/f", "/g", "/h", "/i", "/j"])
-        #expect(mounts.map(\.isReadOnly) == [false, true] + Array(repeating: false, count: 7) + [true])
-        #expect(mounts.map(\.makesSource) == [true, true, true, true, false, false, true, true, false, false])
-        #expect(mounts[3].propagation == "rshared")
+        expectEqual(mounts.map(\.target), ["/a", "/b", "/c", "/d", "/e", "/f", "/g", "/h", "/i", "/j"])
+        expectEqual(mounts.map(\.isReadOnly), [false, true] + Array(repeating: false, count: 7) + [true])
+        expectEqual(mounts.map(\.makesSource), [true, true, true, true, false, false, true, true, false, false])
+        expectEqual(mounts[3].propagation, "rshared")
         #expect(mounts[4].staysEmpty)
-        #expect(mounts[8].sizeBytes == 1 << 20)
-        #expect(mounts[9].subpath == "x")
+        expectEqual(mounts[8].sizeBytes, 1 << 20)
+        expectEqual(mounts[9].subpath, "x")
     }
 
     @Test func `a missing path becomes a directory unless the file says otherwise`() throws {
         let web = try service(
             "volumes:\n  - {type: bind, source: a, target: /a, bind: {create_host_path: false}}\n"
                 + "  - {type: bind, source: b, target: /b, bind: {create_host_path: true}}")
-        #expect(web.mounts.map(\.makesSource) == [false, true])
-        #expect(web["volumes"]?.list?.map { $0["bind"]?.map?.count } == [1, 0])
+        expectEqual(web.mounts.map(\.makesSource), [false, true])
+        expectEqual(web["volumes"]?.list?.map { $0["bind"]?.map?.count }, [1, 0])
     }
 
     @Test func `a path without a dot asks for a volume that does not exist`() {
-        #expect(
-            fault(web("volumes:\n  - conf/a.conf:/etc/a.conf")) == """
-                /app/compose.yaml:5: services.web.volumes[0]: volume `conf/a.conf` is not declared
-                hint: use `./conf/a.conf` to mount a path
-                """)
+        expectEqual(
+            fault(web("volumes:\n  - conf/a.conf:/etc/a.conf")),
+            """
+            /app/compose.yaml:5: services.web.volumes[0]: volume `conf/a.conf` is not declared
+            hint: use `./conf/a.conf` to mount a path
+            """)
         #expect(fault(web("volumes: [dta:/x]") + "volumes:\n  data:").contains("hint: did you mean `data`?"))
         #expect(fault(web("volumes: ['ab::cd']")).contains("an empty section between colons"))
         #expect(fault(web("volumes: ['ab:cd:ef:gh']")).contains("too many colons"))
     }
 
     @Test func `unknown options of a volume are ignored`() throws {
-        #expect(try service("volumes: ['./a:/a:cached,z,delegated']").mounts[0].source == "/app/a")
+        try expectEqual(service("volumes: ['./a:/a:cached,z,delegated']").mounts[0].source, "/app/a")
     }
 
     @Test func `tmpfs is one text or a list`() throws {
-        #expect(try service("tmpfs: /run").temporary == ["/run"])
-        #expect(try service("tmpfs: ['/run:size=64m,exec', /tmp]").temporary == ["/run:size=64m,exec", "/tmp"])
+        try expectEqual(service("tmpfs: /run").temporary, ["/run"])
+        try expectEqual(service("tmpfs: ['/run:size=64m,exec', /tmp]").temporary, ["/run:size=64m,exec", "/tmp"])
     }
 
     // MARK: Commands
@@ -142,7 +145,7 @@ import Testing
         ("", []),
     ])
     func `a text is split as a shell would`(written: String, words: [String]) throws {
-        #expect(try CommandText.split(written) == CommandText.Words(words: words))
+        try expectEqual(CommandText.split(written), CommandText.Words(words: words))
     }
 
     @Test(arguments: [
@@ -150,13 +153,13 @@ import Testing
         ("a|b", ["a"], "|b"),
     ])
     func `nobody reads what is for a shell`(written: String, words: [String], dropped: String) throws {
-        #expect(try CommandText.split(written) == CommandText.Words(words: words, dropped: dropped))
+        try expectEqual(CommandText.split(written), CommandText.Words(words: words, dropped: dropped))
     }
 
     @Test func `dropped words are worth a remark`() throws {
         let project = try project(web("command: migrate && start"))
-        #expect(project.services[0].command == ["migrate"])
-        #expect(project.remarks.map(\.code) == [.droppedWords])
+        expectEqual(project.services[0].command, ["migrate"])
+        expectEqual(project.remarks.map(\.code), [.droppedWords])
         #expect(
             project.remarks[0].description.contains(
                 "services.web.command: the command does not run in a shell, so `&& start` is dropped"))
@@ -169,25 +172,26 @@ import Testing
     }
 
     @Test func `an empty command is not the same as none`() throws {
-        #expect(try service("command: []\nentrypoint:").command == [])
-        #expect(try service("entrypoint: ''").entrypoint == [])
-        #expect(try service("tty: true").command == nil)
+        try expectEqual(service("command: []\nentrypoint:").command, [])
+        try expectEqual(service("entrypoint: ''").entrypoint, [])
+        try expectEqual(service("tty: true").command, nil)
     }
 
     // MARK: Others
 
     @Test func `devices have a target and rights`() throws {
         let devices = try service("devices: ['/dev/a', '/dev/b:/dev/c', '/dev/d:/dev/e:r', vendor.com/gpu=0]").devices
-        #expect(devices.map(\.source) == ["/dev/a", "/dev/b", "/dev/d", "vendor.com/gpu=0"])
-        #expect(devices.map(\.target) == ["/dev/a", "/dev/c", "/dev/e", "vendor.com/gpu=0"])
-        #expect(devices.map(\.permissions) == ["rwm", "rwm", "r", "rwm"])
+        expectEqual(devices.map(\.source), ["/dev/a", "/dev/b", "/dev/d", "vendor.com/gpu=0"])
+        expectEqual(devices.map(\.target), ["/dev/a", "/dev/c", "/dev/e", "vendor.com/gpu=0"])
+        expectEqual(devices.map(\.permissions), ["rwm", "rwm", "r", "rwm"])
     }
 
     @Test func `hosts are a list with either sign, or a map`() throws {
         let list = "extra_hosts: ['a:1.1.1.1', 'b=::1', 'c:[::2]', 'm:host-gateway']"
-        #expect(try service(list).extraHosts == ["a=1.1.1.1", "b=::1", "c=::2", "m=host-gateway"])
-        #expect(
-            try service("extra_hosts: {b: 1.1.1.1, a: [1.1.1.2, 1.1.1.3]}").extraHosts == [
+        try expectEqual(service(list).extraHosts, ["a=1.1.1.1", "b=::1", "c=::2", "m=host-gateway"])
+        try expectEqual(
+            service("extra_hosts: {b: 1.1.1.1, a: [1.1.1.2, 1.1.1.3]}").extraHosts,
+            [
                 "a=1.1.1.2", "a=1.1.1.3", "b=1.1.1.1",
             ])
         #expect(fault(web("extra_hosts: [a]")).contains("`a` has no address"))
@@ -195,8 +199,9 @@ import Testing
 
     @Test func `limits are one number or two`() throws {
         let limits = try service("ulimits:\n  nofile: {soft: 1024, hard: 2048}\n  memlock: -1\n  core: 0").limits
-        #expect(
-            limits == [
+        expectEqual(
+            limits,
+            [
                 "nofile": .init(soft: 1024, hard: 2048), "memlock": .init(soft: -1, hard: -1),
                 "core": .init(soft: 0, hard: 0),
             ])
@@ -204,27 +209,28 @@ import Testing
 
     @Test func `labels and sysctls are maps or lists, and nothing is an empty text`() throws {
         let web = try service("labels: {a: 1, b: , c: true}\nsysctls: [net.core.somaxconn=1024]")
-        #expect(web.labels == ["a": "1", "b": "", "c": "true"])
-        #expect(web.sysctls == ["net.core.somaxconn": "1024"])
+        expectEqual(web.labels, ["a": "1", "b": "", "c": "true"])
+        expectEqual(web.sysctls, ["net.core.somaxconn": "1024"])
     }
 
     @Test func `GPUs are asked for in two ways`() throws {
-        #expect(try service("gpus: all").deviceRequests == [.init(driver: nil, count: -1, ids: [], capabilities: [])])
+        try expectEqual(service("gpus: all").deviceRequests, [.init(driver: nil, count: -1, ids: [], capabilities: [])])
         let long = "deploy: {resources: {reservations: {devices: [{driver: nvidia, count: all, capabilities: [gpu]}]}}}"
         let devices = try service(long).deviceRequests
-        #expect(devices == [.init(driver: "nvidia", count: -1, ids: [], capabilities: ["gpu"])])
+        expectEqual(devices, [.init(driver: "nvidia", count: -1, ids: [], capabilities: ["gpu"])])
     }
 
     @Test func `health checks are text for a shell, or words`() throws {
-        #expect(
-            try service("healthcheck: {test: curl -f http://a || exit 1}").healthCheck?.test
-                == .shell("curl -f http://a || exit 1"))
-        #expect(try service("healthcheck: {test: [CMD, a, b], retries: 0}").healthCheck?.test == .command(["a", "b"]))
-        #expect(try service("healthcheck: {interval: 5s}").healthCheck?.interval == .seconds(5))
+        try expectEqual(
+            service("healthcheck: {test: curl -f http://a || exit 1}").healthCheck?.test,
+            .shell("curl -f http://a || exit 1"))
+        try expectEqual(
+            service("healthcheck: {test: [CMD, a, b], retries: 0}").healthCheck?.test, .command(["a", "b"]))
+        try expectEqual(service("healthcheck: {interval: 5s}").healthCheck?.interval, .seconds(5))
         for off in ["{disable: true}", "{test: [NONE]}"] {
-            #expect(try service("healthcheck: \(off)").healthCheck?.isDisabled == true)
+            try expectEqual(service("healthcheck: \(off)").healthCheck?.isDisabled, true)
         }
-        #expect(try service("healthcheck: {disable: false}").healthCheck?.isDisabled == false)
+        try expectEqual(service("healthcheck: {disable: false}").healthCheck?.isDisabled, false)
         #expect(
             fault(web("healthcheck: {test: [curl, x]}")).contains(
                 "must start with `CMD`, `CMD-SHELL` or `NONE`, not `curl`"))
@@ -236,12 +242,12 @@ import Testing
         let text = web("secrets: [s, {source: t, target: t.key, uid: '5', mode: 0400}]\nconfigs: [c]") + below
         let project = try project(text, environment: ["X": "you", "T": "top"])
         let web = project.services[0]
-        #expect(web.secrets.map(\.target) == ["/run/secrets/s", "/run/secrets/t.key"])
-        #expect(web.secrets.map(\.mode) == [0o444, 0o400])
-        #expect(web.configs.map(\.target) == ["/c"])
-        #expect(project.secrets.map(\.content) == [.file("/app/s.txt"), .variable("T", value: "top")])
-        #expect(project.configs.map(\.content) == [.text("hello you")])
-        #expect(project.secrets.map(\.realName) == ["app_s", "app_t"])
+        expectEqual(web.secrets.map(\.target), ["/run/secrets/s", "/run/secrets/t.key"])
+        expectEqual(web.secrets.map(\.mode), [0o444, 0o400])
+        expectEqual(web.configs.map(\.target), ["/c"])
+        expectEqual(project.secrets.map(\.content), [.file("/app/s.txt"), .variable("T", value: "top")])
+        expectEqual(project.configs.map(\.content), [.text("hello you")])
+        expectEqual(project.secrets.map(\.realName), ["app_s", "app_t"])
     }
 
     @Test(
@@ -251,23 +257,23 @@ import Testing
             ("on-failure:3", .onFailure(attemptsMax: 3)),
         ] as [(String, Project.Restart)])
     func `a service that ends stays ended unless it says otherwise`(written: String, restart: Project.Restart) throws {
-        #expect(try service("restart: \(written)").restart == restart)
-        #expect(try service("tty: true").restart == .no)
-        #expect(try service("deploy: {restart_policy: {condition: any}}").restart == .always)
-        #expect(try service("deploy: {restart_policy: {delay: 1s}}").restart == .no)
+        try expectEqual(service("restart: \(written)").restart, restart)
+        try expectEqual(service("tty: true").restart, .no)
+        try expectEqual(service("deploy: {restart_policy: {condition: any}}").restart, .always)
+        try expectEqual(service("deploy: {restart_policy: {delay: 1s}}").restart, .no)
         #expect(fault(web("restart: allways")).contains("hint: use `always`"))
         #expect(fault(web("restart: false")).contains("hint: use `no`"))
     }
 
     @Test func `a build is a context or a map`() throws {
-        #expect(try project("services:\n  a:\n    build: ./a").services[0].build?.context == "/app/a")
+        try expectEqual(project("services:\n  a:\n    build: ./a").services[0].build?.context, "/app/a")
         let build = try project("services:\n  a:\n    build:\n      args: [A=1, B, C]", environment: ["B": "b"])
             .services[0].build
-        #expect(build?.context == "/app")
-        #expect(build?.dockerfile == "Dockerfile")
-        #expect(build?.arguments == [.init(name: "A", value: "1"), .init(name: "B", value: "b")])
-        #expect(
-            try project("services:\n  a:\n    build: https://x.org/a.git").services[0].build?.context
-                == "https://x.org/a.git")
+        expectEqual(build?.context, "/app")
+        expectEqual(build?.dockerfile, "Dockerfile")
+        expectEqual(build?.arguments, [.init(name: "A", value: "1"), .init(name: "B", value: "b")])
+        try expectEqual(
+            project("services:\n  a:\n    build: https://x.org/a.git").services[0].build?.context,
+            "https://x.org/a.git")
     }
 }

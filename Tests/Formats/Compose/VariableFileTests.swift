@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -26,34 +27,35 @@ import Testing
         ("A=$$X", "$X"), ("A=1=2", "1=2"), ("A=b\nA=c", "c"), ("A=it's", "it's"), ("A=b\\nc", "b\\nc"),
     ])
     func `a variable is written in many ways`(written: String, value: String) {
-        #expect(values(written, outside: ["X": "x"])["A"] == value)
+        expectEqual(values(written, outside: ["X": "x"])["A"], value)
     }
 
     @Test func `names may have dots and dashes`() {
-        #expect(values("a.b-c=1\n\n# note\nD_1=2\n") == ["a.b-c": "1", "D_1": "2"])
+        expectEqual(values("a.b-c=1\n\n# note\nD_1=2\n"), ["a.b-c": "1", "D_1": "2"])
     }
 
     @Test func `a name alone takes what is outside, and is unset otherwise`() {
-        #expect(values("A\nB\nC=1", outside: ["A": "a"]) == ["A": "a", "C": "1"])
-        #expect(values("A", outside: ["A": "a"]) == ["A": "a"])
+        expectEqual(values("A\nB\nC=1", outside: ["A": "a"]), ["A": "a", "C": "1"])
+        expectEqual(values("A", outside: ["A": "a"]), ["A": "a"])
     }
 
     @Test func `later lines see earlier ones, but what is outside wins`() {
-        #expect(
-            values("A=1\nB=$A\nC=$D\nD=2", outside: ["A": "9", "D": "8"]) == ["A": "1", "B": "9", "C": "8", "D": "2"])
-        #expect(values("A=1\nB=${A}2") == ["A": "1", "B": "12"])
+        expectEqual(
+            values("A=1\nB=$A\nC=$D\nD=2", outside: ["A": "9", "D": "8"]), ["A": "1", "B": "9", "C": "8", "D": "2"])
+        expectEqual(values("A=1\nB=${A}2"), ["A": "1", "B": "12"])
     }
 
     @Test func `a comment right behind the sign is the value, with a remark`() {
         let file = read("ONE=1\nA= # note\nB=#fff")
-        #expect(file.variables.map(\.value) == ["1", "# note", "#fff"])
-        #expect(file.findings.remarks.map(\.code) == [.commentAsValue])
-        #expect(file.findings.remarks[0].place == Place(file: ".env", line: 2))
+        expectEqual(file.variables.map(\.value), ["1", "# note", "#fff"])
+        expectEqual(file.findings.remarks.map(\.code), [.commentAsValue])
+        expectEqual(file.findings.remarks[0].place, Place(file: ".env", line: 2))
     }
 
     @Test func `raw files have no quotes, comments or variables`() {
-        #expect(
-            values("A=\"$X\" # no\n# note\nB\n C=1 ", outside: ["B": "b"], isRaw: true) == [
+        expectEqual(
+            values("A=\"$X\" # no\n# note\nB\n C=1 ", outside: ["B": "b"], isRaw: true),
+            [
                 "A": "\"$X\" # no", "B": "b", "C": "1 ",
             ])
     }
@@ -67,8 +69,8 @@ import Testing
     ])
     func `a fault names its line`(text: String, line: Int, message: String) {
         let faults = read(text).findings.faults
-        #expect(faults.map(\.place) == [Place(file: ".env", line: line)])
-        #expect(faults.map(\.message) == [message])
+        expectEqual(faults.map(\.place), [Place(file: ".env", line: line)])
+        expectEqual(faults.map(\.message), [message])
     }
 
     @Test(arguments: UInt64(1)...200)
@@ -82,7 +84,7 @@ import Testing
 
     @Test func `long files are read in one go`() {
         let text = (0..<20_000).map { "A\($0)=$A\(max(0, $0 - 1))x" }.joined(separator: "\n")
-        #expect(read(text).variables.count == 20_000)
+        expectEqual(read(text).variables.count, 20_000)
     }
 
     // MARK: In a project
@@ -94,9 +96,9 @@ import Testing
             "a.env": "A=a\nB=a\nC=a", "b.env": "B=b\nD=$A$E", ".env": "E=dotenv",
         ])
         let web = try samples.load().services[0]
-        #expect(["A", "B", "C", "D", "E"].map(web.variable) == ["a", "b", "own", "adotenv", nil])
-        #expect(web["env_file"] == nil)
-        #expect(web["environment"]?["B"]?.place == Place(file: "/app/b.env", line: 1))
+        expectEqual(["A", "B", "C", "D", "E"].map(web.variable), ["a", "b", "own", "adotenv", nil])
+        expectEqual(web["env_file"], nil)
+        expectEqual(web["environment"]?["B"]?.place, Place(file: "/app/b.env", line: 1))
         samples.files["/app/b.env"] = nil
         #expect(
             samples.fault().hasPrefix(
@@ -108,18 +110,18 @@ import Testing
             "compose.yaml": web("env_file: [a.env, b.env]\nhostname: $U"), "a.env": "H=one\nP=80",
             "b.env": "H=two\nU=http://$H:$P",
         ])
-        #expect(try samples.load().services[0].variable("U") == "http://two:80")
+        try expectEqual(samples.load().services[0].variable("U"), "http://two:80")
         samples.request.environmentFiles = ["a.env", "b.env"]
-        #expect(try samples.load().services[0].hostname == "http://two:80")
+        try expectEqual(samples.load().services[0].hostname, "http://two:80")
         samples.request.environment["H"] = "shell"
-        #expect(try samples.load().services[0].hostname == "http://shell:80")
+        try expectEqual(samples.load().services[0].hostname, "http://shell:80")
     }
 
     @Test func `one text names one file, and the sample beside a missing one is mentioned`() throws {
         var samples = Samples(["compose.yaml": web("env_file: x.env"), "x.env.example": "A=1"])
         #expect(samples.fault().contains("hint: copy /app/x.env.example and fill in the values"))
         samples.files["/app/x.env"] = Array("A='$'".utf8)
-        #expect(try samples.load().services[0].variable("A") == "$")
+        try expectEqual(samples.load().services[0].variable("A"), "$")
     }
 
     @Test func `a name without value comes from the shell or .env, and is removed when it is nowhere`() throws {
@@ -127,18 +129,18 @@ import Testing
             ["compose.yaml": web("environment:\n  - A\n  - B\n  - C\n  - D=\n  - E=\"q\""), ".env": "B=file\nA=file"],
             environment: ["A": "shell"])
         let web = try samples.load().services[0]
-        #expect(["A", "B", "C", "D", "E"].map(web.variable) == ["shell", "file", "-", "", "\"q\""])
+        expectEqual(["A", "B", "C", "D", "E"].map(web.variable), ["shell", "file", "-", "", "\"q\""])
     }
 
     @Test func `.env gives values to the file, not to containers`() throws {
         let samples = Samples(["compose.yaml": web("hostname: $A"), ".env": "A=a"])
         let web = try samples.load().services[0]
-        #expect(web.hostname == "a")
+        expectEqual(web.hostname, "a")
         #expect(web.environment.isEmpty)
     }
 
     @Test func `files of labels are folded in, too`() throws {
         let samples = Samples(["compose.yaml": web("label_file: l\nlabels: [b=own, c]"), "l": "a=1\nb=2"])
-        #expect(try samples.load().services[0].labels == ["a": "1", "b": "own", "c": ""])
+        try expectEqual(samples.load().services[0].labels, ["a": "1", "b": "own", "c": ""])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Testing
 
 @testable import Compose
@@ -20,11 +21,11 @@ import Testing
               cache: {image: cache}
             """
         let web = try project(text).services[0]
-        #expect(web.restart == .always)
-        #expect(web.environment.map(\.name) == ["B"])
-        #expect(web.dependencies.map(\.service) == ["cache"])
-        #expect(web.place(of: "restart").line == 2)
-        #expect(web.place(of: "environment").line == 9)
+        expectEqual(web.restart, .always)
+        expectEqual(web.environment.map(\.name), ["B"])
+        expectEqual(web.dependencies.map(\.service), ["cache"])
+        expectEqual(web.place(of: "restart").line, 2)
+        expectEqual(web.place(of: "environment").line, 9)
     }
 
     @Test func `of several maps under one merge key the first wins`() throws {
@@ -37,16 +38,17 @@ import Testing
                 <<: [*a, *b]
             """
         let web = try project(text).services[0]
-        #expect(web.user == "a")
-        #expect(web["domainname"]?.text == "b")
+        expectEqual(web.user, "a")
+        expectEqual(web["domainname"]?.text, "b")
     }
 
     @Test func `a key twice in one map is an error, in the line of the second`() {
-        #expect(
-            fault("services:\n  web:\n    image: a\n    ports: []\n    image: b\n") == """
-                /app/compose.yaml:5: image: duplicate key, first defined on line 3
-                hint: merge the two entries into one
-                """)
+        expectEqual(
+            fault("services:\n  web:\n    image: a\n    ports: []\n    image: b\n"),
+            """
+            /app/compose.yaml:5: image: duplicate key, first defined on line 3
+            hint: merge the two entries into one
+            """)
         #expect(
             fault("x-a: &a {}\nservices:\n  web:\n    <<: *a\n    <<: *a\n").contains(
                 "hint: use `<<: [*one, *other]`"))
@@ -54,21 +56,21 @@ import Testing
 
     @Test func `several documents are merged in order`() throws {
         let web = try project(web("user: a\ntty: true") + "---\nservices:\n  web:\n    user: b\n").services[0]
-        #expect(web.user == "b")
+        expectEqual(web.user, "b")
         #expect(web.isTerminal)
     }
 
     @Test func `notes with x- are ignored, but reachable`() throws {
         let text = "x-top: {a: 1.10}\n" + web("x-mine: [yes, 0x10]\nhealthcheck: {x-a: 1, interval: 1s}")
         let project = try project(text)
-        #expect(project.extensions["x-top"]?["a"]?.content == .number(1.1))
-        #expect(project.services[0].extensions["x-mine"]?.list?.map(\.content) == [.text("yes"), .integer(16)])
+        expectEqual(project.extensions["x-top"]?["a"]?.content, .number(1.1))
+        expectEqual(project.services[0].extensions["x-mine"]?.list?.map(\.content), [.text("yes"), .integer(16)])
     }
 
     @Test func `a label may begin with x-, and so may a service`() throws {
         let project = try project("services:\n  x-web:\n    image: a\n    labels: {x-a: b}")
-        #expect(project.services.map(\.name) == ["x-web"])
-        #expect(project.services[0].labels == ["x-a": "b"])
+        expectEqual(project.services.map(\.name), ["x-web"])
+        expectEqual(project.services[0].labels, ["x-a": "b"])
     }
 
     @Test(arguments: ["\u{FEFF}", ""])
@@ -76,18 +78,18 @@ import Testing
         let text = mark + web("command: |\n  a\n  b")
         var samples = Samples(["compose.yaml": text.replacing("\n", with: "\r\n")])
         let expected = try project(web("command: |\n  a\n  b")).canonicalJSON
-        #expect(try samples.load().canonicalJSON == expected)
+        try expectEqual(samples.load().canonicalJSON, expected)
         let units = Array(text.utf16)
         samples.files["/app/compose.yaml"] = units.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
-        #expect(try samples.load().canonicalJSON == expected)
+        try expectEqual(samples.load().canonicalJSON, expected)
         samples.files["/app/compose.yaml"] = units.flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] }
-        #expect(try samples.load().canonicalJSON == expected)
+        try expectEqual(samples.load().canonicalJSON, expected)
     }
 
     @Test func `what is not text says so`() {
         var samples = Samples([:])
         samples.files["/app/compose.yaml"] = Array("services:\n  a: \"".utf8) + [0xE4, 0x22]
-        #expect(samples.fault() == "/app/compose.yaml:2: the file is not valid UTF-8\nhint: save the file as UTF-8")
+        expectEqual(samples.fault(), "/app/compose.yaml:2: the file is not valid UTF-8\nhint: save the file as UTF-8")
     }
 
     @Test(arguments: [
@@ -125,7 +127,7 @@ import Testing
         let text = "x-0: &a0 {a: 1}\n" + (1...100).map { "x-\($0): &a\($0) \(before)*a\($0 - 1) \(after)\n" }.joined()
         #expect(fault(text).contains("more than 100 levels deep"))
         let error = #expect(throws: ComposeError.self) { try PlainDocuments.read(Array(text.utf8), file: "m.yaml") }
-        #expect(error?.description.contains("more than 100 levels deep") == true)
+        expectEqual(error?.description.contains("more than 100 levels deep"), true)
     }
 
     @Test func `the size counts across merges, documents and included files`() {
@@ -141,7 +143,7 @@ import Testing
 
     @Test func `a text with an anchor may be a key`() throws {
         let web = try service("hostname: &name web\nlabels: {*name : a}\ncommand: echo '*' && true")
-        #expect(web.labels == ["web": "a"])
+        expectEqual(web.labels, ["web": "a"])
     }
 
     @Test func `services that extend a large one are refused together`() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
 import Compose
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -70,20 +71,27 @@ import Testing
         let export = ComposeExport(app: "p", first, configs: ["p.c": "text"])
         #expect(export.losses.isEmpty)
         let second = try services(Self.plan(export.file.jsonText))
-        #expect(second.map(\.options) == first.map(\.options))
-        #expect(second.map { Set($0.mounts) } == first.map { Set($0.mounts) })
-        #expect(second.first?.configs?.first?.owner == first.first?.configs?.first?.owner)
+        expectEqual(second.map(\.options), first.map(\.options))
+        expectEqual(second.map { Set($0.mounts) }, first.map { Set($0.mounts) })
+        expectEqual(second.first?.configs?.first?.owner, first.first?.configs?.first?.owner)
     }
 
     @Test func `values reach the spec`() throws {
         let spec = try Validation.service(try #require(Self.plan(Self.tuned).services.first))
         let options = try #require(spec.options)
-        #expect(options.cpuShares == 512 && options.cpuset == "0-1" && options.memorySwapBytes == 128 << 20)
-        #expect(options.ioWeight == 300 && options.ioLimits?.first?.readBytes == 1 << 20)
-        #expect(options.macAddress == "02:42:ac:11:00:02" && options.unsetVariables == ["GONE"])
-        #expect(options.restartsMax == 3 && options.healthTiming?.intervalMilliseconds == 5000)
-        #expect(spec.workingDirectory == "/b" && spec.stopTimeoutMilliseconds == 7_200_000)
-        #expect(spec.configs?.first?.owner == "5:0" && spec.configs?.first?.mode == "440")
+        expectEqual(options.cpuShares, 512)
+        expectEqual(options.cpuset, "0-1")
+        expectEqual(options.memorySwapBytes, 128 << 20)
+        expectEqual(options.ioWeight, 300)
+        expectEqual(options.ioLimits?.first?.readBytes, 1 << 20)
+        expectEqual(options.macAddress, "02:42:ac:11:00:02")
+        expectEqual(options.unsetVariables, ["GONE"])
+        expectEqual(options.restartsMax, 3)
+        expectEqual(options.healthTiming?.intervalMilliseconds, 5000)
+        expectEqual(spec.workingDirectory, "/b")
+        expectEqual(spec.stopTimeoutMilliseconds, 7_200_000)
+        expectEqual(spec.configs?.first?.owner, "5:0")
+        expectEqual(spec.configs?.first?.mode, "440")
         #expect(spec.mounts.map(\.propagation) == [.rslave, nil, nil] && spec.mounts[1].subPath == "x")
         let shared = try Self.plan(Self.sharing).services.map { $0.options ?? ContainerOptions() }
         #expect(shared[0].ipcShareable == true && shared[0].hostNamespaces == [.uts, .cgroup])
@@ -93,7 +101,8 @@ import Testing
     @Test func `a cluster with older nodes deploys the file without the new options, and names them`() throws {
         let plan = try Self.plan(Self.tuned, level: .level6)
         var spec = try Validation.service(try #require(plan.services.first))
-        #expect(spec.removeLevel7Options() == [] && plan.refused.isEmpty)
+        expectEqual(spec.removeLevel7Options(), [])
+        #expect(plan.refused.isEmpty)
         #expect(plan.findings.contains { $0.key == "cpu_shares" && $0.verdict == .changed })
         #expect(try Self.plan(Self.sharing, level: .level6).refused.contains { $0.key == "ipc_of" })
     }
@@ -103,12 +112,13 @@ import Testing
         func mount(replicas: Int) throws -> MountSpec? {
             let plan = try Self.plan(
                 "name: p\nservices: {a: {image: a, scale: \(replicas), volumes: ['vol:/v']}}\n\(volume)")
-            #expect(plan.findings.filter { $0.verdict != .honoured }.map(\.verdict) == [.changed])
+            expectEqual(plan.findings.filter { $0.verdict != .honoured }.map(\.verdict), [.changed])
             return plan.services.first?.mounts.first
         }
         let alone = try mount(replicas: 1)
-        #expect(alone?.source == .tmpfs(sizeBytes: 1 << 20) && alone?.flags == ["dev", "exec", "suid", "uid=5"])
-        #expect(try mount(replicas: 2)?.source == .volume("p-vol"))
+        expectEqual(alone?.source, .tmpfs(sizeBytes: 1 << 20))
+        expectEqual(alone?.flags, ["dev", "exec", "suid", "uid=5"])
+        try expectEqual(mount(replicas: 2)?.source, .volume("p-vol"))
     }
 
     @Test func `only a command that runs is named for its dropped words, and it does not refuse the file`() throws {
@@ -116,7 +126,7 @@ import Testing
         for (keys, count) in [("image: a", 0), ("image: a, command: 'c; d'", 1), ("extends: base", 1)] {
             let other = "  base: {image: a, command: 'e | f'}\n"
             let text = base + "  a: {\(keys)}\n" + (keys.hasPrefix("extends") ? other : "")
-            #expect(try Self.load(text).remarks.count { $0.code == .droppedWords } == count, "\(keys)")
+            try expectEqual(Self.load(text).remarks.count { $0.code == .droppedWords }, count, "\(keys)")
             #expect(try Self.plan(text).refused.isEmpty)
         }
     }

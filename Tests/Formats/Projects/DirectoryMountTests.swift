@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -43,9 +44,10 @@ import Testing
         let plan = try plan("\(Self.web), proxy: {image: b, volumes: ['./media:/www:ro']}")
         #expect(plan.refused.isEmpty && plan.volumes == ["shop-media"], "\(plan.findings)")
         for service in plan.services {
-            #expect(service.mounts.map(\.source) == [Self.media.source] && service.level == .level6)
-            #expect(service.configs?.map(\.copied) == [true])
-            #expect(service.mounts.first?.readOnly == (service.name == "proxy"))
+            expectEqual(service.mounts.map(\.source), [Self.media.source])
+            expectEqual(service.level, .level6)
+            expectEqual(service.configs?.map(\.copied), [true])
+            expectEqual(service.mounts.first?.readOnly, (service.name == "proxy"))
         }
     }
 
@@ -76,7 +78,7 @@ import Testing
         let files = ["media/logo.txt": "1", "media/cache/a": "2", "media/b": "3", "other": "4"]
         let plan = try plan("web: {image: a, volumes: \(mounts)}", files: files)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
-        #expect(plan.services[0][.config].filter { $0.copied == true }.map(\.target) == ["/media/b"])
+        expectEqual(plan.services[0][.config].filter { $0.copied == true }.map(\.target), ["/media/b"])
     }
 
     @Test func `a service of 0.2.0 can stay as it is, with a warning`() throws {
@@ -85,7 +87,8 @@ import Testing
         let old = try #require(plan.oldForms(of: present).first)
         #expect(old.mounts.isEmpty && old.configs == present[0].configs)
         plan.keep(oldForm: old, of: present)
-        #expect(plan.services == [old] && plan.findings.contains { $0.message.contains("up --force-recreate") })
+        expectEqual(plan.services, [old])
+        #expect(plan.findings.contains { $0.message.contains("up --force-recreate") })
     }
 
     @Test func `automatic volumes of a service of 0.2.0 stay mounted`() throws {
@@ -93,13 +96,13 @@ import Testing
         // The daemon adds it again, as long as the plan mounts nothing there.
         #expect(try plan(Self.web) { $0.present = [Self.old(same)] }.services[0].mounts.isEmpty)
         let inner = MountSpec(source: .volume("shop-web-media-db"), target: "/media/db")
-        #expect(try plan(Self.web) { $0.present = [Self.old(inner)] }.services[0].mounts == [Self.media, inner])
+        try expectEqual(plan(Self.web) { $0.present = [Self.old(inner)] }.services[0].mounts, [Self.media, inner])
     }
 
     @Test func `an empty directory keeps the volume name that 0.2.0 gave it`() throws {
         let plan = try plan("web: {image: a, volumes: ['./media:/media', './a/media:/a']}")
-        #expect(plan.services[0].mounts.last?.source == .volume("shop-media"))
-        #expect(Set(plan.volumes).count == 2)
+        expectEqual(plan.services[0].mounts.last?.source, .volume("shop-media"))
+        expectEqual(Set(plan.volumes).count, 2)
     }
 
     @Test func `an anonymous volume stays while its service is deployed, and is new otherwise`() throws {
@@ -111,10 +114,10 @@ import Testing
             }.volumes.first
         }
         let (first, second, third) = ("shop-web-cache", "shop-web-cache-anon2", "shop-web-cache-anon3")
-        #expect(try volume(deployed: nil, existing: []) == first)
-        #expect(try volume(deployed: first, existing: [first, second]) == first)
-        #expect(try volume(deployed: nil, existing: [first]) == second)
-        #expect(try volume(deployed: second, existing: [second]) == second)
-        #expect(try volume(deployed: second, existing: [second], renews: true) == third)
+        try expectEqual(volume(deployed: nil, existing: []), first)
+        try expectEqual(volume(deployed: first, existing: [first, second]), first)
+        try expectEqual(volume(deployed: nil, existing: [first]), second)
+        try expectEqual(volume(deployed: second, existing: [second]), second)
+        try expectEqual(volume(deployed: second, existing: [second], renews: true), third)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FeatureAPI
 import Foundation
 import Model
@@ -40,8 +41,8 @@ import Testing
     ])
     func `a missing variable may empty a running value only after its removal`(keys: String, name: String) async throws
     {
-        #expect(try await refusal(keys)?.contains("the variable `\(name)` is unset or empty") == true)
-        #expect(try await refusal(keys, cleared: [name]) == nil)
+        try await expectEqual(refusal(keys)?.contains("the variable `\(name)` is unset or empty"), true)
+        try await expectEqual(refusal(keys, cleared: [name]), nil)
     }
 
     @Test(arguments: [
@@ -49,6 +50,6 @@ import Testing
         "environment: {KEY: '${GONE:-short}'}", "environment: {KEY: 'other${GONE:-}'}", "command: serve",
     ])
     func `the file itself may change, empty or delete a value`(keys: String) async throws {
-        #expect(try await refusal(keys) == nil)
+        try await expectEqual(refusal(keys), nil)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import Expectations
 import Testing
 
 @testable import Parse
@@ -21,14 +22,14 @@ struct EnvironmentFileTests {
             (#"A="$OWN/${OWN}/${NONE:-${OWN}x}/${EMPTY:-e}/${EMPTY-e}/${OWN:+y}${NONE+n}""#, "A=own/own/ownx/e//y"),
         ] as [(String, String)])
     func `a line is read as people of Compose mean it`(line: String, variable: String) throws {
-        #expect(try read(line, ["OWN": "own", "EMPTY": ""]) == [variable])
+        try expectEqual(read(line, ["OWN": "own", "EMPTY": ""]), [variable])
     }
 
     @Test func `values in quotes span lines and know what was said before`() throws {
-        #expect(
-            try read("KEY=\"-----BEGIN\r\nabc\r\n-----END\"\r\n# c\r\n\r\nB=\"$KEY\"\r\nC='1\n2'\nD=3")
-                == ["KEY=-----BEGIN\nabc\n-----END", "B=-----BEGIN\nabc\n-----END", "C=1\n2", "D=3"])
-        #expect(try read("OWN=file\nA=\"$OWN\"", ["OWN": "mine"]) == ["OWN=file", "A=mine"])
+        try expectEqual(
+            read("KEY=\"-----BEGIN\r\nabc\r\n-----END\"\r\n# c\r\n\r\nB=\"$KEY\"\r\nC='1\n2'\nD=3"),
+            ["KEY=-----BEGIN\nabc\n-----END", "B=-----BEGIN\nabc\n-----END", "C=1\n2", "D=3"])
+        try expectEqual(read("OWN=file\nA=\"$OWN\"", ["OWN": "mine"]), ["OWN=file", "A=mine"])
     }
 
     @Test(arguments: [
@@ -53,7 +54,7 @@ struct EnvironmentFileTests {
             Array(text.utf8), [0xef, 0xbb, 0xbf] + text.utf8, [0xff, 0xfe] + zip(low, high).flatMap { [$0, $1] },
             [0xfe, 0xff] + zip(high, low).flatMap { [$0, $1] },
         ]
-        for bytes in saved { #expect(try TextFile.text(bytes, name: "f") == text, "\(bytes.prefix(4))") }
+        for bytes in saved { try expectEqual(TextFile.text(bytes, name: "f"), text, "\(bytes.prefix(4))") }
         let refused: [([UInt8], String)] = [
             (Array("A=1\nB=".utf8) + [0xfc], "f:2: is not UTF-8"),
             (zip(low, high).flatMap { [$0, $1] }, "f:1: contains NUL bytes"),
@@ -61,7 +62,7 @@ struct EnvironmentFileTests {
         ]
         for (bytes, cause) in refused {
             let error = #expect(throws: CLIError.self) { try TextFile.text(bytes, name: "f") }
-            #expect(error?.message.contains(cause) == true, "\(error?.message ?? "-")")
+            expectEqual(error?.message.contains(cause), true, "\(error?.message ?? "-")")
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import FeatureAPI
 import Foundation
 import Model
@@ -44,7 +45,7 @@ import Testing
             try await translate { $0.cacheKey = cache }.builds.first?.image
         }
         let limited = try #require(try await image(cache: "limited"))
-        #expect(try await image(cache: "limited") == limited)
+        try await expectEqual(image(cache: "limited"), limited)
         #expect(try await image(cache: "owner") != limited)
     }
 
@@ -82,9 +83,9 @@ import Testing
 
     @Test func `the files and used variables are kept, but no content of a secret`() async throws {
         let kept = try #require(try await translate().request.project)
-        #expect(kept.files.map(\.path) == ["compose.yaml", "db.env"])
-        #expect(kept.variables.map(\.name) == ["PASSWORD", "REGION"])
-        #expect(kept.hidesVariables == true)
+        expectEqual(kept.files.map(\.path), ["compose.yaml", "db.env"])
+        expectEqual(kept.variables.map(\.name), ["PASSWORD", "REGION"])
+        expectEqual(kept.hidesVariables, true)
         #expect(!String(decoding: try JSON.encodeExact(kept), as: UTF8.self).contains("-value"))
     }
 
@@ -105,7 +106,7 @@ import Testing
         cluster.configs = [name: "2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824"]
         #expect(try await run(cluster).request.services[0].mounts.isEmpty)
         cluster.configs = [name: ProjectRelease.digest(Array("other".utf8))]
-        #expect(try await run(cluster).request.services[0].mounts.count == 1)
+        try await expectEqual(run(cluster).request.services[0].mounts.count, 1)
     }
 
     @Test func `an edit reuses the built image, the mounted files and the secrets`() async throws {
@@ -113,9 +114,10 @@ import Testing
         let second = try edit(first, replacing: ":-Shop", by: ":-Store")
         var expected = first.request.services
         expected[1].environment["TITLE"] = "Store"
-        #expect(second.request.services == expected)
-        #expect(second.builds.isEmpty && second.request.files == nil)
-        #expect(try edit(second, replacing: "none", by: "").request.services == first.request.services)
+        expectEqual(second.request.services, expected)
+        #expect(second.builds.isEmpty)
+        expectEqual(second.request.files, nil)
+        try expectEqual(edit(second, replacing: "none", by: "").request.services, first.request.services)
     }
 
     @Test(arguments: [("build: .", "build: ./other"), ("./site:", "./other:"), ("key.txt", "other.txt")])
@@ -128,19 +130,19 @@ import Testing
         let empty = try await translate(env: "") { $0.isReview = true }
         let variables = try #require(empty.inputs?.variables)
         #expect(empty.problem != nil && empty.inputs?.faults.first?.line == 6)
-        #expect(variables.map(\.name) == ["TITLE", "PASSWORD", "REGION"])
+        expectEqual(variables.map(\.name), ["TITLE", "PASSWORD", "REGION"])
         #expect(variables[0].fallback == "Shop" && variables[1].required && variables[1].message == "choose one")
         let next = try await translate(env: "PASSWORD=x") { $0.isReview = true }
-        #expect(next.inputs?.variables.filter { $0.isSecret && !$0.isSet }.map(\.name) == ["TOKEN"])
-        #expect(next.inputs?.services.map(\.name) == ["web", "db"])
+        expectEqual(next.inputs?.variables.filter { $0.isSecret && !$0.isSet }.map(\.name), ["TOKEN"])
+        expectEqual(next.inputs?.services.map(\.name), ["web", "db"])
     }
 
     @Test func `a domain goes to the web service unless it names another`() async throws {
         let result = try await translate { $0.domains = ["shop.example.com", "db.example.com=db:8008"] }
         let routes = result.request.services.flatMap { $0.routes ?? [] }
-        #expect(
-            routes.map { "\($0.address) \($0.spec.port ?? 0)" } == ["db.example.com 8008", "shop.example.com 3000"])
-        #expect(result.request.project?.domains.count == 2)
+        expectEqual(
+            routes.map { "\($0.address) \($0.spec.port ?? 0)" }, ["db.example.com 8008", "shop.example.com 3000"])
+        expectEqual(result.request.project?.domains.count, 2)
         for domain in ["shop.example.com=none", "shop.example.com=web:0", "a b"] {
             await #expect(throws: Problem.self) { try await translate { $0.domains = [domain] } }
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
+import Expectations
 import Model
 import Testing
 
@@ -35,8 +36,8 @@ import Testing
 
     @Test func `a project has the same services in every directory, and each file its own name`() throws {
         let one = try plan(in: "/home/a/shop"), other = try plan(in: "/builds/1234/checkout")
-        #expect(one.services == other.services)
-        #expect(Set(one.files.map(\.name)).count == 5)
+        expectEqual(one.services, other.services)
+        expectEqual(Set(one.files.map(\.name)).count, 5)
         for file in one.files { try Validation.secretName(file.name) }
     }
 
@@ -56,8 +57,8 @@ import Testing
         }
         for place in [first, "/builds/7/shop"] {
             let plan = try plan(in: place, present: deployed)
-            #expect(plan.services == deployed)
-            #expect(Set(plan.files.map(\.name)) == Set(deployed.flatMap(\.fileKeys).map(\.name)))
+            expectEqual(plan.services, deployed)
+            expectEqual(Set(plan.files.map(\.name)), Set(deployed.flatMap(\.fileKeys).map(\.name)))
         }
     }
 }

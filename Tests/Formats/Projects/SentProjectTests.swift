@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Testing
 
@@ -28,13 +29,17 @@ import Testing
             volumes: {data: {}}
             configs: {motd: {content: "hello"}}
             """, variables: "TAG=1.27\n")
-        #expect(view.app == "shop" && view.leftOut == ["extra"])
+        expectEqual(view.app, "shop")
+        expectEqual(view.leftOut, ["extra"])
         let web = try #require(view.services.first)
-        #expect(web.image == "nginx:1.27" && web.labels["com.docker.compose.project"] == "shop")
-        #expect(web.mounts.map(\.source) == [.volume("shop-data"), .bind("/srv/site")])
-        #expect(view.files == [.init(.config, name: "shop.motd", data: Secret("hello"))])
+        expectEqual(web.image, "nginx:1.27")
+        expectEqual(web.labels["com.docker.compose.project"], "shop")
+        expectEqual(web.mounts.map(\.source), [.volume("shop-data"), .bind("/srv/site")])
+        expectEqual(view.files, [.init(.config, name: "shop.motd", data: Secret("hello"))])
         let changed = view.findings.first { $0.key == "dns" }
-        #expect(changed?.verdict == .changed && changed?.line == 6 && changed?.file == "compose.yaml")
+        expectEqual(changed?.verdict, .changed)
+        expectEqual(changed?.line, 6)
+        expectEqual(changed?.file, "compose.yaml")
         #expect(view.findings.contains { $0.key == "ports" && $0.verdict == .honoured })
     }
 
@@ -64,16 +69,18 @@ import Testing
 
     @Test func `a file that cannot be read says where`() {
         let view = check("services:\n  web:\n    imagee: nginx\n", name: "shop")
-        #expect(view.app == nil && view.findings.first?.verdict == .refused && view.findings.first?.line == 3)
-        #expect(check("services: {web: {image: nginx}}").findings.first?.message.contains("no name") == true)
-        #expect(check("services: {web: {image: nginx}}", name: "shop").app == "shop")
+        expectEqual(view.app, nil)
+        expectEqual(view.findings.first?.verdict, .refused)
+        expectEqual(view.findings.first?.line, 3)
+        expectEqual(check("services: {web: {image: nginx}}").findings.first?.message.contains("no name"), true)
+        expectEqual(check("services: {web: {image: nginx}}", name: "shop").app, "shop")
     }
 
     @Test func `the services carry their routes, so that a deploy of them creates the routes`() {
         let view = check("name: a\nservices: {web: {image: nginx, x-hivemind: {routes: [shop.example.com]}}}")
         let route = view.findings.first { $0.key.contains("shop.example.com") }
-        #expect(route?.verdict == .honoured, "\(view.findings)")
-        #expect(view.services.first?.routes?.map(\.address) == ["shop.example.com"])
+        expectEqual(route?.verdict, .honoured, "\(view.findings)")
+        expectEqual(view.services.first?.routes?.map(\.address), ["shop.example.com"])
     }
 
     private static let manyValues = "x-a: &a [\(times("b,", 999))]\nx-b: [\(times("*a,", 99))]"
@@ -107,7 +114,7 @@ import Testing
 
     @Test func `more services than an app may have are refused`() {
         let services = (1...101).map { "  s\($0): {image: nginx}\n" }.joined()
-        #expect(check("name: a\nservices:\n\(services)").findings.first?.message.contains("at most 100") == true)
+        expectEqual(check("name: a\nservices:\n\(services)").findings.first?.message.contains("at most 100"), true)
     }
 
     @Test func `volumes from elsewhere have to be there`() {
@@ -117,6 +124,6 @@ import Testing
             check(text).findings.contains {
                 $0.verdict == .refused && $0.message.contains("volume `old` does not exist")
             })
-        #expect(check(text, volumes: ["old"]).services.count == 1)
+        expectEqual(check(text, volumes: ["old"]).services.count, 1)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
+import Expectations
 import FeatureAPI
 import Foundation
 import Model
@@ -71,22 +72,25 @@ import Testing
 
     @Test func `the header and the variables describe a template`() throws {
         let template: TemplateView = try instance(Self.wiki).template
-        #expect(template.description == "A wiki." && template.tags == ["docs", "notes"] && template.needsDomain)
-        #expect(template.documentation == nil)
-        #expect(template.variables.filter(\.generated).map(\.name) == ["SERVICE_USER_DB", "SERVICE_PASSWORD_DB"])
-        #expect(template.variables.first { $0.name == "DB_NAME" }?.default == "wiki")
+        expectEqual(template.description, "A wiki.")
+        expectEqual(template.tags, ["docs", "notes"])
+        #expect(template.needsDomain)
+        expectEqual(template.documentation, nil)
+        expectEqual(template.variables.filter(\.generated).map(\.name), ["SERVICE_USER_DB", "SERVICE_PASSWORD_DB"])
+        expectEqual(template.variables.first { $0.name == "DB_NAME" }?.default, "wiki")
     }
 
     @Test func `generated values reach containers only as secrets, also inside texts`() throws {
         let request: PutAppRequest = try release(try instance(Self.wiki))
         let (web, db) = (try service("web", of: request), try service("db", of: request))
-        #expect(web.environment["DATABASE_URL"] == "postgres://$(SERVICE_USER_DB):$(SERVICE_PASSWORD_DB)@db/wiki")
-        #expect(web.options?.expand == ["SERVICE_PASSWORD_DB", "SERVICE_USER_DB"])
-        #expect(db.command == ["db", "--password", "$(SERVICE_PASSWORD_DB)"])
+        expectEqual(web.environment["DATABASE_URL"], "postgres://$(SERVICE_USER_DB):$(SERVICE_PASSWORD_DB)@db/wiki")
+        expectEqual(web.options?.expand, ["SERVICE_PASSWORD_DB", "SERVICE_USER_DB"])
+        expectEqual(db.command, ["db", "--password", "$(SERVICE_PASSWORD_DB)"])
         #expect(db[.secret].contains(FileSpec(name: "shop_PASSWORD_DB", variable: "PASSWORD")))
         #expect(try service("admin", of: request)[.secret].isEmpty)
         let secrets: [AppFile] = (request.files ?? []).filter { $0.kind == .secret }
-        #expect(secrets.count == 2 && secrets.allSatisfy { $0.shared == true })
+        expectEqual(secrets.count, 2)
+        #expect(secrets.allSatisfy { $0.shared == true })
     }
 
     @Test func `a later deploy keeps the secrets, the variables and the domain`() throws {
@@ -105,15 +109,15 @@ import Testing
         #expect(try release(chosen).services.allSatisfy { ($0.routes ?? []).isEmpty })
         chosen.domain = "wiki.test"
         let request: PutAppRequest = try release(chosen)
-        #expect(try service("web", of: request).environment["ORIGIN"] == "https://wiki.test")
+        try expectEqual(service("web", of: request).environment["ORIGIN"], "https://wiki.test")
         let routes: [String] = request.services.flatMap { $0.routes ?? [] }.map { "\($0.address) \($0.spec.port ?? 0)" }
-        #expect(routes.sorted() == ["admin.wiki.test 9000", "wiki.test 3000"])
+        expectEqual(routes.sorted(), ["admin.wiki.test 9000", "wiki.test 3000"])
     }
 
     @Test func `inline files stay as written, and directories become volumes`() throws {
         let request: PutAppRequest = try release(try instance(Self.wiki))
         let web: ServiceSpec = try service("web", of: request)
-        #expect(request.files?.first { $0.kind == .config }?.data?.bytes == Array("echo $HOME $$".utf8))
+        expectEqual(request.files?.first { $0.kind == .config }?.data?.bytes, Array("echo $HOME $$".utf8))
         #expect(web[.config].first?.isExecutable == true && web.volume(at: "/uploads") != nil)
     }
 
@@ -123,7 +127,7 @@ import Testing
         let export = ComposeExport(app: "shop", [db])
         let again: ServiceSpec = try service("db", of: try release(export.file.jsonText))
         #expect(export.losses.isEmpty && again[.secret] == db[.secret] && again.command == db.command)
-        #expect(again.options?.expand == db.options?.expand)
+        expectEqual(again.options?.expand, db.options?.expand)
     }
 
     @Test(arguments: [
@@ -135,7 +139,7 @@ import Testing
     func `a template that cannot work is rejected with the cause`(service: String, cause: String) throws {
         let chosen: TemplateInstance = try instance("services: {web: {\(service)}}")
         let problem: Problem? = #expect(throws: Problem.self) { try release(chosen) }
-        #expect(problem?.detail.contains(cause) == true)
+        expectEqual(problem?.detail.contains(cause), true)
     }
 
     @Test func `an address that no service of the template has is a variable`() throws {
@@ -143,14 +147,16 @@ import Testing
             "services: {agent: {image: a, environment: [HUB=$SERVICE_URL_HUB]}}")
         chosen.variables = ["SERVICE_URL_HUB": Secret("https://hub.test")]
         let spec: ServiceSpec = try service("agent", of: try release(chosen))
-        #expect(spec.environment["HUB"] == "https://hub.test" && (spec.routes ?? []).isEmpty)
+        expectEqual(spec.environment["HUB"], "https://hub.test")
+        #expect((spec.routes ?? []).isEmpty)
     }
 
     @Test func `a misspelled variable is rejected at its field`() throws {
         var chosen: TemplateInstance = try instance(Self.wiki)
         chosen.variables = ["DB_NAMF": Secret("x")]
         let problem: Problem? = #expect(throws: Problem.self) { try release(chosen) }
-        #expect(problem?.fields?.first?.path == "variables.DB_NAMF" && problem?.hint == "did you mean `DB_NAME`?")
+        expectEqual(problem?.fields?.first?.path, "variables.DB_NAMF")
+        expectEqual(problem?.hint, "did you mean `DB_NAME`?")
     }
 
     @Test func `a Portainer container gets its defaults, a password and a volume`() throws {
@@ -170,7 +176,8 @@ import Testing
         let catalog: TemplateCatalog = try TemplateReader.catalog(of: [
             "a.yaml": "services: [", "b.yml": "services: {b: {image: b}}", "c d.yaml": "services: {b: {image: b}}",
         ])
-        #expect(catalog.templates.map(\.name) == ["b"] && catalog.skipped.count == 2)
+        expectEqual(catalog.templates.map(\.name), ["b"])
+        expectEqual(catalog.skipped.count, 2)
     }
 
     @Test(arguments: [
@@ -179,6 +186,6 @@ import Testing
     ])
     func `generated values have Coolify's lengths`(variable: String, length: Int) {
         var random = SystemRandomNumberGenerator()
-        #expect(GeneratedValue(variable: variable)?.make(signingKey: "", using: &random).count == length)
+        expectEqual(GeneratedValue(variable: variable)?.make(signingKey: "", using: &random).count, length)
     }
 }

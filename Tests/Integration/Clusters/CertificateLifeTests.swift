@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -9,7 +10,8 @@ extension BlackBox {
             try await withDevCluster("certs", nodes: 3, runtime: "simulated") { cluster in
                 let (first, second, third) = (cluster.nodes[0], cluster.nodes[1], cluster.nodes[2])
                 let before = try await Self.known(cluster, by: third)
-                #expect(before["authorities"].array.count == 1 && before["exchange"] == .null)
+                expectEqual(before["authorities"].array.count, 1)
+                expectEqual(before["exchange"], .null)
                 #expect(before["items"].array.allSatisfy { (89...90).contains($0["days_left"].int ?? 0) }, "\(before)")
                 let term = try await first.ask("/v1/status")["term"].int
                 let lines = cluster.nodes.map { Self.ended(cluster.log(of: $0)) }
@@ -23,7 +25,7 @@ extension BlackBox {
                 try await second.cli("security", "certs", "renew", "node3").checked()
                 let renewed = try await Self.known(cluster, by: first)
                 #expect(Self.serials(renewed)["node3"] != Self.serials(before)["node3"])
-                #expect(Self.serials(renewed)["node1"] == Self.serials(before)["node1"])
+                expectEqual(Self.serials(renewed)["node1"], Self.serials(before)["node1"])
                 let shownNow = try await Self.shown(by: third, from: first)
                 #expect(shownNow != shownBefore && !shownNow.isEmpty, "it is shown to who knocks")
 
@@ -37,8 +39,8 @@ extension BlackBox {
                 load.cancel()
                 let failures = try await load.value
                 #expect(failures.isEmpty, "\(failures)")
-                #expect(try await first.ask("/v1/status")["term"].int == term, "nobody lost sight of the leader")
-                #expect(cluster.nodes.map { Self.ended(cluster.log(of: $0)) } == lines, "a connection ended")
+                try await expectEqual(first.ask("/v1/status")["term"].int, term, "nobody lost sight of the leader")
+                expectEqual(cluster.nodes.map { Self.ended(cluster.log(of: $0)) }, lines, "a connection ended")
 
                 // New connections are made with what there is now, also by one that begins anew.
                 try await cluster.kill9(second)

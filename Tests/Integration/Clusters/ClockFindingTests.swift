@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -19,8 +20,8 @@ extension BlackBox {
                 let found = try await eventually("the clock is reported", within: .seconds(180)) {
                     try await Self.finding("clock_apart", of: third.name, by: first)
                 }
-                #expect(found["message"].string?.contains("ahead") == true, "\(found)")
-                #expect(try await Self.finding("clock_apart", of: first.name, by: first) == nil)
+                expectEqual(found["message"].string?.contains("ahead"), true, "\(found)")
+                try await expectEqual(Self.finding("clock_apart", of: first.name, by: first), nil)
                 try await cluster.kill9(third)
                 try await cluster.start(third)
                 try await eventually("the finding is gone", within: .seconds(180)) {
@@ -47,7 +48,7 @@ extension BlackBox {
                 try await cluster.waitState("ready", of: third, seenBy: first)
                 let words = (found["command"].string ?? "").split(separator: " ").dropFirst().map(String.init)
                 try await first.cli(words).checked()
-                #expect(try await Self.finding("certificate_old", of: third.name, by: first) == nil)
+                try await expectEqual(Self.finding("certificate_old", of: third.name, by: first), nil)
             }
         }
     }

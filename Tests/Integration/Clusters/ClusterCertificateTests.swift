@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -22,8 +23,8 @@ extension Clusters {
                 try await eventually("it says so") { a.log.contains("certificates reloaded") }
                 let second = try await shown(by: 0, cluster)
                 #expect(first != second && !second.isEmpty, "new connections see the old certificate")
-                #expect(cluster.members.map { ended($0.log) } == lines, "a connection ended")
-                #expect(await cluster.status(0)?["term"].int == told)
+                expectEqual(cluster.members.map { ended($0.log) }, lines, "a connection ended")
+                await expectEqual(cluster.status(0)?["term"].int, told)
 
                 // The key of another certificate.
                 let other = try await cluster.authority.issue("a", as: "other")
@@ -33,7 +34,7 @@ extension Clusters {
                     a.log.contains("cannot reload the certificates")
                         && a.log.contains("does not match the certificate")
                 }
-                #expect(try await shown(by: 0, cluster) == second)
+                try await expectEqual(shown(by: 0, cluster), second)
                 #expect(a.isRunning)
 
                 // A member that connects anew takes what is shown now.

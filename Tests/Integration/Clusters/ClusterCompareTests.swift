@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -54,7 +55,7 @@ extension Clusters {
             try await cluster.expectEqual()
             for member in cluster.indices {
                 let lines = cluster.members[member].log.split(separator: "\n").filter { $0.contains(Self.says) }
-                #expect(lines.count == (member == victim ? 1 : 0), "\(TestCluster.name(member)): \(lines)")
+                expectEqual(lines.count, (member == victim ? 1 : 0), "\(TestCluster.name(member)): \(lines)")
             }
         }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -23,7 +24,7 @@ extension Clusters {
                 try await load.waitProgress(100)
                 // It answers, and says what is wrong.
                 let reply = try await cluster.members[victim].api("GET", "/v1/configs/probe?consistency=local")
-                #expect(reply.status == 200, "\(reply)")
+                expectEqual(reply.status, 200, "\(reply)")
                 try await eventually("its status says so") {
                     let status = await cluster.status(victim)
                     return status?["conditions"].array.contains(where: Self.isAboutSpace) ?? false
@@ -58,7 +59,7 @@ extension Clusters {
                         return true
                     }
                     let read = try await cluster.members[member].api("GET", "/v1/configs/probe?consistency=local")
-                    #expect(read.status == 200, "\(name): \(read)")
+                    expectEqual(read.status, 200, "\(name): \(read)")
                 }
                 for member in cluster.indices where member != leader {
                     try await eventually("\(TestCluster.name(member)) answers current reads", within: .seconds(30)) {
@@ -120,7 +121,7 @@ extension Clusters {
                     }
                     // Reads of what it has go on, writes are refused by name, the others take them.
                     let read = try await daemon.api("GET", "/v1/configs/probe?consistency=local")
-                    #expect(read.status == 200, "\(read)")
+                    expectEqual(read.status, 200, "\(read)")
                     let put = try await daemon.api("PUT", "/v1/configs/full", body: "{\"data\": \"x\"}")
                     #expect(try put.status == 507 && put.json()["code"].string == "no_space", "\(put)")
                     try await cluster.waitWritable(through: others)
@@ -131,14 +132,14 @@ extension Clusters {
                     let said = daemon.log.split(separator: "\n").filter {
                         $0.contains("the disk of the cluster state is full; ")
                     }
-                    #expect(said.count == 1, "\(said)")
+                    expectEqual(said.count, 1, "\(said)")
 
                     try await disk.free()
                     try await cluster.waitWritable(through: [victim])
                     try await cluster.expectEqual()
                     for key in written {
                         let got = try await daemon.api("GET", "/v1/configs/\(key)?consistency=local")
-                        #expect(got.status == 200, "\(key): \(got.status)")
+                        expectEqual(got.status, 200, "\(key): \(got.status)")
                     }
                     try await eventually("the log's reserve was given up, and is back", within: .seconds(40)) {
                         let now = try await reserve()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -13,7 +14,7 @@ extension Clusters {
         @Test func `writes go on within 300 milliseconds after SIGTERM of the leader`() async throws {
             try await measure("stopgap", bound: .milliseconds(300)) { cluster, leader in
                 let status = try await cluster.members[leader].stop()
-                #expect(status == 0)
+                expectEqual(status, 0)
             }
         }
 

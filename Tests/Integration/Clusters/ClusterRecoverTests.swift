@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -17,7 +18,7 @@ extension Clusters {
                 }
                 let survivor = cluster.members[2], name = TestCluster.name(2)
                 // Everything acknowledged is on this member before the others are lost.
-                #expect(try await survivor.api("GET", "/v1/configs/c19").status == 200)
+                try await expectEqual(survivor.api("GET", "/v1/configs/c19").status, 200)
                 let deploy = ["app", "deploy", "web", "--image", "example/web:1", "--replicas", "2"]
                 try await survivor.cli(deploy).checked()
                 let snapshot = try await survivor.json("cluster", "snapshot", "save")
@@ -28,7 +29,7 @@ extension Clusters {
                     try await Shell.run(["cp", String(source), away.path]).checked()
                 }
                 let status = try await survivor.json("cluster", "status")
-                #expect(status["members"].array.count == 3, "\(status)")
+                expectEqual(status["members"].array.count, 3, "\(status)")
                 let running = try await survivor.cli([
                     "cluster", "recover", "--data-dir", survivor.dataDirectory, "--yes",
                 ])
@@ -43,8 +44,8 @@ extension Clusters {
                 let unasked = try await survivor.cli(["cluster", "recover", "--data-dir", survivor.dataDirectory])
                 #expect(unasked.status == 2 && unasked.stderr.contains("--yes"), "\(unasked)")
                 let done = try await survivor.json("cluster", "recover", "--yes", "--data-dir", survivor.dataDirectory)
-                #expect(done["result"]["index"].int == last + 1, "\(done)")
-                #expect(done["result"]["removed"].array.count == 2, "\(done)")
+                expectEqual(done["result"]["index"].int, last + 1, "\(done)")
+                expectEqual(done["result"]["removed"].array.count, 2, "\(done)")
 
                 // The old list names another cluster now.
                 try survivor.launch()
@@ -52,27 +53,27 @@ extension Clusters {
                 try await withDaemon(survivor, ["--data-dir", survivor.dataDirectory], log: survivor.logFile) {
                     for number in 0..<20 {
                         let got = try await survivor.api("GET", "/v1/configs/c\(number)")
-                        #expect(got.status == 200, "c\(number): \(got)")
-                        #expect(try got.json()["data"].string == "\(number)")
+                        expectEqual(got.status, 200, "c\(number): \(got)")
+                        try expectEqual(got.json()["data"].string, "\(number)")
                     }
                     let alone = try await survivor.json("cluster", "status")
                     #expect(alone["leader"].string == name && alone["members"].array.count == 1, "\(alone)")
-                    #expect(alone["id"].string == done["result"]["cluster_id"].string)
-                    #expect(
-                        try await survivor.api("PUT", "/v1/configs/new", body: "{\"data\": \"x\"}").status / 100 == 2)
-                    #expect(try await survivor.json("app", "info", "web")["name"].string == "web")
+                    expectEqual(alone["id"].string, done["result"]["cluster_id"].string)
+                    try await expectEqual(
+                        survivor.api("PUT", "/v1/configs/new", body: "{\"data\": \"x\"}").status / 100, 2)
+                    try await expectEqual(survivor.json("app", "info", "web")["name"].string, "web")
                 }
 
                 let other = cluster.directory.file("restored")
                 let copy = "\(away.path)/\(file.split(separator: "/").last ?? "")"
                 let made = try await survivor.json(
                     "cluster", "snapshot", "restore", copy, "--node", name, "--data-dir", other)
-                #expect(made["index"].int == (snapshot["index"].int ?? 0) + 1_000_000, "\(made)")
+                expectEqual(made["index"].int, (snapshot["index"].int ?? 0) + 1_000_000, "\(made)")
                 try await withDaemon(survivor, ["--data-dir", other], log: survivor.logFile) {
-                    #expect(try await survivor.api("GET", "/v1/configs/c19").status == 200)
-                    #expect(try await survivor.api("GET", "/v1/configs/new").status == 404)
+                    try await expectEqual(survivor.api("GET", "/v1/configs/c19").status, 200)
+                    try await expectEqual(survivor.api("GET", "/v1/configs/new").status, 404)
                     let old = try await survivor.api("GET", "/v1/events?after=\(last)", timeoutSeconds: 5)
-                    #expect(old.status == 410, "\(old)")
+                    expectEqual(old.status, 410, "\(old)")
                 }
             }
         }
@@ -91,7 +92,7 @@ extension Clusters {
                 throw error
             }
             process.signal(SIGTERM)
-            #expect(try await process.wait(within: .seconds(60)) == 0)
+            try await expectEqual(process.wait(within: .seconds(60)), 0)
         }
 
         @Test func `leadership is handed on by command, and events are followed over the change without loss`()
@@ -110,12 +111,12 @@ extension Clusters {
                 for round in 0..<10 {
                     let put = try await cluster.members[follower].api(
                         "PUT", "/v1/configs/n\(round)", body: "{\"data\": \"\(round)\"}")
-                    #expect(put.status / 100 == 2, "\(put)")
+                    expectEqual(put.status / 100, 2, "\(put)")
                     if round == 3 {
                         let to = TestCluster.name(follower)
                         let moved = try await cluster.members[third].json("cluster", "transfer-leader", to)
-                        #expect(moved["leader"].string == to, "\(moved)")
-                        #expect(await cluster.leader() == follower)
+                        expectEqual(moved["leader"].string, to, "\(moved)")
+                        await expectEqual(cluster.leader(), follower)
                     }
                     // Its daemon goes and comes: the command takes the stream up again.
                     if round == 6 {
@@ -128,9 +129,9 @@ extension Clusters {
                         .map { try JSONValue(parsing: String($0))["name"].string ?? "" }.filter { $0.hasPrefix("n") }
                 }
                 try await eventually("all ten are seen") { try names().count >= 10 }
-                #expect(try names() == (0..<10).map { "n\($0)" })
+                try expectEqual(names(), (0..<10).map { "n\($0)" })
                 watch.signal(SIGINT)
-                #expect(try await watch.wait(within: .seconds(60)) == 0)
+                try await expectEqual(watch.wait(within: .seconds(60)), 0)
 
                 let nobody = try await cluster.members[third].cli("cluster", "transfer-leader", "nobody")
                 #expect(nobody.status == 6 && nobody.stderr.contains("hint: "), "\(nobody)")

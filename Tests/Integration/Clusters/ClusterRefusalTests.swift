@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -51,7 +52,7 @@ extension Clusters {
                         // Told by two members on several streams each, it says so once.
                         let said = "the cluster no longer accepts this member"
                         try await eventually("the stranger knows") { stranger.log.contains(said) }
-                        #expect(stranger.log.split(separator: "\n").filter { $0.contains(said) }.count == 1)
+                        expectEqual(stranger.log.split(separator: "\n").filter { $0.contains(said) }.count, 1)
                     }
                     try await stranger.kill9()
                 }

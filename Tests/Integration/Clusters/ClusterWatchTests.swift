@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -47,8 +48,8 @@ extension Clusters {
                 for follower in followers {
                     let seen = follower.events.filter { $0.index <= end }
                     print("watch: \(seen.count) events over \(follower.connections) connections")
-                    #expect(seen.count == expected.count)
-                    #expect(seen == expected, "\(Set(seen).symmetricDifference(expected).prefix(5))")
+                    expectEqual(seen.count, expected.count)
+                    expectEqual(seen, expected, "\(Set(seen).symmetricDifference(expected).prefix(5))")
                 }
                 let indices = Set(expected.map(\.index))
                 let lost = load.versions.filter { $0 > start && !indices.contains($0) }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -72,8 +73,8 @@ extension BlackBox {
                     return try await apps(first) == before && places.filter { $0 == "node1" }.count == 4
                 }
                 #expect(try await first.cli("config", "get", "greeting").checked().stdout.contains("hello"))
-                #expect(try await first.ask("/v1/volumes").items.count == 1)
-                #expect(try await first.json("auth", "token", "ls")["items"].array.first?["id"].string == token)
+                try await expectEqual(first.ask("/v1/volumes").items.count, 1)
+                try await expectEqual(first.json("auth", "token", "ls")["items"].array.first?["id"].string, token)
 
                 // The machines come back empty. The old join token is good still: the authority is the same.
                 for node in [second, third] {
@@ -83,13 +84,13 @@ extension BlackBox {
                     try await node.cli("cluster", "join", join, "--advertise", node.address).checked()
                 }
                 try await Self.ready(cluster, 3, seenBy: third)
-                #expect(try await apps(third) == before)
+                try await expectEqual(apps(third), before)
                 try await eventually("all vote") {
                     try await first.ask("/v1/cluster")["members"].array.count { $0["role"].string == "voter" }
                         == 3
                 }
                 let used = try await Self.inside(first, "admin", "restore", backup, "--data-dir", first.dataDir)
-                #expect(used.status == 7, "\(used)")
+                expectEqual(used.status, 7, "\(used)")
             }
         }
 
@@ -150,7 +151,7 @@ extension BlackBox {
                         uniquingKeysWith: { first, _ in first })
                 }
                 let before = try await running(first)
-                #expect(before.count == 2)
+                expectEqual(before.count, 2)
                 let backup = cluster.directory.file("b.backup"), code = cluster.directory.file("code")
                 try await first.cli("admin", "backup", backup).checked()
                 try await Shell.run(["cp", "\(first.dataDir)/identity/cluster.key", code]).checked()
@@ -158,9 +159,9 @@ extension BlackBox {
                 try await first.cli("config", "set", "later", "1").checked()
 
                 // Two of three voters are lost, one is off for a while, the fourth node goes on and votes for nobody.
-                #expect(
-                    try await first.ask("/v1/cluster")["members"].array.filter { $0["role"].string == "voter" }
-                        .compactMap { $0["name"].string }.sorted() == ["node1", "node2", "node3"])
+                try await expectEqual(
+                    first.ask("/v1/cluster")["members"].array.filter { $0["role"].string == "voter" }
+                        .compactMap { $0["name"].string }.sorted(), ["node1", "node2", "node3"])
                 for node in cluster.nodes.prefix(2) { try await Self.emptied(node) }
                 try await cluster.kill9(third)
                 let done = try await Self.inside(
@@ -186,7 +187,7 @@ extension BlackBox {
                     }
                     let id = try await node.ask("/v1/cluster")["id"].string
                     #expect(id != nil && id != old, "\(node.name) is in the new cluster")
-                    #expect(try await node.cli("config", "get", "later").status == 6, "it was not in the backup")
+                    try await expectEqual(node.cli("config", "get", "later").status, 6, "it was not in the backup")
                 }
                 try await eventually("all vote again") {
                     try await third.ask("/v1/cluster")["members"].array.count { $0["role"].string == "voter" }
@@ -211,7 +212,7 @@ extension BlackBox {
                     "app", "deploy", "hello", "--image", "docker.io/hivemind/hello:1.0", "--replicas", "4"
                 ).checked()
                 let places = try await cluster.places(of: "hello", seenBy: other, isCurrent: true)
-                #expect(places == ["node1", "node2", "node3", "node4"])
+                expectEqual(places, ["node1", "node2", "node3", "node4"])
                 func pids(_ seenBy: TestDevCluster.Node) async throws -> [String: Int] {
                     let tasks = try await seenBy.ask("/v1/tasks?app=hello").items.filter {
                         ["node3", "node4"].contains($0["node"].string) && $0["state"].string == "running"
@@ -221,7 +222,8 @@ extension BlackBox {
                         uniquingKeysWith: { first, _ in first })
                 }
                 let before = try await pids(survivor)
-                #expect(before.count == 2 && before.values.allSatisfy { Host.isAlive(Int32($0)) })
+                expectEqual(before.count, 2)
+                #expect(before.values.allSatisfy { Host.isAlive(Int32($0)) })
 
                 // Two of three voters, for ever; the fourth node only follows.
                 try await Self.ended(cluster, cluster.nodes.prefix(2))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -16,21 +17,21 @@ extension BlackBox {
                 for node in cluster.nodes {
                     try await eventually("\(node.name) knows the keys of all") { try await Self.keys(node).count == 3 }
                     let file = "\(node.dataDir)/identity/traffic.key"
-                    #expect(try await Shell.run(["stat", "-c", "%a", file]).checked().text == "600")
+                    try await expectEqual(Shell.run(["stat", "-c", "%a", file]).checked().text, "600")
                 }
                 let status = try await second.cli("cluster", "status").checked().stdout
                 #expect(status.contains("encrypted between nodes with WireGuard"), "\(status)")
                 let info = try await first.cli("node", "info", "node2").checked().stdout
                 #expect(info.contains("encrypted with WireGuard, UDP 4486"), "\(info)")
                 let networks = try await first.ask("/v1/networks").items
-                #expect(networks.first?["encryption"].string == "wireguard")
+                expectEqual(networks.first?["encryption"].string, "wireguard")
 
                 // A node keeps its key when it starts again.
                 let before = try await Self.keys(first)
                 try await cluster.kill9(second)
                 try await cluster.start(second)
                 try await cluster.waitState("ready", of: second, seenBy: first)
-                #expect(try await Self.keys(first) == before)
+                try await expectEqual(Self.keys(first), before)
 
                 // The restarted voter can still count as ready while the leader has not reached it again.
                 try await eventually("the third node leaves", every: .milliseconds(500)) {
@@ -53,7 +54,7 @@ extension BlackBox {
                 let token = try await first.joinToken()
                 let refused = try await third.cli("cluster", "join", token, "--advertise", third.address)
                 #expect(refused.status == 7 && refused.stderr.contains("does not support WireGuard"), "\(refused)")
-                #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
+                try await expectEqual(cluster.states(seenBy: first).keys.sorted(), ["node1", "node2"])
                 let alone = try await third.cli("cluster", "init", "--encrypt")
                 #expect(alone.status == 7 && alone.stderr.contains("does not support WireGuard"), "\(alone)")
                 #expect(alone.stderr.contains("hint: load the module"), "\(alone)")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -29,7 +30,7 @@ extension BlackBox {
                 """, to: "compose.yaml")
             try await cluster.nodes[0].cli("up", "-f", file).checked()
             try await cluster.nodes[0].cli("exec", "shop/db", "--", "sh", "-c", "echo 538 >/data/orders").checked()
-            #expect(try await volumes(cluster.nodes[0]) == ["shop-data"])
+            try await expectEqual(volumes(cluster.nodes[0]), ["shop-data"])
         }
 
         private static func volumes(_ node: TestDevCluster.Node) async throws -> [String] {
@@ -79,11 +80,11 @@ extension BlackBox {
                 for name in ["shop-data", "probe"] {
                     #expect(try await !first.cli("volume", "restore", name, "--from", cut, "--yes").succeeded)
                 }
-                #expect(try await Self.volumes(first) == ["shop-data"], "a failed restore leaves no volume")
+                try await expectEqual(Self.volumes(first), ["shop-data"], "a failed restore leaves no volume")
 
                 try await first.cli("volume", "restore", "shop-data", "--from", "latest", "--yes").checked()
-                #expect(try await Self.orders(first) == "538")
-                #expect(try await first.ask("/v1/volumes/shop-data/backups")["schedules"].array.count == 2)
+                try await expectEqual(Self.orders(first), "538")
+                try await expectEqual(first.ask("/v1/volumes/shop-data/backups")["schedules"].array.count, 2)
 
                 try await cluster.start(third)
                 try await eventually("it acts on its stale state") { cluster.log(of: third).contains("no leader yet") }
@@ -128,8 +129,8 @@ extension BlackBox {
                 }
                 try await first.cli("volume", "restore", "shop-data", "--from", "latest", "--node", "node2", "--yes")
                     .checked()
-                #expect(try await Self.orders(first) == "538")
-                #expect(try await first.ask("/v1/volumes/shop-data")["node"].string == "node2")
+                try await expectEqual(Self.orders(first), "538")
+                try await expectEqual(first.ask("/v1/volumes/shop-data")["node"].string, "node2")
 
                 try await cluster.unplug(third, false)
                 try await cluster.start(third)
@@ -154,7 +155,7 @@ extension BlackBox {
                     .checked()
                     #expect(try await first.cli("volume", "ls-files", name).stdout.contains("orders"))
                 }
-                #expect(try await Self.volumes(first) == ["shop-data", copy, "twin"])
+                try await expectEqual(Self.volumes(first), ["shop-data", copy, "twin"])
                 #expect(try await first.ask("/v1/volumes/shop-data/backups")["next_at"].string != nil)
             }
         }

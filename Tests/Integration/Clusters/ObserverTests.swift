@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -42,12 +43,13 @@ extension BlackBox {
                     try await observers[0].ask("/v1/status")["role"].string == "observer"
                 }
                 let members = try await observers[1].ask("/v1/cluster?consistency=linearizable")["members"].array
-                #expect(members.count == 9 && members.count { $0["role"].string == "observer" } == 2)
+                expectEqual(members.count, 9)
+                expectEqual(members.count { $0["role"].string == "observer" }, 2)
 
                 // Writes through an observer, read as current through the other one.
                 for round in 0..<5 {
                     try await write("\(round)", to: "a", through: observers[0])
-                    #expect(try await observers[1].ask("/v1/configs/a")["data"].string == "\(round)")
+                    try await expectEqual(observers[1].ask("/v1/configs/a")["data"].string, "\(round)")
                 }
                 // Tasks run there as anywhere.
                 try await observers[0].cli(
@@ -104,7 +106,7 @@ extension BlackBox {
                 let token = try await first.json("cluster", "token", "create", "--role", "observer")["token"].string
                 try await last.cli("cluster", "join", token ?? "", "--advertise", last.address).checked()
                 try await cluster.waitState("ready", of: last, seenBy: first)
-                #expect(try await roles(first)["node3"] == "observer")
+                try await expectEqual(roles(first)["node3"], "observer")
                 try await eventually("it knows so") {
                     try await last.ask("/v1/status")["role"].string == "observer"
                 }
@@ -119,7 +121,7 @@ extension BlackBox {
                     "app", "deploy", "web", "--image", "example.com/web:1", "--secret", "key", "--constraint",
                     "node.hostname == \(last.name)"
                 ).checked()
-                #expect(try await cluster.places(of: "web", seenBy: first, isCurrent: true) == [last.name])
+                try await expectEqual(cluster.places(of: "web", seenBy: first, isCurrent: true), [last.name])
                 try await first.cli("app", "rm", "web", "--yes").checked()
 
                 // Without a majority it says so in time and goes on to read.
@@ -144,7 +146,7 @@ extension BlackBox {
                 }
                 try await last.cli("config", "set", "a", "4").checked()
                 try await first.cli("node", "remove", "node3", "--yes").checked()
-                #expect(try await cluster.states(seenBy: first, isCurrent: true).count == 2)
+                try await expectEqual(cluster.states(seenBy: first, isCurrent: true).count, 2)
                 try await eventually("it knows that it was removed") {
                     try await last.cli("status").stdout.contains("removed this node permanently")
                 }
@@ -188,7 +190,7 @@ extension BlackBox {
                 let others = cluster.nodes.filter { node in
                     node.name != survivor.name && !lost.contains { $0.name == node.name }
                 }
-                #expect(Set(others.map { roles[$0.name] }) == ["voter", "standby", "observer"])
+                expectEqual(Set(others.map { roles[$0.name] }), ["voter", "standby", "observer"])
                 var before: [String: [String: String]] = [:]
                 for node in others { before[node.name] = try await running(on: node) }
                 #expect(before.values.allSatisfy { !$0.isEmpty }, "\(before)")
@@ -216,8 +218,8 @@ extension BlackBox {
                 try await others[0].cli("config", "set", "new", "1").checked()
                 for node in others {
                     #expect(try await node.cli("config", "get", "kept").checked().stdout.contains("yes"))
-                    #expect(
-                        try await running(on: node) == before[node.name],
+                    try await expectEqual(
+                        running(on: node), before[node.name],
                         "nothing was restarted on \(node.name)")
                 }
                 try await eventually("certificates are of the new cluster", within: .seconds(30)) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -29,7 +30,7 @@ extension BlackBox {
                 for (port, status) in [("-1", 400), ("65536", 400), ("4483", 400), ("4999", 409)] {
                     let body = #"{"advertise":"\#(TestDaemon.nodeAddress)","peer_port":\#(port)}"#
                     let refused = try await daemon.api("POST", "/v1/cluster/init", body: body)
-                    #expect(refused.status == status, "\(port): \(refused)")
+                    expectEqual(refused.status, status, "\(port): \(refused)")
                 }
                 try await daemon.restart()
                 try await daemon.cli("cluster", "init", "--advertise", TestDaemon.nodeAddress).checked()

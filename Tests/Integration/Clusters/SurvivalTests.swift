@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -47,9 +48,9 @@ extension BlackBox {
                     }
                     try await daemon.start()
                     let after = try await daemon.waitRunning("hello", 3) + daemon.waitRunning("writer", 1)
-                    #expect(after.map(\.pid) == before.map(\.pid), "round \(round): same processes")
-                    #expect(after.map(\.restarts) == before.map(\.restarts), "round \(round): no restarts")
-                    #expect(after.map(\.address) == before.map(\.address), "round \(round): same addresses")
+                    expectEqual(after.map(\.pid), before.map(\.pid), "round \(round): same processes")
+                    expectEqual(after.map(\.restarts), before.map(\.restarts), "round \(round): no restarts")
+                    expectEqual(after.map(\.address), before.map(\.address), "round \(round): same addresses")
                 }
                 try await daemon.stop()
                 let count = try names.answers().count
@@ -59,12 +60,12 @@ extension BlackBox {
                 try await daemon.start()
                 try await names.process.kill9()
                 let answers = try names.answers()
-                #expect(Set(answers) == [names.address], "each question was answered at once, and right")
+                expectEqual(Set(answers), [names.address], "each question was answered at once, and right")
 
                 let lines = try await daemon.cli("app", "logs", "writer").checked().lines
                 let numbers = lines.compactMap { $0.split(separator: " ").last.flatMap { Int($0) } }
                 #expect(numbers.count > 100)
-                #expect(numbers == Array(1...max(numbers.count, 1)), "no line lost, none twice, none out of order")
+                expectEqual(numbers, Array(1...max(numbers.count, 1)), "no line lost, none twice, none out of order")
             }
         }
 
@@ -74,7 +75,7 @@ extension BlackBox {
                 try await daemon.cli(["app", "deploy", "hello", "--image", image] + helloFlags).checked()
                 let before = try await daemon.waitRunning("hello", 3)
                 let containerd = try daemon.processes(named: "containerd")
-                #expect(containerd.count == 1)
+                expectEqual(containerd.count, 1)
                 try await Shell.run(["kill", "-9", "\(containerd[0])"]).checked()
                 #expect(try await daemon.node.get("http://127.0.0.1:8080/").hasPrefix("hello 1.0"))
                 try await eventually("containerd is back", within: .seconds(30)) {
@@ -82,7 +83,7 @@ extension BlackBox {
                     let ready = try await daemon.ask("/v1/status")["runtime"]["is_ready"].bool
                     return now.count == 1 && now != containerd && ready == true
                 }
-                #expect(try await daemon.waitRunning("hello", 3).map(\.pid) == before.map(\.pid))
+                try await expectEqual(daemon.waitRunning("hello", 3).map(\.pid), before.map(\.pid))
                 // And it is of use: new containers start.
                 try await daemon.cli("app", "scale", "hello", "4").checked()
                 try await daemon.waitRunning("hello", 4)
@@ -99,8 +100,10 @@ extension BlackBox {
                     let now = try await daemon.runningTasks("hello").first
                     return now?.pid == before.pid ? nil : now
                 }
-                #expect(after.id == before.id && after.restarts == 1 && after.address == before.address)
-                #expect(after.exitCode == 137)
+                expectEqual(after.id, before.id)
+                expectEqual(after.restarts, 1)
+                expectEqual(after.address, before.address)
+                expectEqual(after.exitCode, 137)
                 try await eventually("it answers") {
                     try await daemon.node.get("http://127.0.0.1:8080/").hasPrefix("hello 1.0")
                 }
@@ -116,7 +119,7 @@ extension BlackBox {
                 let task = try await eventually("the reason is kept") {
                     try await daemon.tasks("oom", all: true).first { $0.reason == "out_of_memory" }
                 }
-                #expect(task.exitCode == 137)
+                expectEqual(task.exitCode, 137)
             }
         }
 
@@ -140,8 +143,8 @@ extension BlackBox {
                     }
                     return "none"
                 }
-                #expect(try await limit("memory", "memory.limit_in_bytes", "memory.max") == "67108864")
-                #expect(try await limit("pids", "pids.max", "pids.max") == "20")
+                try await expectEqual(limit("memory", "memory.limit_in_bytes", "memory.max"), "67108864")
+                try await expectEqual(limit("pids", "pids.max", "pids.max"), "20")
                 let cpu = try await limit("cpu", "cpu.cfs_quota_us", "cpu.max")
                 #expect(["50000", "50000 100000"].contains(cpu))
                 let status = try await Shell.run(["cat", "/proc/\(task.pid)/status"]).checked().stdout

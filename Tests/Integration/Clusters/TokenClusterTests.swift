@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -14,26 +15,26 @@ extension BlackBox {
                 try await TestImage.hello.archive(name: "127.0.0.1:5000/hivemind/hello", to: archive)
                 try await first.cli("image", "import", archive).checked()
                 let members = try await first.ask("/v1/cluster")["members"].array
-                #expect(members.map { $0["role"].string } == ["voter", "voter", "voter"])
+                expectEqual(members.map { $0["role"].string }, ["voter", "voter", "voter"])
 
                 // One on each node, through any node.
                 try await second.cli(
                     "app", "deploy", "hello", "--image", image, "--replicas", "3", "--port", "8080:8080"
                 ).checked()
                 let places = try await cluster.places(of: "hello", seenBy: third, isCurrent: true)
-                #expect(places == ["node1", "node2", "node3"])
+                expectEqual(places, ["node1", "node2", "node3"])
                 // The others have taken it from the first.
                 let original = try await first.ask("/v1/images").items.first
                 for node in cluster.nodes {
                     let images = try await node.ask("/v1/images").items
-                    #expect(images.map { $0["name"].string } == [image], "\(node.name): \(images)")
-                    #expect(images.first?["digest"].string == original?["digest"].string)
-                    #expect(images.first?["node"].string == node.name)
+                    expectEqual(images.map { $0["name"].string }, [image], "\(node.name): \(images)")
+                    expectEqual(images.first?["digest"].string, original?["digest"].string)
+                    expectEqual(images.first?["node"].string, node.name)
                 }
                 for node in cluster.nodes {
                     var answers: Set<String> = []
                     for _ in 0..<12 { answers.insert(try await node.get("http://127.0.0.1:8080/")) }
-                    #expect(answers.count == 3, "\(node.name) reaches every replica: \(answers)")
+                    expectEqual(answers.count, 3, "\(node.name) reaches every replica: \(answers)")
                 }
                 let vip = try await first.ask("/v1/apps/hello")["vip"].string ?? "no address"
                 // By name and address from inside of a container, on another node than those that answer.
@@ -76,7 +77,7 @@ extension BlackBox {
                     return places.count == 3
                 }
                 let lost = try await first.ask("/v1/tasks?app=hello").items.filter { $0["node"].string == "node3" }
-                #expect(lost.map { $0["state"].string } == ["unknown"], "nobody knows what it does")
+                expectEqual(lost.map { $0["state"].string }, ["unknown"], "nobody knows what it does")
                 for command in [["app", "logs", "said"], ["logs", "said"]] {
                     let said = try await second.cli(command).checked()
                     #expect(said.stdout.contains("last words"), "\(said)")
@@ -100,7 +101,7 @@ extension BlackBox {
                 let failures = try await load
                 #expect(failures.isEmpty, "\(failures)")
                 #expect(try await !cluster.places(of: "hello", seenBy: first).contains("node2"))
-                #expect(try await cluster.states(seenBy: third, isCurrent: true)["node2"] == "drained")
+                try await expectEqual(cluster.states(seenBy: third, isCurrent: true)["node2"], "drained")
                 try await first.cli("node", "uncordon", "node2").checked()
                 try await first.cli("app", "delete", "hello", "--yes").checked()
 
@@ -110,7 +111,7 @@ extension BlackBox {
                     "target=8080,published=9090,mode=host"
                 ).checked()
                 let tasks = try await first.ask("/v1/tasks?app=edge").items
-                #expect(Set(tasks.compactMap { $0["node"].string }).count == 2)
+                expectEqual(Set(tasks.compactMap { $0["node"].string }).count, 2)
                 for node in cluster.nodes {
                     let task = tasks.first { $0["node"].string == node.name }?["id"].string
                     for _ in 0..<4 {
@@ -118,7 +119,7 @@ extension BlackBox {
                             "nsenter", "--net=/run/netns/\(second.netns)", "curl", "-sS", "-f", "-m", "3",
                             "--noproxy", "*", "http://\(node.address):9090/",
                         ])
-                        #expect(output.succeeded == (task != nil), "\(node.name): \(output)")
+                        expectEqual(output.succeeded, (task != nil), "\(node.name): \(output)")
                         if let task {
                             #expect(output.stdout.contains("edge-\(task.prefix(6))"), "\(node.name): \(output)")
                         }
@@ -174,10 +175,10 @@ extension BlackBox {
                 let voting = try await third.cli(
                     "cluster", "join", watching.text, "--advertise", third.address, "--role", "voter")
                 #expect(voting.status == 5 && voting.stderr.contains("for nodes of role observer"), "\(voting)")
-                #expect(
-                    try await first.ask("/v1/cluster/tokens").items.first {
+                try await expectEqual(
+                    first.ask("/v1/cluster/tokens").items.first {
                         $0["id"].string == watching.id
-                    }?["uses_left"].int == 1)
+                    }?["uses_left"].int, 1)
                 // Nor does joining lose what the machine has, without a word.
                 try await third.cli("config", "set", "precious", "1").checked()
                 try await refused(good.text, 7, "1 config, which would be lost")
@@ -198,7 +199,7 @@ extension BlackBox {
                 #expect(unclear.status == 7 && unclear.stderr.contains("join tokens"), "\(unclear)")
                 let busy = try await third.cli("cluster", "join", new.text, "--advertise", "192.0.2.9")
                 #expect(busy.status == 2 && busy.stderr.contains("does not have the address"), "\(busy)")
-                #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
+                try await expectEqual(cluster.states(seenBy: first).keys.sorted(), ["node1", "node2"])
 
                 // A good one, and again, which is harmless.
                 for _ in 0..<2 {
@@ -219,8 +220,8 @@ extension BlackBox {
                     let listed = try await node.ask("/v1/volumes?consistency=linearizable").items.first
                     let info = try await node.ask("/v1/volumes/data")
                     for view in [listed, info] {
-                        #expect(view?["node"].string == "node1", "seen by \(node.name): \(String(describing: view))")
-                        #expect(view?["path"].string == path, "seen by \(node.name)")
+                        expectEqual(view?["node"].string, "node1", "seen by \(node.name): \(String(describing: view))")
+                        expectEqual(view?["path"].string, path, "seen by \(node.name)")
                     }
                     #expect(info["used_bytes"].int != nil, "measured where it is")
                 }
@@ -261,8 +262,8 @@ extension BlackBox {
                         }
                     }
                     let missing = try await node.ask("/v1/tasks?app=web")["unplaced"].array
-                    #expect(missing.map { $0["count"].int } == [1], "\(missing)")
-                    #expect(missing.first?["reason"]["code"].string == "replicas_per_node", "\(missing)")
+                    expectEqual(missing.map { $0["count"].int }, [1], "\(missing)")
+                    expectEqual(missing.first?["reason"]["code"].string, "replicas_per_node", "\(missing)")
                 }
                 try await cluster.nodes[0].cli("app", "scale", "web", "3").checked()
                 let placed = try await cluster.nodes[1].ask("/v1/tasks?app=web&consistency=linearizable")
@@ -276,7 +277,7 @@ extension BlackBox {
                 let before = try await last.ask("/v1/nodes/node4")
                 try await cluster.kill9(last)
                 try await first.cli("node", "remove", "node4", "--yes").checked()
-                #expect(try await cluster.states(seenBy: first, isCurrent: true).count == 3)
+                try await expectEqual(cluster.states(seenBy: first, isCurrent: true).count, 3)
                 try await cluster.start(last)
                 try await eventually("it knows") {
                     try await last.cli("status").stdout.contains("removed this node permanently")
@@ -302,12 +303,12 @@ extension BlackBox {
                     let began = ContinuousClock.now
                     try await last.cli("cluster", "leave", "--yes").checked()
                     #expect(Host.isBusy || began.duration(to: .now) < .seconds(4), "it waits for nothing")
-                    #expect(try await cluster.states(seenBy: first, isCurrent: true).count == 2)
+                    try await expectEqual(cluster.states(seenBy: first, isCurrent: true).count, 2)
                     let token = try await first.joinToken()
                     try await last.cli("cluster", "join", token, "--advertise", last.address).checked()
                     ids.insert(try await first.ask("/v1/nodes/node3")["id"].string ?? "")
                 }
-                #expect(ids.count == 8)
+                expectEqual(ids.count, 8)
             }
         }
 
@@ -348,15 +349,15 @@ extension BlackBox {
                 try await home.cli("app", "scale", "web", "2", "--no-wait").checked()
                 try await eventually("it is out of service") { try await tasks().contains("stopping") }
                 try await cluster.waitState("suspect", of: behind, seenBy: home)
-                #expect(
-                    try await tasks().sorted() == ["running", "running", "stopping"], "nobody knows what it serves")
+                try await expectEqual(
+                    tasks().sorted(), ["running", "running", "stopping"], "nobody knows what it serves")
                 try await cluster.pause(behind, false)
                 try await eventually("the others have followed") { try await tasks() == ["running", "running"] }
                 try await cluster.waitState("ready", of: behind, seenBy: home)
 
                 // One that is down serves nobody; after how long it is, is for people to say.
                 let set = try await home.json("cluster", "set", "--down-after", "4s")
-                #expect(set["down_after"].string == "4s")
+                expectEqual(set["down_after"].string, "4s")
                 let refused = try await home.cli("cluster", "set", "--down-after", "1s")
                 #expect(refused.status == 2 && refused.stderr.contains("between 3 seconds and 1 hour"), "\(refused)")
                 try await cluster.pause(behind, true)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -106,7 +107,7 @@ extension BlackBox {
                     }.sorted()
                 }
                 let before = try await tasks()
-                #expect(before.count == 3)
+                expectEqual(before.count, 3)
                 // On a busy machine a restart can take longer than the default, after which tasks move.
                 try await first.cli("cluster", "set", "--down-after", "60s").checked()
                 // Commands of this program understand nodes of the old one.
@@ -119,8 +120,8 @@ extension BlackBox {
                         try await Self.replace(cluster, node)
                         guard place < 2 else { continue }
                         let status = try await node.json("cluster", "status")
-                        #expect(status["feature_level"].int == FeatureLevel.known(to: version).rawValue)
-                        #expect(status["versions"]["node3"].string == version)
+                        expectEqual(status["feature_level"].int, FeatureLevel.known(to: version).rawValue)
+                        expectEqual(status["versions"]["node3"].string, version)
                         guard version == "0.1.0" else {
                             // Calls between nodes reach real containers on both versions.
                             for (asked, replica) in zip(cluster.nodes, [2, 3, 1]) {
@@ -137,8 +138,8 @@ extension BlackBox {
                         #expect(refusal.status == 7 && refusal.stderr.contains("`node3` runs 0.1.0"), "\(refusal)")
                     }
                     try await eventually("the level rises") { try await Self.level(first) == Self.newest }
-                    #expect(try await first.ask("/v1/cluster")["versions"].string == nil)
-                    #expect(try await tasks() == before, "the same containers")
+                    try await expectEqual(first.ask("/v1/cluster")["versions"].string, nil)
+                    try await expectEqual(tasks(), before, "the same containers")
                 } catch {
                     try await load.process.kill9()
                     throw error
@@ -193,7 +194,7 @@ extension BlackBox {
                     try await second.cli("admin", "backup", cluster.directory.file("backup")).checked()
                     try await first.cli("app", "scale", "web", "6").checked()
                     try await Self.damage(cluster, first, by: Repository.binary)
-                    #expect(try await cluster.places(of: "web", seenBy: third).count == 6)
+                    try await expectEqual(cluster.places(of: "web", seenBy: third).count, 6)
 
                     // Machines come to leaders of the other version.
                     for (leader, program) in [(first, released), (second, Repository.binary)] {
@@ -215,7 +216,7 @@ extension BlackBox {
                     // There and back while one is old.
                     try await Self.replace(cluster, third)
                     try await Self.replace(cluster, third, by: released)
-                    #expect(try await Self.level(first) == FeatureLevel.known(to: version).rawValue)
+                    try await expectEqual(Self.level(first), FeatureLevel.known(to: version).rawValue)
                     for node in [third, second, fourth] { try await Self.replace(cluster, node) }
                     try await eventually("the level rises") { try await Self.level(first) == Self.newest }
                 } catch {
@@ -271,7 +272,7 @@ extension BlackBox {
                     try await Self.lead(leader)
                     try await Self.useLevel5(name, through: asked, beside: leader, cluster)
                 }
-                #expect(try await Self.level(new) == 5)
+                try await expectEqual(Self.level(new), 5)
             }
         }
 
@@ -310,7 +311,7 @@ extension BlackBox {
                 try await daemon.cli("volume", "restore", "papers", "--from", backup, "--yes").checked()
                 let path = try #require(try await daemon.json("volume", "info", "papers")["path"].string)
                 let found = try await Shell.run(["sh", "-ec", "cat link; stat -c %a:%u:%g notes/one"], directory: path)
-                #expect(found.stdout == "kept\n640:70:71\n", "\(found)")
+                expectEqual(found.stdout, "kept\n640:70:71\n", "\(found)")
                 guard version != "0.2.0" else { return }
                 let script = "tail -c 4 sparse; stat -c %s sparse; test $(stat -c %b sparse) -lt 2048"
                 let sparse = try await Shell.run(["sh", "-ec", script], directory: path)

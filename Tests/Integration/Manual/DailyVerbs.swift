@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -9,14 +10,14 @@ extension BlackBox.Sessions {
         func task() async throws -> JSONValue? { try await daemon.ask("/v1/tasks?app=web").items.first }
         let pid = try await task()?["pid"].int
         try await daemon.cli("pause", "web").checked()
-        #expect(try await task()?["state"].string == "paused")
+        try await expectEqual(task()?["state"].string, "paused")
         let refused = try await daemon.cli("exec", "web", "--", "true")
         #expect(refused.status == 7 && refused.stderr.contains("is paused"), "\(refused)")
         try await daemon.restart()
         try await eventually("it is found as it was") { try await task()?["state"].string == "paused" }
         try await daemon.cli("unpause", "web").checked()
         try await daemon.cli("exec", "web", "--", "true").checked()
-        #expect(try await task()?["pid"].int == pid)
+        try await expectEqual(task()?["pid"].int, pid)
 
         let looker = try ChildProcess(
             [Repository.binary, "attach", "web", "--sig-proxy", "false", "--socket", daemon.socket],
@@ -26,7 +27,7 @@ extension BlackBox.Sessions {
         }
         looker.signal(SIGINT)
         _ = try await looker.wait(within: .seconds(5))
-        #expect(try await task()?["pid"].int == pid, "who looks on leaves alone")
+        try await expectEqual(task()?["pid"].int, pid, "who looks on leaves alone")
         try await daemon.cli("pause", "web").checked()
     }
 
@@ -46,7 +47,7 @@ extension BlackBox.Sessions {
         let quota = try await daemon.json("quota", "info", "team")
         #expect(quota["used"]["tasks"].int == 2 && quota["limits"]["tasks"].int == 1, "\(quota)")
         let running = try await daemon.ask("/v1/tasks?app=own&namespace=team").items
-        #expect(running.count { $0["state"].string == "running" } == 2, "\(running)")
+        expectEqual(running.count { $0["state"].string == "running" }, 2, "\(running)")
         try await daemon.cli("quota", "rm", "team", "--yes").checked()
         try await app("scale", "own", "3").checked()
         try await app("delete", "own", "--yes").checked()
@@ -58,14 +59,14 @@ extension BlackBox.Sessions {
         try await daemon.cli("image", "tag", image, copy).checked()
         try await daemon.cli("image", "push", copy).checked()
         let again = try await daemon.json("image", "push", copy)
-        #expect(again["sent_bytes"].int == 0, "\(again)")
+        expectEqual(again["sent_bytes"].int, 0, "\(again)")
         try await daemon.cli("image", "save", copy, "-o", file).checked()
         try await daemon.cli("image", "rm", copy).checked()
         let gone = try await daemon.cli("image", "inspect", copy)
-        #expect(gone.status == 6, "\(gone)")
+        expectEqual(gone.status, 6, "\(gone)")
         try await daemon.cli("image", "pull", copy).checked()
         try await daemon.cli("image", "rm", copy).checked()
         try await daemon.cli("image", "import", file).checked()
-        #expect(try await daemon.json("image", "inspect", copy)["name"].string == copy)
+        try await expectEqual(daemon.json("image", "inspect", copy)["name"].string, copy)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -127,7 +128,7 @@ extension BlackBox {
                         token = String(output.stdout[line.lowerBound...].prefix { !$0.isWhitespace })
                     }
                 }
-                #expect(try await cluster.states(seenBy: cluster.nodes[0]) == ["node1": "ready"])
+                try await expectEqual(cluster.states(seenBy: cluster.nodes[0]), ["node1": "ready"])
             }
         }
 
@@ -154,7 +155,7 @@ extension BlackBox {
                     return output
                 }
                 let failed = try await daemon.cli("app", "deploy", "hello", "--image", try await registry.push(.crash))
-                #expect(failed.status == 9, "\(failed)")
+                expectEqual(failed.status, 9, "\(failed)")
                 #expect(try await read(why.script).stdout.contains("fatal: database is not reachable"))
                 let image = try await registry.push(.hello)
                 _ = try await read(well.script.replacing("hivemind/hello:1.0", with: image))
@@ -215,7 +216,7 @@ extension BlackBox {
                 try await node.cli("app", "deploy", "web", "--image", "nginx:1.27", "--replicas", "6").checked()
                 try await node.cli("node", "uncordon", "node3").checked()
                 let plan = try await node.json("app", "rebalance", "web", "--dry-run")
-                #expect(plan["moves"].array.count == 2, "\(plan)")
+                expectEqual(plan["moves"].array.count, 2, "\(plan)")
                 #expect(plan["moves"].array.allSatisfy { $0["to"].string == "node3" && $0["why"].string != nil })
                 try await node.cli("app", "rebalance", "web").checked()
                 // The command returns while the last moved task may still be stopping.
@@ -279,7 +280,7 @@ extension BlackBox {
                 let output = try await Document.run(
                     clean + document.script, environment: [:], directory: directory.path)
                 #expect(output.succeeded, "\(output.stderr)\n\(output.stdout)")
-                #expect(output.stdout.components(of: "hello 1.0 from") == 3, "each node answers: \(output.stdout)")
+                expectEqual(output.stdout.components(of: "hello 1.0 from"), 3, "each node answers: \(output.stdout)")
                 let left = try await Shell.run(["sh", "-c", "ip netns list; ip -br link; ls -d /var/lib/hivemind-dev"])
                 #expect(!left.stdout.contains("hivedev") && !left.stdout.contains("hivemind-dev"), "\(left.stdout)")
             }

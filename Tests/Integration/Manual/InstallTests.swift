@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -30,7 +31,7 @@ extension BlackBox {
                 // The list by which it is removed names every file.
                 let listed = try String(contentsOfFile: "\(prefix)/lib/hivemind/files", encoding: .utf8)
                 let there = try await Shell.run(["find", prefix, "-type", "f", "-printf", "%P\\n"]).checked().lines
-                #expect(Set(listed.split(separator: "\n").map(String.init)) == Set(there.map { "\($0)" }))
+                expectEqual(Set(listed.split(separator: "\n").map(String.init)), Set(there.map { "\($0)" }))
                 // Under its other name it is the same program, which knows other words.
                 let other = try await Shell.run(["\(prefix)/bin/mllm", "help"]).checked().stdout
                 #expect(other.contains("mllm models list  "))
@@ -106,7 +107,7 @@ extension BlackBox {
                 let said = try await Shell.run(words, timeout: .seconds(60)).checked().stdout
                 let made: String = "700\n644\nExecStart=\"/a b/bin/hivemind\" daemon\nrefused\n"
                 let unpacked: String = "755\n755\n644\n1\nfound\n"
-                #expect(said == made + unpacked)
+                expectEqual(said, made + unpacked)
             }
         }
 
@@ -151,7 +152,7 @@ extension BlackBox {
                 let words = Set(try directory.read("calls").split(whereSeparator: \.isWhitespace))
                 #expect(words.isSuperset(of: ["containerd", "haproxy", "libcurl4t64"]), "\(words)")
                 #expect(words.isDisjoint(with: ["libcurl4", "chromium", "prometheus", "pebble", "restic", "ufw"]))
-                #expect(try directory.read("cache") == "called\n")
+                try expectEqual(directory.read("cache"), "called\n")
             }
         }
 
@@ -170,7 +171,7 @@ extension BlackBox {
                     """,
                     "sh", directory.path, Repository.script("demo-image"),
                 ]).checked().text
-                #expect(said == "it runs")
+                expectEqual(said, "it runs")
             }
         }
 
@@ -193,7 +194,7 @@ extension BlackBox {
                         ])
                 }
                 let fine = try await check("nothing", "", ["--system"])
-                #expect(fine.status == 0, "\(fine)")
+                expectEqual(fine.status, 0, "\(fine)")
                 let old = try await check("getconf", "glibc 2.17")
                 #expect(old.status == 2 && old.stderr.contains("glibc 2.17 is too old"), "\(old)")
                 let other = try await check("uname", "Plan9")
@@ -213,7 +214,7 @@ extension BlackBox {
                     let words: [String] = ["env", "HIVEMIND_JOIN=\(text)", "\(prefix)/lib/hivemind/check", "--system"]
                     let joining = try await Shell.run(words)
                     let isRefused: Bool = joining.status == 1
-                    #expect(isRefused == wrong.contains(text), "\(text): \(joining)")
+                    expectEqual(isRefused, wrong.contains(text), "\(text): \(joining)")
                 }
             }
         }
@@ -240,7 +241,7 @@ extension BlackBox {
                     "sh", "-ec", script, "sh", directory.path, "\(Repository.root)/packaging/uninstall",
                 ]
                 let said = try await Shell.run(words).checked().stdout
-                #expect(said == "/by/file\n/by/variable\nvar\nother\n")
+                expectEqual(said, "/by/file\n/by/variable\nvar\nother\n")
             }
         }
     }

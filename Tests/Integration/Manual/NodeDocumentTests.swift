@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -50,7 +51,7 @@ extension BlackBox {
                 try await cluster.waitState("down", of: dead, seenBy: first)
                 #expect(try await Self.run(blocks[0], on: first).contains("down"))
                 try await Self.run(blocks[1], on: first)
-                #expect(try await cluster.states(seenBy: first, isCurrent: true).keys.sorted() == ["node1", "node2"])
+                try await expectEqual(cluster.states(seenBy: first, isCurrent: true).keys.sorted(), ["node1", "node2"])
                 let token = try await Self.run(blocks[2] + "\necho \"$TOKEN\"", on: first)
                 try await Self.run(
                     blocks[3], on: spare,
@@ -96,7 +97,7 @@ extension BlackBox {
                 try await eventually("it says what is missing") {
                     try await other.cli("why", "app", "db").unwrapped.contains("data")
                 }
-                #expect(try await cluster.places(of: "db", seenBy: other) == [])
+                try await expectEqual(cluster.places(of: "db", seenBy: other), [])
                 try await other.cli("app", "delete", "db", "--yes").checked()
                 try await other.cli("volume", "delete", "data", "--yes").checked()
                 try await Self.deployWithVolume(through: other)
@@ -124,7 +125,7 @@ extension BlackBox {
                         .map { "\($0["node"].string ?? "") \($0["pid"].int ?? 0) \($0["restarts"].int ?? 0)" }.sorted()
                 }
                 let before = try await processes(first)
-                #expect(before.count == 3)
+                expectEqual(before.count, 3)
                 try await Self.run(blocks[0], on: first)
                 let leader = try await first.ask("/v1/cluster")["leader"].string
                 for node in cluster.nodes.sorted(by: { $1.name == leader && $0.name != leader }) {
@@ -137,7 +138,7 @@ extension BlackBox {
                     try await cluster.waitState("ready", of: node, seenBy: another)
                     try await eventually("\(node.name) answers") { try await node.cli("status").succeeded }
                     try await Self.run(blocks[3], on: node)
-                    #expect(try await processes(node) == before, "after \(node.name)")
+                    try await expectEqual(processes(node), before, "after \(node.name)")
                     for _ in 0..<6 { #expect(try await another.get("http://127.0.0.1:8080/").hasPrefix("hello 1.0")) }
                 }
             }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import TestSupport
@@ -27,7 +28,7 @@ extension BlackBox.Installation {
                 #expect(!depends.contains(name), "\(depends)")
             }
             try await Shell.run(["tar", "-xzf", archive, "--strip-components=1", "-C", directory.path]).checked()
-            #expect(try await Shell.run(["ls", directory.file("bin")]).checked().stdout == "hivemind\nmllm\n")
+            try await expectEqual(Shell.run(["ls", directory.file("bin")]).checked().stdout, "hivemind\nmllm\n")
             let daemon = try await Shell.run([directory.file("bin/hivemind"), "daemon"])
             #expect(daemon.status == 6 && daemon.stderr.contains("hivemindd"), "\(daemon)")
 
@@ -63,7 +64,7 @@ extension BlackBox.Installation {
             ).checked()
             let onlyClient = "hivemind-client: /usr/bin/hivemind hivemind hivemind-client=installed"
             let node = "hivemind: /usr/bin/hivemind hivemind hivemind-log hivemindd hivemind=installed"
-            #expect(result.lines.map { "\($0)" } == [onlyClient, node, "refused: \(node)", onlyClient], "\(result)")
+            expectEqual(result.lines.map { "\($0)" }, [onlyClient, node, "refused: \(node)", onlyClient], "\(result)")
             #expect(result.stderr.contains("it includes the client"))
         }
     }
@@ -74,7 +75,7 @@ extension BlackBox.Installation {
                 try await Self.make("client-image", ["test/client:1"], in: daemon.directory).first)
             try await daemon.cli("image", "import", archive).checked()
             let version = try await daemon.cli("run", "--rm", "test/client:1", "--", "--version").checked()
-            #expect(version.text == "hivemind \(BuildInfo.version)")
+            expectEqual(version.text, "hivemind \(BuildInfo.version)")
 
             let token = try #require(
                 try await daemon.json("auth", "token", "create", "--role", "viewer")["token"].string)
@@ -88,7 +89,7 @@ extension BlackBox.Installation {
                 "run", "--rm", "--network", "host", "--env", "CA=\(authority)", "--env", "TOKEN=\(token)",
                 "--entrypoint", "sh", "test/client:1", "--", "-ec", job
             ).checked()
-            #expect(nodes.text == "image", "\(nodes)")
+            expectEqual(nodes.text, "image", "\(nodes)")
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -51,7 +52,7 @@ struct ProgramsTests {
                 ["sh", "-c", #"echo $$; exec "$@""#, "sh", link] + words, environment: ["MARK": "kept"]
             ).checked().lines
             let pid = try #require(lines.first)
-            #expect(lines == [pid, pid, "0000000000000000", "kept"] + words)
+            expectEqual(lines, [pid, pid, "0000000000000000", "kept"] + words)
         }
     }
 }

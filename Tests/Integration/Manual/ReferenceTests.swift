@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -17,7 +18,7 @@ import Testing
         for code in Reason.Code.allCases {
             // Some words are error codes too: those rows have a number in the middle.
             let row = rows.filter { $0.hasPrefix("| `\(code.rawValue)` |") }.last
-            #expect(row?.hasSuffix(code.isFinal ? "| yes |" : "|  |") == true, "\(code.rawValue)")
+            expectEqual(row?.hasSuffix(code.isFinal ? "| yes |" : "|  |"), true, "\(code.rawValue)")
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -74,14 +75,14 @@ extension BlackBox {
                         .items
                     #expect(!items.isEmpty, "\(list)")
                     let names = try await daemon.cli(list + ["-o", "name"]).checked().lines
-                    #expect(names.count == items.count, "\(list)")
+                    expectEqual(names.count, items.count, "\(list)")
                     for format in ["table", "wide", "yaml"] {
                         #expect(
                             try await daemon.cli(list + ["-o", format]).checked().stderr.isEmpty, "\(list) \(format)")
                     }
                 }
                 for path in ["/health", "/ready", "/version", "/metrics"] {
-                    #expect(try await daemon.api("GET", path).status == 200, "\(path)")
+                    try await expectEqual(daemon.api("GET", path).status, 200, "\(path)")
                 }
                 _ = try await daemon.node.get("http://127.0.0.1:8080/")
                 let metrics: String = try await eventually("what came to a published port is told") {
@@ -111,19 +112,19 @@ extension BlackBox {
                 let first = try await put("one", ["If-None-Match": "*"])
                 #expect(first.status == 201 || first.status == 200, "\(first)")
                 let version = try #require(try first.json()["version"].int)
-                #expect(first.headers["etag"] == "\"\(version)\"")
-                #expect(try await put("again", ["If-None-Match": "*"]).status == 412)
-                #expect(try await put("two", ["If-Match": "\"\(version)\""]).status == 200)
+                expectEqual(first.headers["etag"], "\"\(version)\"")
+                try await expectEqual(put("again", ["If-None-Match": "*"]).status, 412)
+                try await expectEqual(put("two", ["If-Match": "\"\(version)\""]).status, 200)
                 let stale = try await put("three", ["If-Match": "\"\(version)\""])
-                #expect(
-                    stale.status == 412 && stale.headers["content-type"]?.hasPrefix("application/problem+json") == true)
-                #expect(try stale.json()["code"].string == "precondition_failed")
+                expectEqual(stale.status, 412)
+                expectEqual(stale.headers["content-type"]?.hasPrefix("application/problem+json"), true)
+                try expectEqual(stale.json()["code"].string, "precondition_failed")
                 try await daemon.restart()
-                #expect(try await daemon.cli("config", "get", "app").checked().text == "two")
+                try await expectEqual(daemon.cli("config", "get", "app").checked().text, "two")
                 let list = try await daemon.api("GET", "/v1/configs?prefix=a").json()
                 #expect(list.items.map { $0["name"].string } == ["app"] && list["index"].int != nil)
-                #expect(try await daemon.api("DELETE", "/v1/configs/app").status / 100 == 2)
-                #expect(try await daemon.api("GET", "/v1/configs/app").status == 404)
+                try await expectEqual(daemon.api("DELETE", "/v1/configs/app").status / 100, 2)
+                try await expectEqual(daemon.api("GET", "/v1/configs/app").status, 404)
             }
         }
 
@@ -145,8 +146,9 @@ extension BlackBox {
                         try await daemon.cli("app", "logs", format).checked().lines.count == 20
                     }
                     let tail = try await daemon.cli("app", "logs", format, "--tail", "3").checked().lines
-                    #expect(
-                        tail.map { $0.hasSuffix("line 18") || $0.hasSuffix("line 19") || $0.hasSuffix("line 20") } == [
+                    expectEqual(
+                        tail.map { $0.hasSuffix("line 18") || $0.hasSuffix("line 19") || $0.hasSuffix("line 20") },
+                        [
                             true, true, true,
                         ])
                 }

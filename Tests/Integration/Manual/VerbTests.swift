@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import TestSupport
 import Testing
@@ -83,7 +84,7 @@ extension BlackBox {
             let program = try await Shell.run(["readlink", "/proc/\(daemon.pid)/exe"]).checked().text
             #expect(program.hasSuffix("/hivemindd"))
             daemon.signal(15)
-            #expect(try await daemon.wait(within: .seconds(60)) == 0)
+            try await expectEqual(daemon.wait(within: .seconds(60)), 0)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -41,7 +42,7 @@ extension BlackBox {
                 #expect(try await !daemon.cli("notify", "ls", "-o", "json").checked().stdout.contains("secret-path"))
                 let wrong = try await daemon.api(
                     "PUT", "/v1/notify/wrong", body: #"{"kind":"webhook","url":"http://127.0.0.1:1/"}"#)
-                #expect(wrong.status == 409, "\(wrong)")
+                expectEqual(wrong.status, 409, "\(wrong)")
 
                 let image = try await registry.push(.hello)
                 try await daemon.cli("app", "deploy", "web", "--image", image).checked()
@@ -55,7 +56,7 @@ extension BlackBox {
                 let jobs = ["http://127.0.0.1:8099/jobs", "--name", "ci", "--events", "jobs"]
                 try await daemon.cli(["notify", "add", "webhook"] + jobs).checked()
                 let job = try await daemon.cli("job", "run", "load", "--image", image, "--", "sh", "-c", "exit 3")
-                #expect(job.status == 3)
+                expectEqual(job.status, 3)
                 try await eventually("the end of a job is told") { words("job.failed", of: #""exit_code":3"#) == 1 }
                 try await eventually("somebody is told") { words("alert.began") == 1 }
                 let alert = try #require(try await daemon.ask("/v1/alerts").items.first)
@@ -63,8 +64,8 @@ extension BlackBox {
 
                 try await daemon.cli("app", "delete", "ill", "--yes").checked()
                 try await eventually("it is over") { words("alert.ended") == 1 }
-                #expect(words("alert.began") == 1, "who asks for jobs hears of no alerts")
-                #expect(words("job.failed", of: "load") == 1)
+                expectEqual(words("alert.began"), 1, "who asks for jobs hears of no alerts")
+                expectEqual(words("job.failed", of: "load"), 1)
                 #expect(try await daemon.json("alert", "ls").items.isEmpty)
 
                 try await eventually("what the app uses is known") {

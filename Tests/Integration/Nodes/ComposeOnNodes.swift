@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -65,8 +66,8 @@ extension BlackBox.Compose {
         func expectEverywhere(_ stage: String) async throws {
             for node in cluster.nodes {
                 let page = try await node.get("http://127.0.0.1:8090/")
-                #expect(page == "5$ off \(stage) until noon\n", "\(node.name)")
-                #expect(try await node.get("http://127.0.0.1:8090/rows") == "42 rows\n")
+                expectEqual(page, "5$ off \(stage) until noon\n", "\(node.name)")
+                try await expectEqual(node.get("http://127.0.0.1:8090/rows"), "42 rows\n")
             }
         }
         func tasks() async throws -> [String?] {
@@ -76,7 +77,7 @@ extension BlackBox.Compose {
         try await expectEverywhere("first")
         let before = try await tasks()
         try await up("first")
-        #expect(try await tasks() == before, "the same file changes nothing")
+        try await expectEqual(tasks(), before, "the same file changes nothing")
         try await up("second")
         try await expectEverywhere("second")
         try await node.cli("app", "rollback", "front-shop").checked()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -68,7 +69,7 @@ extension BlackBox {
                 }
                 let expected = ["ready", "page", "hidden", "hidden", "hidden", "600", "1024", "1", "1234", "1"]
                 let first = try await inside()
-                #expect(first == expected + ["one"], "\(first)")
+                expectEqual(first, expected + ["one"], "\(first)")
 
                 let route = try #require(try await daemon.ask("/v1/routes").items.first)
                 #expect(
@@ -82,31 +83,31 @@ extension BlackBox {
                 let tasks = try await daemon.ask("/v1/tasks?app=shop&all=true").items
                 let again = try await daemon.cli("up", directory).checked()
                 #expect(again.stderr.contains("nothing to change"), "\(again)")
-                #expect(try await daemon.ask("/v1/tasks?app=shop&all=true").items.count == tasks.count)
+                try await expectEqual(daemon.ask("/v1/tasks?app=shop&all=true").items.count, tasks.count)
 
                 try await write(Self.file(image, note: "two"))
                 let plan = try await daemon.json("up", directory, "--dry-run")
-                #expect(plan["changes"].array.map { $0["field"].string } == ["env NOTE"], "\(plan)")
+                expectEqual(plan["changes"].array.map { $0["field"].string }, ["env NOTE"], "\(plan)")
                 let web = try #require(
                     try await daemon.json("app", "plan", "-f", file)["services"].array.first {
                         $0["action"].string == "changed"
                     })
                 #expect(web["name"].string == "web-server" && web["interruption"].string == "stopped_first", "\(web)")
-                #expect(web["nodes"].array.first?["image"].string == "here", "\(web)")
+                expectEqual(web["nodes"].array.first?["image"].string, "here", "\(web)")
                 let id = try await daemon.cli("app", "plan", "-f", file, "-o", "name").checked().lines.first ?? ""
                 try await daemon.cli("up", directory, "--plan", id).checked()
                 let stale = try await daemon.cli("up", directory, "--plan", id)
                 #expect(stale.status == 7 && stale.stderr.contains("the app was changed"), "\(stale)")
                 let second = try await inside()
-                #expect(second == expected + ["two"], "\(second)")
+                expectEqual(second, expected + ["two"], "\(second)")
 
                 let going = try await daemon.json("down", directory, "--volumes", "--dry-run")["changes"].array
                 for kind in ["app", "volume", "secret", "route"] {
                     let listed = going.filter { $0["kind"].string == kind && $0["change"].string == "deleted" }
                     let there = try await daemon.ask("/v1/\(kind)s").items
-                    #expect(listed.count == there.count, "\(kind): \(going)")
+                    expectEqual(listed.count, there.count, "\(kind): \(going)")
                 }
-                #expect(try await inside() == second, "a dry run leaves it running")
+                try await expectEqual(inside(), second, "a dry run leaves it running")
 
                 try await daemon.cli("down", directory, "--volumes").checked()
                 for kind in ["apps", "volumes", "secrets", "routes"] {

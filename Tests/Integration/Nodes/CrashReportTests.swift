@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -51,12 +52,12 @@ extension BlackBox.Installation {
         func expectBacktrace(naming function: String) async throws {
             try await expectSuspendableThreads()
             signal(SIGSEGV)
-            #expect(try await process.wait(within: .seconds(60)) == 128 + SIGSEGV)
+            try await expectEqual(process.wait(within: .seconds(60)), 128 + SIGSEGV)
             let text = try directory.read("\(name).out")
             let frames = text.split(whereSeparator: \.isNewline).filter { $0.hasSuffix(" in \(name)") }
             #expect(frames.contains { $0.contains(function) }, "\(text)")
             let unwanted = ["Registers", "Press "].filter { text.contains($0) }
-            #expect(unwanted == [], "\(text)")
+            expectEqual(unwanted, [], "\(text)")
         }
     }
 

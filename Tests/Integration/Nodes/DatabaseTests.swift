@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -40,7 +41,7 @@ extension BlackBox {
 
                 let kept = Set(try await daemon.node.run(["redis-cli", "lrange", "rows", "0", "-1"]).checked().lines)
                 let rows = try await acknowledged()
-                #expect(rows.filter { !kept.contains($0) } == [], "of \(rows.count)")
+                expectEqual(rows.filter { !kept.contains($0) }, [], "of \(rows.count)")
             }
         }
     }

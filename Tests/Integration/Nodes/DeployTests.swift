@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -14,21 +15,21 @@ extension BlackBox {
                 #expect(deploy.stderr.contains("8080") || deploy.stdout.contains("8080"), "says where it answers")
 
                 let tasks = try await daemon.waitRunning("hello", 3)
-                #expect(Set(tasks.map(\.address)).count == 3)
+                expectEqual(Set(tasks.map(\.address)).count, 3)
                 let app = try await daemon.ask("/v1/apps/hello")
-                #expect(app["status"].string == "running")
+                expectEqual(app["status"].string, "running")
                 #expect(app["replicas"]["desired"].int == 3 && app["replicas"]["running"].int == 3, "\(app)")
                 let vip = try #require(app["vip"].string)
 
                 // Round robin over three replicas: nine connections reach every one of them.
                 let url = "http://\(vip):8080/"
-                #expect(Set(try await daemon.answers(url, from: daemon.node, count: 9)).count == 3)
+                expectEqual(Set(try await daemon.answers(url, from: daemon.node, count: 9)).count, 3)
                 let local = try await daemon.answers("http://127.0.0.1:8080/", from: daemon.node, count: 9)
-                #expect(Set(local).count == 3)
+                expectEqual(Set(local).count, 3)
                 let outside = "http://\(TestDaemon.nodeAddress):8080/"
-                #expect(Set(try await daemon.answers(outside, from: daemon.outside, count: 9)).count == 3)
+                expectEqual(Set(try await daemon.answers(outside, from: daemon.outside, count: 9)).count, 3)
                 // Published for the node alone.
-                #expect(try await daemon.answers("http://127.0.0.1:8081/", from: daemon.node, count: 3).count == 3)
+                try await expectEqual(daemon.answers("http://127.0.0.1:8081/", from: daemon.node, count: 3).count, 3)
                 let own = "http://\(TestDaemon.nodeAddress):8081/"
                 #expect(try await daemon.outside.run("curl", "--noproxy", "*", "-sS", "-m5", own).status != 0)
                 let fromTask = try await daemon.onNetwork(
@@ -36,9 +37,9 @@ extension BlackBox {
                 #expect(fromTask.stdout.hasPrefix("hello 1.0 from "), "\(fromTask)")
 
                 // By name: on the node with its fully qualified name, in a container by its short one too.
-                #expect(try await daemon.node.dig("hello.default.hive.internal") == [vip])
+                try await expectEqual(daemon.node.dig("hello.default.hive.internal"), [vip])
                 let endpoints = try await daemon.node.dig("tasks.hello.default.hive.internal")
-                #expect(endpoints == tasks.map(\.address).sorted())
+                expectEqual(endpoints, tasks.map(\.address).sorted())
                 #expect(try await daemon.node.dig("hello.default.hive.internal", "AAAA").isEmpty)
                 // Another name server, started after us, gets port 53 of every address.
                 let bind = "import socket as s; [s.socket(s.AF_INET, k).bind(('', 53)) for k in (1, 2)]"
@@ -127,7 +128,7 @@ extension BlackBox {
                 for client in [inside, outside] {
                     let answers = try await client.stop()
                     #expect(answers.count > 20, "the client was busy all the time")
-                    #expect(answers.filter { !$0.hasPrefix("200 ") } == [])
+                    expectEqual(answers.filter { !$0.hasPrefix("200 ") }, [])
                 }
                 #expect(try await daemon.node.get("http://127.0.0.1:8080/").hasPrefix("hello 1.1 from "))
 
@@ -153,7 +154,7 @@ extension BlackBox {
                 for text in ["port 8080:8080/tcp", "volume hello-data on /data", "app update hello --image \(new)"] {
                     #expect(short.stderr.contains(text), "\(short)")
                 }
-                #expect(try await daemon.node.run("curl", "-m2", "http://127.0.0.1:8080/").status == 7, "refused")
+                try await expectEqual(daemon.node.run("curl", "-m2", "http://127.0.0.1:8080/").status, 7, "refused")
             }
         }
 
@@ -172,7 +173,7 @@ extension BlackBox {
                 try await daemon.cli("app", "scale", "hello=1").checked()
                 let one = try await daemon.waitRunning("hello", 1)
                 #expect(five.map(\.pid).contains(one[0].pid), "scaling down restarts nothing")
-                #expect(try await daemon.node.dig("tasks.hello.default.hive.internal") == [one[0].address])
+                try await expectEqual(daemon.node.dig("tasks.hello.default.hive.internal"), [one[0].address])
 
                 try await daemon.cli("app", "restart", "hello").checked()
                 let again = try await daemon.waitRunning("hello", 1)
@@ -183,7 +184,7 @@ extension BlackBox {
                 try await daemon.cli("volume", "delete", "hello-data", "--yes").checked()
                 let ids = Set((five + again).map(\.id)).sorted()
                 try await daemon.expectNothingLeft(since: clean, tasks: ids)
-                #expect(try await daemon.node.run("curl", "-m2", "http://127.0.0.1:8080/").status == 7, "refused")
+                try await expectEqual(daemon.node.run("curl", "-m2", "http://127.0.0.1:8080/").status, 7, "refused")
             }
         }
 
@@ -198,10 +199,10 @@ extension BlackBox {
                 #expect(page.stdout.hasPrefix("hello 1.0 from "), "\(page)")
 
                 let refused = try await daemon.cli("app", "deploy", "late", "--image", image, "--port", "8080:8080")
-                #expect(refused.status == 7, "\(refused)")
+                expectEqual(refused.status, 7, "\(refused)")
                 #expect(
                     refused.stderr.contains("8080") && refused.stderr.contains("web"), "names the port and its owner")
-                #expect(try await daemon.api("GET", "/v1/apps/late").status == 404)
+                try await expectEqual(daemon.api("GET", "/v1/apps/late").status, 404)
             }
         }
     }

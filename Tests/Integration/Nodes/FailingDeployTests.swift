@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -25,11 +26,11 @@ extension BlackBox {
                 #expect(absent.stderr.contains("hivemind/absent:1.0"))
 
                 let command = try await deploy("command", "--image", hello, "--", "/no/such/program")
-                #expect(command.status == 9, "\(command)")
+                expectEqual(command.status, 9, "\(command)")
                 #expect(command.stderr.contains("/no/such/program"))
 
                 let loop = try await deploy("loop", "--image", crash)
-                #expect(loop.status == 9, "\(loop)")
+                expectEqual(loop.status, 9, "\(loop)")
                 #expect(loop.stderr.contains("3"), "names the exit code: \(loop)")
                 #expect((loop.stderr + loop.stdout).contains("fatal: database is not reachable"), "\(loop)")
 
@@ -37,7 +38,7 @@ extension BlackBox {
                 try await daemon.cli("app", "deploy", "web", "--image", hello, "--replicas", "2").checked()
                 let before = try await daemon.waitRunning("web", 2)
                 let update = try await deploy("web", "--image", crash, "--replicas", "2")
-                #expect(update.status == 8, "\(update)")
+                expectEqual(update.status, 8, "\(update)")
                 #expect((update.stderr + update.stdout).contains("fatal: database is not reachable"), "\(update)")
                 let after = try await daemon.waitRunning("web", 2)
                 #expect(after.allSatisfy { $0.image == before[0].image })
@@ -45,7 +46,7 @@ extension BlackBox {
                 #expect(app["image"].string == hello && app["rollout"]["state"].string == "rolled_back", "\(app)")
                 // The app is well: what was wrong with the other release is the rollout's.
                 #expect(app["status"].string == "running" && app["reason"] == .null, "\(app)")
-                #expect(app["rollout"]["reason"]["code"].string == "crash_loop", "\(app)")
+                expectEqual(app["rollout"]["reason"]["code"].string, "crash_loop", "\(app)")
                 let shown = try await daemon.cli("app", "info", "web").checked().stdout
                 #expect(shown.contains("cause:") && !shown.contains("reason:"), "\(shown)")
 
@@ -68,22 +69,22 @@ extension BlackBox {
             let failed = try await daemon.cli(
                 deploy + ["--before-release", "sh -c 'echo no such table $STEP; exit 4'"])
             #expect(failed.status == 8 && failed.stderr.contains("no such table 1"), "\(failed)")
-            #expect(Set(try await daemon.waitRunning("web", 2).map(\.id)) == present, "nothing was replaced")
+            expectEqual(Set(try await daemon.waitRunning("web", 2).map(\.id)), present, "nothing was replaced")
 
             try await daemon.cli(deploy + ["--before-release", "sh -c 'echo tables are new'"]).checked()
             let prepared = Set(try await daemon.waitRunning("web", 2).map(\.id))
             #expect(prepared.isDisjoint(with: present))
             let said = try await daemon.cli("logs", "web").checked().stdout
-            #expect(said.split(separator: "tables are new").count == 2, "once: \(said)")
+            expectEqual(said.split(separator: "tables are new").count, 2, "once: \(said)")
 
             let switched = try await daemon.cli(
                 "app", "update", "web", "--env", "STEP=2", "--reset", "before-release", "--update-mode", "blue-green"
             ).checked()
             #expect(switched.stderr.contains("hivemind app rollback web"), "\(switched)")
-            #expect(try await daemon.runningTasks("web").count == 4)
+            try await expectEqual(daemon.runningTasks("web").count, 4)
             #expect(try await daemon.cli("why", "web").checked().unwrapped.contains("all traffic"))
             try await daemon.cli("app", "rollback", "web").checked()
-            #expect(Set(try await daemon.waitRunning("web", 2).map(\.id)) == prepared, "they were there still")
+            expectEqual(Set(try await daemon.waitRunning("web", 2).map(\.id)), prepared, "they were there still")
         }
 
         @Test func `nonsense is refused before anything is changed, with the right exit code`() async throws {
@@ -101,13 +102,13 @@ extension BlackBox {
                 ]
                 for (arguments, status) in cases {
                     let output = try await daemon.cli(arguments)
-                    #expect(output.status == status, "\(output)")
+                    expectEqual(output.status, status, "\(output)")
                     #expect(output.stdout.isEmpty, "\(output)")
                     #expect(output.stderr.lowercased().contains("error: "), "\(output)")
                 }
                 #expect(try await daemon.ask("/v1/apps").items.isEmpty)
                 let alone = try await daemon.cli("app", "ls", "--socket", "/tmp/hmt-there-is-no-daemon.sock")
-                #expect(alone.status == 3, "\(alone)")
+                expectEqual(alone.status, 3, "\(alone)")
             }
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import TestSupport
 import Testing
@@ -59,7 +60,7 @@ extension BlackBox {
             try await sh("(\(tree)); \(hole)", in: work)
             let original = try await listing("\(work)/data")
             try await node.cli("volume", "import", "first", "\(work)/data", "--node", "node2").checked()
-            #expect(try await node.ask("/v1/volumes/first")["node"].string == "node2")
+            try await expectEqual(node.ask("/v1/volumes/first")["node"].string, "node2")
             try await node.cli("volume", "backup", "first", "\(work)/first.tar").checked()
             try await sh("[ $(stat -c %s first.tar) -lt 1000000 ]", in: work)
             try await node.cli("volume", "restore", "restored", "\(work)/first.tar").checked()
@@ -67,19 +68,19 @@ extension BlackBox {
             try await node.cli("volume", "clone", "first", "cloned").checked()
             try await node.cli("volume", "move", "first", "--to", "node1").checked()
             for volume in ["first", "restored", "unpacked", "cloned"] {
-                #expect(try await listing(try await path(volume, node)) == original, "\(volume)")
+                try await expectEqual(listing(try await path(volume, node)), original, "\(volume)")
             }
             try await node.cli(
                 "app", "deploy", "box", "--image", image, "--stop-timeout", "1s", "-v", "seeded:/data", "--", "sleep",
                 "999"
             ).checked()
             let inImage = try await listing(cluster.directory.file("root/data"))
-            #expect(try await listing(try await path("seeded", node)) == inImage)
+            try await expectEqual(listing(try await path("seeded", node)), inImage)
             try await node.cli("cp", "-a", "\(work)/data", "box:/copied").checked()
             try await node.cli("cp", "-a", "box:/copied", "\(work)/back").checked()
-            #expect(try await listing("\(work)/back") == original)
+            try await expectEqual(listing("\(work)/back"), original)
             try await node.cli("cp", "box:/copied", "\(work)/plain").checked()
-            #expect(try await sh("stat -c %a plain/program; getcap -r plain", in: work) == "755")
+            try await expectEqual(sh("stat -c %a plain/program; getcap -r plain", in: work), "755")
         }
 
         private static func checkMountedFiles(in cluster: TestDevCluster) async throws {
@@ -96,8 +97,8 @@ extension BlackBox {
                 #expect(refused.status == 1 && refused.stderr.contains("mounted read-only"), "\(refused)")
             }
             let seen = try await node.cli("exec", "mounts", "--", "sh", "-c", "grep -c ' /m/' /proc/mounts; cat /m/*")
-            #expect(seen.lines == ["3", "old", "old", "new"], "\(seen)")
-            #expect(try await sh("cat rw ro", in: work) == "new\nold")
+            expectEqual(seen.lines, ["3", "old", "old", "new"], "\(seen)")
+            try await expectEqual(sh("cat rw ro", in: work), "new\nold")
         }
 
         private static func checkProject(in cluster: TestDevCluster) async throws {
@@ -123,20 +124,20 @@ extension BlackBox {
             #expect(refused.stderr.contains("`hivemind volume import shop-large \(shop.path)/large`"), "\(refused)")
             try await node.cli("volume", "import", "shop-large", "\(shop.path)/large").checked()
             try await node.cli("up", shop.path).checked()
-            #expect(try await run("echo pic >/media/pic; echo rows >/media/db; touch /cache/a; ls /large") == "film")
-            #expect(try await run("touch /conf/new 2>/dev/null || echo refused") == "refused")
+            try await expectEqual(run("echo pic >/media/pic; echo rows >/media/db; touch /cache/a; ls /large"), "film")
+            try await expectEqual(run("touch /conf/new 2>/dev/null || echo refused"), "refused")
 
             try await sh("echo 2 | tee media/code >media/db", in: shop.path)
             try await node.cli("up", shop.path).checked()
             let state = "echo $(cat /media/code /media/db /media/pic; ls /cache)"
-            #expect(try await run(state) == "2 rows pic a")
+            try await expectEqual(run(state), "2 rows pic a")
             try await node.cli("rollback", "shop").checked()
-            #expect(try await run(state) == "1 rows pic a")
+            try await expectEqual(run(state), "1 rows pic a")
             try await node.cli("up", "-V", shop.path).checked()
-            #expect(try await run("\(state); touch /cache/b") == "2 rows pic")
+            try await expectEqual(run("\(state); touch /cache/b"), "2 rows pic")
             try await node.cli("down", shop.path).checked()
             try await node.cli("up", shop.path).checked()
-            #expect(try await run(state) == "2 rows pic")
+            try await expectEqual(run(state), "2 rows pic")
             try await node.cli("down", shop.path, "--volumes").checked()
             let left = try await node.cli("volume", "ls", "-o", "name", "--consistency", "linearizable").lines
             #expect(!left.contains { $0.hasPrefix("shop-") }, "\(left)")
@@ -181,7 +182,7 @@ extension BlackBox {
                 let dry = try await node.cli("up", "--dry-run", work.path).checked()
                 #expect(dry.stdout.contains("nothing would change") && dry.stderr.contains("LOST"), "\(dry)")
                 try await node.cli("up", "--force-recreate", work.path).checked()
-                #expect(try await Self.sh("cat a", in: try await Self.path("shop-media", node)) == "1")
+                try await expectEqual(Self.sh("cat a", in: try await Self.path("shop-media", node)), "1")
             }
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -28,7 +29,7 @@ extension BlackBox {
                 ]
                 try await daemon.cli(deploy + checks + Self.late(2)).checked()
                 try await daemon.cli("app", "scale", "hello", "2").checked()
-                #expect(try await client.stop().filter { !$0.hasPrefix("200 ") } == [])
+                try await expectEqual(client.stop().filter { !$0.hasPrefix("200 ") }, [])
 
                 // Frozen, its socket still takes connections that nobody serves.
                 let tasks = try await daemon.waitRunning("hello", 2)
@@ -38,11 +39,11 @@ extension BlackBox {
                     return answer == [tasks[1].address]
                 }
                 let answers = try await daemon.answers("http://127.0.0.1:8080/", from: daemon.node, count: 6)
-                #expect(answers.count == 6)
+                expectEqual(answers.count, 6)
                 let replaced = try await eventually("another container takes its place", within: .seconds(60)) {
                     try await daemon.runningTasks("hello").first { $0.id == tasks[0].id && $0.pid != tasks[0].pid }
                 }
-                #expect(replaced.restarts == 1)
+                expectEqual(replaced.restarts, 1)
                 let why = try await daemon.cli("why", "app", "hello").checked().unwrapped
                 #expect(why.contains("its health check failed 8 times in a row"), "\(why)")
 
@@ -55,7 +56,7 @@ extension BlackBox {
                     try await daemon.ask("/v1/tasks?app=alone").items.first?["reason"]["message"].string?
                         .contains("of 127.0.0.1 only") == true
                 }
-                #expect(try await daemon.ask("/v1/tasks?app=alone").items.first?["health"].string == "starting")
+                try await expectEqual(daemon.ask("/v1/tasks?app=alone").items.first?["health"].string, "starting")
 
                 // Who ends at the first word answers first what it was asked.
                 let program = """
@@ -71,7 +72,7 @@ extension BlackBox {
                     try await daemon.inContainer(asked, "cat", "/tmp/asked").status == 0
                 }
                 try await daemon.cli("app", "restart", "slow").checked()
-                #expect(try await answer == "slow")
+                try await expectEqual(answer, "slow")
             }
         }
 
@@ -89,12 +90,12 @@ extension BlackBox {
                     try await daemon.runningTasks("db").first { $0.pid != first.pid }
                 }
                 for path in ["/tmp/own", "/data/own"] {
-                    #expect(try await daemon.inContainer(second, "cat", path).stdout == "kept\n")
+                    try await expectEqual(daemon.inContainer(second, "cat", path).stdout, "kept\n")
                 }
                 try await daemon.cli("app", "restart", "db").checked()
                 let third = try await daemon.waitRunning("db", 1)[0]
                 #expect(third.id != first.id)
-                #expect(try await daemon.inContainer(third, "cat", "/data/own").stdout == "kept\n")
+                try await expectEqual(daemon.inContainer(third, "cat", "/data/own").stdout, "kept\n")
                 #expect(try await daemon.inContainer(third, "cat", "/tmp/own").status != 0, "a release begins anew")
                 let other = try await daemon.cli(
                     "app", "deploy", "db2", "--image", image, "--volume", "db-data:/data", "--no-wait"
@@ -109,8 +110,8 @@ extension BlackBox {
                 try await daemon.cli("app", "deploy", "web", "--image", good).checked()
                 let bad = try await daemon.cli(
                     "app", "deploy", "web", "--image", good, "--", "/bin/sh", "-c", "sleep 0.7; exit 1")
-                #expect(bad.status == 8, "\(bad)")
-                #expect(try await daemon.json("app", "info", "web")["replicas"]["ready"].int == 1)
+                expectEqual(bad.status, 8, "\(bad)")
+                try await expectEqual(daemon.json("app", "info", "web")["replicas"]["ready"].int, 1)
             }
         }
     }

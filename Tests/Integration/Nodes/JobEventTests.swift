@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -27,9 +28,9 @@ extension BlackBox {
                 }
                 try await eventually("its end is told") { types().last == "job.failed" }
                 let told = types()
-                #expect(told.count { $0 == "job.started" } == 1, "\(told)")
+                expectEqual(told.count { $0 == "job.started" }, 1, "\(told)")
                 #expect(told.count { $0 == "job.progress" } >= 4, "\(told)")
-                #expect(told.suffix(2) == ["job.progress", "job.failed"], "\(told)")
+                expectEqual(told.suffix(2), ["job.progress", "job.failed"], "\(told)")
                 #expect(heard().contains(#""progress_text":"nearly""#))
 
                 // Whoever comes later is told what happened, though the job has gone on since.
@@ -37,7 +38,7 @@ extension BlackBox {
                     "curl", "-sSN", "--max-time", "2", "--unix-socket", daemon.socket,
                     "http://node/v1/events?kind=job&after=0")
                 let past = later.stdout.matches(of: /"type":"(job\.[a-z]+)"/).map { String($0.1) }
-                #expect(past == ["job.created", "job.started", "job.failed"], "\(id): \(later)")
+                expectEqual(past, ["job.created", "job.started", "job.failed"], "\(id): \(later)")
             }
         }
     }

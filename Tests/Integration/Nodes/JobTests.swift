@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -19,11 +20,11 @@ extension BlackBox {
 
                 let said = try await run(["say"], "echo one; echo two >&2; echo '::progress 50 half'")
                 #expect(said.status == 0 && said.stdout == "one\ntwo\n", "\(said)")
-                #expect(try await run(["bad"], "echo three; exit 7").status == 7)
+                try await expectEqual(run(["bad"], "echo three; exit 7").status, 7)
                 let bad = try await daemon.ask("/v1/jobs/bad")
                 #expect(bad["state"].string == "failed" && bad["exit_code"].int == 7, "\(bad)")
-                #expect(try await daemon.cli("job", "logs", "bad").checked().stdout == "three\n")
-                #expect(try await daemon.ask("/v1/jobs/say")["progress_text"].string == "half")
+                try await expectEqual(daemon.cli("job", "logs", "bad").checked().stdout, "three\n")
+                try await expectEqual(daemon.ask("/v1/jobs/say")["progress_text"].string, "half")
 
                 // Killed in the middle, the daemon begins nothing twice.
                 let flags = ["once", "--volume", "data:/data", "--no-wait"]
@@ -37,7 +38,7 @@ extension BlackBox {
                 let next = ["next", "--after", id, "--volume", "data:/data"]
                 let ran = try await run(next, "cat /data/runs")
                 let known = try await daemon.ask("/v1/jobs/\(id)")
-                #expect(ran.stdout == "run\nend\n", "\(ran), \(known)")
+                expectEqual(ran.stdout, "run\nend\n", "\(ran), \(known)")
 
                 let all = ["all", "--replicas", "3", "--parallel", "2", "--retries", "1", "--retry-pause", "100ms"]
                 let copies = try await run(
@@ -45,10 +46,10 @@ extension BlackBox {
                     "echo $HIVEMIND_REPLICA >>/data/all; echo ::result $(grep -c $HIVEMIND_REPLICA /data/all); "
                         + "[ $HIVEMIND_REPLICA != 2 ] || [ $(grep -c 2 /data/all) = 2 ]")
                 #expect(copies.status == 0 && copies.stdout.contains(#""completed": 3"#), "\(copies)")
-                #expect(try await daemon.cli("job", "result", "all").checked().stdout == "1\t1\n2\t2\n3\t1\n")
+                try await expectEqual(daemon.cli("job", "result", "all").checked().stdout, "1\t1\n2\t2\n3\t1\n")
 
                 try await run(["sum", "--param", "A=1", "--param", "B=2"], "echo ::result $((A + B))").checked()
-                #expect(try await daemon.cli("job", "result", "sum").checked().stdout == "3\n")
+                try await expectEqual(daemon.cli("job", "result", "sum").checked().stdout, "3\n")
                 try await daemon.cli("job", "retry", "sum", "--param", "B=40").checked()
                 let sum = try await daemon.cli("job", "info", "sum").checked().lines
                 #expect(sum.contains { $0.hasPrefix("parameters:") && $0.hasSuffix(" A=1 B=40") }, "\(sum)")
@@ -56,7 +57,7 @@ extension BlackBox {
 
                 let long = try await run(["long", "--no-wait", "--stop-timeout", "1s"], "sleep 1000").checked().lines[0]
                 try await daemon.cli("job", "cancel", long).checked()
-                #expect(try await daemon.json("job", "ls", "long").items.first?["state"].string == "cancelled")
+                try await expectEqual(daemon.json("job", "ls", "long").items.first?["state"].string, "cancelled")
                 // Its answer was lost, and the new one runs.
                 var again: Set<String> = []
                 for _ in 0..<2 {
@@ -67,7 +68,7 @@ extension BlackBox {
                 #expect(again.count == 1 && !again.contains(long), "\(again)")
                 try await daemon.cli("job", "cancel", "long").checked()
                 #expect(try await daemon.ask("/v1/apps").items.isEmpty, "jobs are no apps")
-                #expect(try await run(["none"], "exec /none").status == 127)
+                try await expectEqual(run(["none"], "exec /none").status, 127)
 
                 // How far it is may stand in a file. No link there leads out of the container.
                 let filed = ["filed", "--no-wait", "--stop-timeout", "1s", "--progress-file", "/link"]
@@ -90,11 +91,11 @@ extension BlackBox {
                 let (same, new) = (try await digest(["known"]), try await digest(["asked", "--pull", "always"]))
                 #expect(same != nil && new != nil && same != new)
 
-                #expect(try await daemon.cli("cron", "trigger", "tick").checked().stdout == "tick\n")
+                try await expectEqual(daemon.cli("cron", "trigger", "tick").checked().stdout, "tick\n")
                 let due = try await eventually("the schedule has come due by itself", within: .seconds(90)) {
                     try await daemon.json("cron", "history", "tick").items.first { $0["scheduled_at"].string != nil }
                 }
-                #expect(due["scheduled_at"].string?.hasSuffix(":00.000Z") == true)
+                expectEqual(due["scheduled_at"].string?.hasSuffix(":00.000Z"), true)
 
                 try await eventually("the record has the cancellation and the trigger") {
                     let audit = try await daemon.json("audit", "ls").items.map { $0["what"].string ?? "" }

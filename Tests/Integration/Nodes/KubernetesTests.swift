@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -61,10 +62,11 @@ extension BlackBox {
                 func fetch(_ host: String) async throws -> String {
                     try await daemon.inContainer(client, "wget", "-qO-", "http://\(host)/").checked().stdout
                 }
-                #expect(try await fetch("db-1.peers.stateful.svc.cluster.local:8080") == "db-1 db-1.peers\n")
-                #expect(try await [fetch("sql"), fetch("sql")].sorted() == ["db-0 db-0.peers\n", "db-1 db-1.peers\n"])
+                try await expectEqual(fetch("db-1.peers.stateful.svc.cluster.local:8080"), "db-1 db-1.peers\n")
+                try await expectEqual(
+                    [fetch("sql"), fetch("sql")].sorted(), ["db-0 db-0.peers\n", "db-1 db-1.peers\n"])
                 let full = try await daemon.cli("exec", "db.1", "--", "/bin/busybox", "hostname", "-f").checked()
-                #expect(full.stdout == "db-0.peers.stateful.svc.cluster.local\n")
+                expectEqual(full.stdout, "db-0.peers.stateful.svc.cluster.local\n")
                 let lookup = try await daemon.inContainer(
                     client, "nslookup", "-type=a", "sql.stateful.svc.cluster.local",
                     "kube-dns.kube-system.svc.cluster.local")
@@ -96,7 +98,7 @@ extension BlackBox {
                 let jobs = try await daemon.json("job", "ls")["items"].array.map { $0["name"].string }
                 #expect(jobs.count == 2 && jobs.contains("pre-install") && jobs.contains("post-install"))
                 let task = try await daemon.waitRunning("web", 1)[0]
-                #expect(try await daemon.inContainer(task, "cat", "/tmp/hooks").stdout == "start\n")
+                try await expectEqual(daemon.inContainer(task, "cat", "/tmp/hooks").stdout, "start\n")
                 try await daemon.inContainer(task, "rm", "/tmp/ready").checked()
                 try await eventually("it is not ready") {
                     try await daemon.cli("ps", "web", "-o", "json").stdout.contains("its readiness probe is failing")
@@ -105,7 +107,7 @@ extension BlackBox {
                 try await eventually("it gets no traffic") {
                     try await daemon.inContainer(task, "wget", "-qO-", "http://web:8080/alive").status != 0
                 }
-                #expect(try await daemon.runningTasks("web").map(\.pid) == [task.pid])
+                try await expectEqual(daemon.runningTasks("web").map(\.pid), [task.pid])
                 try await daemon.inContainer(task, "rm", "/tmp/alive").checked()
                 try await eventually("it restarts") {
                     try await daemon.runningTasks("web").contains { $0.restarts == 1 }

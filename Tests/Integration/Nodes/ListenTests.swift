@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -45,7 +46,7 @@ extension BlackBox {
                 ).text
             }
             try await eventually("it is ready") { try await status("/ready") == "200" }
-            #expect(try await status("/v1/apps") == "401", "also on loopback")
+            try await expectEqual(status("/v1/apps"), "401", "also on loopback")
             let made = try await cli("auth", "token", "create", "--socket", socket, "-o", "json").checked()
             let token = try JSONValue(parsing: made.stdout)
             try await cli(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -71,7 +72,7 @@ extension BlackBox.Compose {
         }
         let items = try await daemon.json("security", "network-policy", "matrix").items
         let api = try #require(items.first { $0["service"].string == "api" })
-        #expect(api["callers"].array.map { $0["service"].string } == ["web"], "\(api)")
+        expectEqual(api["callers"].array.map { $0["service"].string }, ["web"], "\(api)")
         try await daemon.cli(policy + ["delete", "api", "--yes"]).checked()
         try await eventually("all is as before") { try await calls(["db": "api"]) == [true] }
         try await daemon.cli("down", directory).checked()
@@ -105,7 +106,7 @@ extension BlackBox.Compose {
         #expect(why.unwrapped.contains("policy `inside`"), "\(why)")
         let items = try await second.json("security", "network-policy", "matrix").items
         let caller = items.first { $0["app"].string == "caller" }
-        #expect(caller?["calls"].array.map { $0["app"].string } == ["callee"], "\(items)")
+        expectEqual(caller?["calls"].array.map { $0["app"].string }, ["callee"], "\(items)")
         try await first.cli(policy + ["create", "outside"] + create + ["\(second.address):8080"]).checked()
         try await eventually("policies add up") { try await calls() == [true, true] }
         try await first.cli(policy + ["delete", "inside", "outside", "--yes"]).checked()

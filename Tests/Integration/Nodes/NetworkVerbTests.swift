@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -11,12 +12,12 @@ extension BlackBox {
                 let (first, second, third) = (cluster.nodes[0], cluster.nodes[1], cluster.nodes[2])
                 try await second.cli("app", "deploy", "web", "--image", "web:1", "--replicas", "3").checked()
                 let places = try await cluster.places(of: "web", seenBy: first, isCurrent: true)
-                #expect(places == ["node1", "node2", "node3"])
+                expectEqual(places, ["node1", "node2", "node3"])
                 let tasks = Set(try await first.ask("/v1/tasks?app=web").items.map { $0["id"].string ?? "" })
                 for node in cluster.nodes {
                     let output = try await node.cli("app", "logs", "web").checked()
                     let lines = output.stdout.split(separator: "\n")
-                    #expect(Set(lines.map { String($0.prefix { $0 != " " }) }) == tasks, "\(output)")
+                    expectEqual(Set(lines.map { String($0.prefix { $0 != " " }) }), tasks, "\(output)")
                     #expect(!output.stderr.contains("note:"), "\(output)")
                 }
                 let merged = try await second.cli("logs", "web", "--grep", "^started").checked().stdout
@@ -32,9 +33,9 @@ extension BlackBox {
                 // What they use comes from all nodes as well, in one table after the other.
                 for node in cluster.nodes {
                     let stats = try await node.json("stats", "--no-stream")["items"].array
-                    #expect(Set(stats.map { $0["task"].string ?? "" }) == tasks, "\(stats)")
+                    expectEqual(Set(stats.map { $0["task"].string ?? "" }), tasks, "\(stats)")
                     let processes = try await node.json("top", id)["items"].array
-                    #expect(processes.count == 1, "\(processes)")
+                    expectEqual(processes.count, 1, "\(processes)")
                 }
                 let watcher = try ChildProcess(
                     [Repository.binary, "stats", "web", "-o", "json", "--socket", second.socket],
@@ -70,13 +71,13 @@ extension BlackBox {
                 }
                 let output = try await second.cli("app", "logs", "web").checked()
                 #expect(output.stderr.contains("note: cannot get logs from node `node3`"), "\(output)")
-                #expect(output.stdout.split(separator: "\n").count == 3, "\(output)")
+                expectEqual(output.stdout.split(separator: "\n").count, 3, "\(output)")
                 follower.signal(SIGTERM)
                 _ = try await follower.wait(within: .seconds(5))
                 let text = try seen()
                 for task in tasks {
                     let count = text.split(separator: "\n").count { $0.hasPrefix(task) }
-                    #expect(count == 1, "each line once: \(text)")
+                    expectEqual(count, 1, "each line once: \(text)")
                 }
             }
         }
@@ -114,7 +115,7 @@ extension BlackBox {
                 try await wall(second, "udp dport 4789 drop")
                 let blocked = try await findings(first)
                 #expect(blocked.status == 1 && blocked.found["node3>node2"] == "blocked_udp", "\(blocked)")
-                #expect(blocked.found["node1>node3"] == "healthy", "\(blocked)")
+                expectEqual(blocked.found["node1>node3"], "healthy", "\(blocked)")
                 try await open(second)
                 try await run(third, "ip", "link", "set", "eth0", "mtu", "1400")
                 let small = try await findings(first)
@@ -134,8 +135,8 @@ extension BlackBox {
                     "app", "deploy", "hello", "--image", "docker.io/hivemind/hello:1.0", "--replicas", "3"
                 ).checked()
                 let right = try await second.cli("network", "ipam", "check", "-o", "json").checked()
-                #expect(try JSONValue(parsing: right.stdout)["compared"].int == 3, "\(right)")
-                #expect(try await first.json("network", "info", "containers")["used"].int == 3)
+                try expectEqual(JSONValue(parsing: right.stdout)["compared"].int, 3, "\(right)")
+                try await expectEqual(first.json("network", "info", "containers")["used"].int, 3)
                 let task = try await first.ask("/v1/tasks?app=hello").items.first { $0["node"].string == "node2" }
                 let id = task?["id"].string ?? "none"
                 try await run(second, "ip", "link", "del", "hm\(id)")
@@ -176,24 +177,24 @@ extension BlackBox {
                 #expect(try await check() == (0, []))
                 try await wall(first, "udp dport 4789 drop")
                 try await wall(third, "tcp dport 4484 drop")
-                #expect(try await check() == (1, ["udp_out", "tcp_in"]))
+                try await expectEqual(check(), (1, ["udp_out", "tcp_in"]))
                 try await open(first)
                 try await open(third)
                 try await wall(third, "udp dport 4789 drop")
                 try await wall(second, "tcp dport 4483 drop")
                 try await run(third, "ip", "route", "add", "10.210.7.0/24", "dev", "eth0")
-                #expect(try await check() == (1, ["udp_in", "tcp_out", "ranges"]))
+                try await expectEqual(check(), (1, ["udp_in", "tcp_out", "ranges"]))
                 let refused = try await third.cli("cluster", "join", token, "--advertise", third.address)
                 #expect(refused.status == 7 && refused.stderr.contains("3 problems"), "\(refused)")
                 try await run(third, "ip", "route", "del", "10.210.7.0/24")
                 try await open(second)
                 try await open(third)
                 try await run(third, "ip", "link", "set", "eth0", "mtu", "1400")
-                #expect(try await check() == (1, ["mtu"]))
+                try await expectEqual(check(), (1, ["mtu"]))
                 try await run(third, "ip", "link", "set", "eth0", "mtu", "1500")
                 let away = try await third.cli("cluster", "join", token, "--advertise", "192.0.2.1", "--check")
                 #expect(away.status == 1 && away.stdout.contains("does not have the address"), "\(away)")
-                #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
+                try await expectEqual(cluster.states(seenBy: first).keys.sorted(), ["node1", "node2"])
 
                 try await third.cli("cluster", "join", token, "--advertise", third.address).checked()
                 try await cluster.waitState("ready", of: third, seenBy: first)

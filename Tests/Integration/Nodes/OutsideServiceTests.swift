@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -161,7 +162,7 @@ extension BlackBox {
                     "--eab-kid")
             }
             let binding = ["route", "authority", "--eab-kid", "team", "--eab-secret", "eab"]
-            #expect(try await daemon.cli(binding).status == 6, "the secret does not exist yet")
+            try await expectEqual(daemon.cli(binding).status, 6, "the secret does not exist yet")
             try await daemon.cli(["secret", "set", "eab"], input: "\(Self.bindingKey)\n").checked()
             try await daemon.cli(binding).checked()
             try await waitForCertificates()
@@ -251,7 +252,7 @@ extension BlackBox {
                     environment: ["HIVEMIND_SOCKET": daemon.socket], timeout: .seconds(120)
                 ).checked()
                 try await daemon.cli("app", "deploy", "checked", "--image", "checked:1").checked()
-                #expect(try await daemon.ask("/v1/tasks").items.map { $0["health"].string } == ["healthy"])
+                try await expectEqual(daemon.ask("/v1/tasks").items.map { $0["health"].string }, ["healthy"])
             }
         }
 
@@ -271,7 +272,7 @@ extension BlackBox {
                     """
                 let forward = [Repository.binary, "port-forward", "web", ":80", "--socket", daemon.socket]
                 let result = try await daemon.node.run(["python3", "-c", script] + forward).checked()
-                #expect(Set(result.lines) == ["0"], "\(result)")
+                expectEqual(Set(result.lines), ["0"], "\(result)")
             }
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -55,9 +56,9 @@ extension BlackBox {
                     "side.1",
                     "/work/true && stat -c %a /work; stat -f -c %T /ram; [ $(cat /ram/h) = $(hostname) ] && cat /work/id",
                     daemon)
-                #expect(facts == "777\ntmpfs\n\(first[0])")
-                #expect(
-                    try await daemon.cli("logs", "side/prep").checked().lines.count { $0.hasSuffix("prepared") } == 2)
+                expectEqual(facts, "777\ntmpfs\n\(first[0])")
+                try await expectEqual(
+                    daemon.cli("logs", "side/prep").checked().lines.count { $0.hasSuffix("prepared") }, 2)
 
                 let before = try await daemon.waitRunning("side", 2)
                 try await daemon.kill9()
@@ -66,14 +67,14 @@ extension BlackBox {
                 try await eventually("the main container runs again") {
                     try await daemon.runningTasks("side").map(\.restarts).sorted() == [0, 1]
                 }
-                #expect(try await ids() == first, "neither a crash nor a new daemon runs the init container again")
+                try await expectEqual(ids(), first, "neither a crash nor a new daemon runs the init container again")
 
                 try await daemon.cli("restart", "side").checked()
                 let after = try await daemon.waitRunning("side", 2), second = try await ids()
                 #expect(Set(first + second).count == 4 && second.allSatisfy { $0.count == 36 }, "\(second)")
                 #expect(Set(before.map(\.id)).isDisjoint(with: after.map(\.id)))
                 try await daemon.delete("side")
-                #expect(try await Shell.run(["ls", "-A", "\(daemon.dataDirectory)/pods"]).checked().text == "")
+                try await expectEqual(Shell.run(["ls", "-A", "\(daemon.dataDirectory)/pods"]).checked().text, "")
             }
         }
 
@@ -106,8 +107,9 @@ extension BlackBox {
                     stat -c '%a %u:%g' /etc/b /usr/pem /usr/sub/a; stat -c %u:%g /all/x/a/f /all/$POD/g /w/h
                     cat /etc/b /usr/pem; echo; ls /usr | xargs; touch /usr/new 2>/dev/null || echo read-only
                     """, daemon)
-                #expect(
-                    seen.split(separator: "\n") == [
+                expectEqual(
+                    seen.split(separator: "\n"),
+                    [
                         "1000", "2000 3000 4000", "644 0:2000", "440 0:2000", "755 0:2000", "1000:2000", "1000:2000",
                         "1000:2000", "secondsecret", "pem sub", "read-only",
                     ])

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -65,30 +66,30 @@ extension BlackBox {
                 let plan = try await shop.node.cli("app", "plan", "-f", "\(shop.path)/compose.yaml").checked()
                 #expect(plan.stdout.contains("/run/secrets/key (shop.key): new content"), "\(plan)")
                 try await shop.up().checked()
-                #expect(try await shop.releases() == 2)
+                try await expectEqual(shop.releases(), 2)
                 try shop.write("3", variable: "2")
                 try await shop.up().checked()
 
                 try await shop.node.cli("rollback", "shop").checked()
-                #expect(try await shop.configs() == ["conf 2", "init", "motd 2", "xxxxx2"])
+                try await expectEqual(shop.configs(), ["conf 2", "init", "motd 2", "xxxxx2"])
                 try await shop.node.cli("rollback", "shop", "--to", "1").checked()
-                #expect(try await shop.configs() == ["conf 1", "init", "motd 1", "xxxxx1"])
+                try await expectEqual(shop.configs(), ["conf 1", "init", "motd 1", "xxxxx1"])
                 try copy.write("1")
                 #expect(try await copy.up("--dry-run").checked().stdout.contains("nothing would change"))
                 try await copy.up().checked()
-                #expect(try await shop.releases() == 5, "the rollback restored the secret and the variable too")
+                try await expectEqual(shop.releases(), 5, "the rollback restored the secret and the variable too")
 
                 try shop.write("4", web: "command: crash")
                 let failed = try await shop.up("--timeout", "60s")
                 #expect(failed.status == 8 && failed.stderr.contains("service `web`"), "\(failed)")
-                #expect(try await shop.configs() == ["conf 1", "init", "motd 1", "xxxxx1"])
+                try await expectEqual(shop.configs(), ["conf 1", "init", "motd 1", "xxxxx1"])
                 let history = try await shop.node.cli("app", "history", "shop").checked().stdout
                 #expect(history.contains("service `web`") && history.contains("  | "), "\(history)")
 
                 try await shop.node.cli("stop", "shop/db").checked()
                 #expect(try await shop.node.cli("doctor").stdout.contains("service `shop/db` is stopped"))
                 try await shop.node.cli("down", copy.path).checked()
-                #expect(try await shop.configs() == [])
+                try await expectEqual(shop.configs(), [])
             }
         }
 
@@ -108,8 +109,8 @@ extension BlackBox {
                     #expect(dry.status != 0 && dry.status == real.status, "\(dry) \(real)")
                     #expect(dry.stderr.contains(message) && real.stderr.contains(message), "\(dry) \(real)")
                     for (kind, count) in [("configs", 0), ("secrets", 0), ("volumes", 0), ("apps", 1), ("routes", 1)] {
-                        #expect(
-                            try await shop.node.ask("/v1/\(kind)?consistency=linearizable").items.count == count,
+                        try await expectEqual(
+                            shop.node.ask("/v1/\(kind)?consistency=linearizable").items.count, count,
                             "\(kind)")
                     }
                 }
@@ -140,7 +141,7 @@ extension BlackBox {
                     try cluster.directory.write(([map] + apps).joined(separator: "\n---\n"), to: "apps.yaml")
                     try await node.cli("import", "kube", cluster.directory.file("apps.yaml")).checked()
                 }
-                #expect(try await node.ask("/v1/apps/b/releases").items.count == 2)
+                try await expectEqual(node.ask("/v1/apps/b/releases").items.count, 2)
                 try await node.cli("rollback", "a").checked()
                 let files = try await node.ask("/v1/apps/a/releases?specs=true").items.map {
                     $0["services"][0]["configs"]

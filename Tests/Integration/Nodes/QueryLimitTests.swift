@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -21,7 +22,8 @@ extension BlackBox {
                 let wide = try await daemon.cli("query", row(of: 60))
                 #expect(wide.status == 2 && wide.stderr.contains("MiB of memory"), "\(wide)")
                 let cut = try await daemon.json("query", row(of: 2))
-                #expect(cut["rows"].array.isEmpty && cut["truncated"].bool == true)
+                #expect(cut["rows"].array.isEmpty)
+                expectEqual(cut["truncated"].bool, true)
 
                 let stopped = try await slow
                 #expect(stopped.stderr.contains("ran longer than 5 s"), "\(stopped)")

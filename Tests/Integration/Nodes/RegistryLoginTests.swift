@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -17,7 +18,7 @@ extension BlackBox {
                         timeout: .seconds(120))
                 }
                 let stranger = try await deploy("early")
-                #expect(stranger.status == 9, "\(stranger)")
+                expectEqual(stranger.status, 9, "\(stranger)")
                 #expect(stranger.stderr.contains("hivemind registry login \(locked.address)"), "\(stranger)")
 
                 let login = ["image", "login", locked.address, "-u", user, "--password-stdin"]
@@ -27,7 +28,7 @@ extension BlackBox {
                 try await daemon.cli(login, input: "\(password)\n").checked()
                 try await deploy("web").checked()
                 try await daemon.waitRunning("web", 1)
-                #expect(try await daemon.json("image", "logins").items.map { $0["username"].string } == [user])
+                try await expectEqual(daemon.json("image", "logins").items.map { $0["username"].string }, [user])
 
                 // Sealed in the state, in no log and in no answer; a node alone has made the key for it.
                 let row = try await daemon.cli("query", "select * from registry_logins").checked().stdout

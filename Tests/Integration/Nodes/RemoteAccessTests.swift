@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -87,7 +88,7 @@ extension BlackBox {
                     5,
                     "limited to namespace `shop`")
                 try await user.cli("app", "deploy", "web", "--image", "nginx", "--context", "shop").checked()
-                #expect(try await first.json("app", "ls", "--namespace", "shop")["items"].array.count == 1)
+                try await expectEqual(first.json("app", "ls", "--namespace", "shop")["items"].array.count, 1)
 
                 let short = try await token(first, ["--ttl", "1s"])
                 try await eventually("it has expired") {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -90,11 +91,11 @@ extension BlackBox {
                 let staying = try #require(try await daemon.waitRunning("live", 1).first)
                 try await live("next").checked()
                 try await seen("next")
-                #expect(try await daemon.runningTasks("live").map(\.pid) == [staying.pid])
+                try await expectEqual(daemon.runningTasks("live").map(\.pid), [staying.pid])
                 #expect(try await live("next").checked().stderr.contains("nothing was changed"))
-                #expect(try await live("bad").status == 8)
+                try await expectEqual(live("bad").status, 8)
                 try await seen("next")
-                #expect(try await daemon.runningTasks("live").map(\.id) == [staying.id])
+                try await expectEqual(daemon.runningTasks("live").map(\.id), [staying.id])
                 try await daemon.delete("live")
 
                 // Nowhere in clear but in memory and, for the variable, in containerd's record.
@@ -129,11 +130,11 @@ extension BlackBox {
                         "http://hivemind\(path)",
                     ]).checked().stdout
                 }
-                #expect(try await ask("GET", "/v1/apps/web") == "200")
-                #expect(try await ask("POST", "/v1/apps/web/restart") == "403")
-                #expect(try await ask("GET", "/v1/apps?namespace=other") == "403")
+                try await expectEqual(ask("GET", "/v1/apps/web"), "200")
+                try await expectEqual(ask("POST", "/v1/apps/web/restart"), "403")
+                try await expectEqual(ask("GET", "/v1/apps?namespace=other"), "403")
                 try await daemon.delete("web")
-                #expect(try await ask("GET", "/v1/apps") == "401")
+                try await expectEqual(ask("GET", "/v1/apps"), "401")
             }
         }
     }

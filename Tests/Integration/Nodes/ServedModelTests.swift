@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -63,16 +64,16 @@ extension BlackBox {
                 ).checked()
                 try await daemon.cli("model", "validate", "-f", first).checked()
                 try await daemon.cli("model", "apply", "-f", first).checked()
-                #expect(
-                    try await daemon.cli("model", "call", "chat", "Hi").checked().stdout == "one small-chat heavy \n")
+                try await expectEqual(
+                    daemon.cli("model", "call", "chat", "Hi").checked().stdout, "one small-chat heavy \n")
                 let models = try await daemon.api("GET", "/openai/v1/models").json()
-                #expect(models["data"][0]["id"].string == "chat", "\(models)")
+                expectEqual(models["data"][0]["id"].string, "chat", "\(models)")
 
                 let second = try define("two")
                 #expect(try await daemon.cli("model", "diff", "-f", second).checked().stdout.contains("VERSION"))
                 try await daemon.cli("model", "apply", "-f", second).checked()
                 #expect(try await daemon.cli("model", "call", "chat", "Hi").checked().stdout.hasPrefix("two "))
-                #expect(try await daemon.json("model", "status", "chat")["version"].int == 2)
+                try await expectEqual(daemon.json("model", "status", "chat")["version"].int, 2)
 
                 try await daemon.cli("model", "deactivate", "chat").checked()
                 let resting = try await daemon.cli("model", "call", "chat", "Hi")
@@ -80,7 +81,7 @@ extension BlackBox {
                 try await daemon.cli("model", "activate", "chat").checked()
                 try await daemon.cli("model", "call", "chat", "Hi").checked()
                 try await daemon.cli("model", "delete", "chat", "--yes").checked()
-                #expect(try await daemon.ask("/v1/volumes").items.count == 1, "weights stay")
+                try await expectEqual(daemon.ask("/v1/volumes").items.count, 1, "weights stay")
             }
         }
     }

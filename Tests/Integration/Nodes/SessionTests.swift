@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -24,7 +25,7 @@ extension BlackBox {
                 #expect(missing.status == 127 && missing.stderr.contains("no-such-program"), "\(missing)")
                 let text = String(repeating: "0123456789abcde\n", count: 100_000)
                 let echoed = try await daemon.cli(["exec", "-i", "web", "--", "cat"], input: text).checked()
-                #expect(echoed.stdout == text)
+                expectEqual(echoed.stdout, text)
                 // A terminal of its own, as large as the one here.
                 let shell = "stty rows 33 cols 111; \(Repository.binary) shell web --socket \(daemon.socket)"
                 let typed = try await Shell.run(
@@ -52,7 +53,7 @@ extension BlackBox {
                 try await Self.restore(daemon, image)
                 try await Self.forward("web", "8080", daemon.socket, daemon.directory, answer: "inside\n")
                 let now = try await daemon.waitRunning("web", 1).first?.pid
-                #expect(now == pid, "nothing of this has disturbed the app")
+                expectEqual(now, pid, "nothing of this has disturbed the app")
 
                 let job = try await daemon.cli(
                     [
@@ -98,7 +99,7 @@ extension BlackBox {
                 let program = try ChildProcess(line, log: daemon.directory.file(log))
                 try await eventually("it has begun") { try daemon.directory.read(log).contains("begun") }
                 program.signal(SIGTERM)
-                #expect(try await program.wait(within: .seconds(60)) == 3)
+                try await expectEqual(program.wait(within: .seconds(60)), 3)
                 #expect(try daemon.directory.read(log).contains("bye"))
             }
             try await eventually("its output is in the log") {
@@ -150,11 +151,11 @@ extension BlackBox {
             try await Shell.run(["sh", "-c", "head -c 700 \(file) >\(file).cut; gzip -k \(file)"]).checked()
             let damaged = try await daemon.cli("volume", "restore", "kept", "\(file).cut", "--yes", "--stop")
             #expect(damaged.status == 1 && damaged.stderr.contains("truncated"), "\(damaged)")
-            #expect(try await run("ls /data") == "b\n", "it has what it had")
+            try await expectEqual(run("ls /data"), "b\n", "it has what it had")
             try await daemon.cli("volume", "restore", "kept", "\(file).gz", "--yes", "--stop").checked()
-            #expect(
-                try await run("cat /data/a; stat -c '%u %g %a' /data/a; stat -c '%u %a' /data; ls /data")
-                    == "1\n7 8 600\n9 750\na\n")
+            try await expectEqual(
+                run("cat /data/a; stat -c '%u %g %a' /data/a; stat -c '%u %a' /data; ls /data"),
+                "1\n7 8 600\n9 750\na\n")
             try await daemon.delete("keeper")
         }
 

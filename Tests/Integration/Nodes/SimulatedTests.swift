@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -61,7 +62,7 @@ struct SimulatedRuntime {
                 let canary = try await cli("app", "update", "web", "--image", "example/web:2", "--canary", "1")
                     .checked()
                 #expect(canary.stderr.contains("hivemind rollout promote web"), "\(canary)")
-                #expect(try await cli("app", "restart", "web").status == 7)
+                try await expectEqual(cli("app", "restart", "web").status, 7)
                 try await daemon.kill9()
                 daemon = try await launch()
                 try await eventually("three run again") { try await running() == 3 }
@@ -77,12 +78,12 @@ struct SimulatedRuntime {
                 try await eventually("all have it") {
                     try await images() == ["example/web:2", "example/web:2", "example/web:2"]
                 }
-                #expect(try await cli("app", "abort", "web").status == 7, "it is in")
+                try await expectEqual(cli("app", "abort", "web").status, 7, "it is in")
                 try await cli("app", "delete", "web", "--yes").checked()
                 try await eventually("it is gone") { try await cli("app", "info", "web").status == 6 }
                 let end = ContinuousClock.now
                 daemon.signal(SIGTERM)
-                #expect(try await daemon.wait(within: .seconds(60)) == 0, "SIGTERM ends it with 0")
+                try await expectEqual(daemon.wait(within: .seconds(60)), 0, "SIGTERM ends it with 0")
                 #expect(ContinuousClock.now - end < .seconds(10))
             } catch {
                 try await daemon.kill9()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -40,9 +41,9 @@ extension BlackBox {
                 let digest = try #require(
                     try JSONValue(parsing: imported.stdout)["items"].array.first?["digest"].string)
                 try await a.cli("app", "deploy", "web", "--image", image, "--replicas", "2").checked()
-                #expect(
-                    try await Set(cluster.nodes[0].ask("/v1/tasks").items.compactMap { $0["node"].string }).count == 2)
-                #expect(try await a.cli("image", "ls", "-o", "name").checked().stdout == "\(image)\n")
+                try await expectEqual(
+                    Set(cluster.nodes[0].ask("/v1/tasks").items.compactMap { $0["node"].string }).count, 2)
+                try await expectEqual(a.cli("image", "ls", "-o", "name").checked().stdout, "\(image)\n")
 
                 #expect(try await b.cli("image", "ls", "-o", "name").checked().stdout.isEmpty)
                 for name in [image, "\(repository)@\(digest)"] {

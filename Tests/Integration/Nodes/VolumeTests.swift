@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -13,27 +14,27 @@ extension BlackBox {
                 ]
                 try await daemon.cli(flags).checked()
                 for count in 1...3 {
-                    #expect(try await visits(daemon) == count)
+                    try await expectEqual(visits(daemon), count)
                 }
 
                 let refused = try await daemon.cli("volume", "delete", "visits", "--yes")
-                #expect(refused.status == 7, "\(refused)")
+                expectEqual(refused.status, 7, "\(refused)")
                 #expect(refused.stderr.contains("web"), "names who uses it: \(refused)")
-                #expect(try await daemon.ask("/v1/volumes/visits")["used_by"].array == [.string("web")])
+                try await expectEqual(daemon.ask("/v1/volumes/visits")["used_by"].array, [.string("web")])
 
                 try await daemon.cli("app", "restart", "web").checked()
-                #expect(try await visits(daemon) == 4)
+                try await expectEqual(visits(daemon), 4)
                 try await daemon.delete("web")
                 try await daemon.cli(flags + ["--env", "CHANGED=1"]).checked()
-                #expect(try await visits(daemon) == 5)
+                try await expectEqual(visits(daemon), 5)
                 try await daemon.restart()
-                #expect(try await visits(daemon) == 6)
+                try await expectEqual(visits(daemon), 6)
 
                 try await daemon.delete("web")
                 let path = try #require(try await daemon.ask("/v1/volumes/visits")["path"].string)
                 try await daemon.cli("volume", "delete", "visits", "--yes").checked()
                 #expect(try await daemon.ask("/v1/volumes").items.isEmpty)
-                #expect(try await Shell.run(["test", "-e", path]).status == 1, "\(path) is still there")
+                try await expectEqual(Shell.run(["test", "-e", path]).status, 1, "\(path) is still there")
             }
         }
 
@@ -56,7 +57,7 @@ extension BlackBox {
                 try await Shell.run(["rm", "\(path)/seed.txt"]).checked()
                 try await daemon.cli("app", "restart", "owner").checked()
                 try await daemon.waitRunning("owner", 1)
-                #expect(try await Shell.run(["test", "-e", "\(path)/seed.txt"]).status == 1)
+                try await expectEqual(Shell.run(["test", "-e", "\(path)/seed.txt"]).status, 1)
                 try await backUpRegularly(daemon, path)
             }
         }
@@ -72,7 +73,7 @@ extension BlackBox {
                 try await daemon.cli(["app", "deploy", "mounts", "--image", image] + mounts).checked()
                 let task = try await daemon.waitRunning("mounts", 1)[0]
                 #expect(try await daemon.inContainer(task, "touch", "/data/x").status != 0)
-                #expect(try await daemon.inContainer(task, "cat", "/node/shared.txt").text == "from the node")
+                try await expectEqual(daemon.inContainer(task, "cat", "/node/shared.txt").text, "from the node")
                 #expect(try await daemon.inContainer(task, "touch", "/node/x").status != 0)
                 #expect(try await daemon.inContainer(task, "touch", "/scratch/x").succeeded)
                 let fill = try await daemon.inContainer(
@@ -99,7 +100,7 @@ extension BlackBox {
                 func check(_ replicas: Int) async throws {
                     let tasks = try await daemon.waitRunning("db", replicas)
                     let items = try await daemon.ask("/v1/tasks?app=db").items
-                    #expect(items.compactMap { $0["replica"].int }.sorted() == Array(1...replicas), "\(items)")
+                    expectEqual(items.compactMap { $0["replica"].int }.sorted(), Array(1...replicas), "\(items)")
                     for task in tasks {
                         let replica = items.first { $0["id"].string == task.id }?["replica"].int ?? 0
                         try await eventually("replica \(replica) finds what it wrote") {
@@ -122,7 +123,7 @@ extension BlackBox {
                 for replica in 1...3 {
                     let path = try #require(try await daemon.ask("/v1/volumes/data-\(replica)")["path"].string)
                     let files = try await Shell.run(["ls", path]).checked().text
-                    #expect(files == "\(replica)\nown", "nobody else was there")
+                    expectEqual(files, "\(replica)\nown", "nobody else was there")
                 }
                 let deleted = try await daemon.cli("app", "delete", "db", "--yes").checked()
                 #expect(deleted.stderr.contains("data is kept in volumes data-1, data-2, data-3"), "\(deleted)")
@@ -140,16 +141,16 @@ extension BlackBox {
             let before = try await node.ask("/v1/volumes/notes")
             let target = try #require(cluster.nodes.first { $0.name != before["node"].string })
             let unknown = try await node.cli("volume", "move", "notes", "--to", "nowhere")
-            #expect(unknown.status == 6, "\(unknown)")
+            expectEqual(unknown.status, 6, "\(unknown)")
             let moved = try await node.cli("volume", "move", "notes", "--to", target.name).checked()
             #expect(moved.stdout.contains("moved to `\(target.name)`"), "\(moved)")
             let after = try await node.ask("/v1/volumes/notes")
-            #expect(after["node"].string == target.name)
+            expectEqual(after["node"].string, target.name)
             let found = try await node.cli(
                 "exec", "notes", "--", "sh", "-c", "cat /data/link; stat -c %a /data/a/kept; ls -A /data")
-            #expect(found.stdout == "kept\n640\na\nlink\n", "\(found)")
+            expectEqual(found.stdout, "kept\n640\na\nlink\n", "\(found)")
             let old = try #require(before["path"].string)
-            #expect(try await Shell.run(["test", "-e", old]).status == 1, "the old copy is still there")
+            try await expectEqual(Shell.run(["test", "-e", old]).status, 1, "the old copy is still there")
             try await node.cli("app", "delete", "notes", "--yes").checked()
             try await node.cli("volume", "delete", "notes", "--yes").checked()
         }
@@ -162,7 +163,7 @@ extension BlackBox {
             #expect(installed.stdout.contains("`model-tiny-0-1b`"), "\(installed)")
             let path = try #require(try await daemon.ask("/v1/volumes/model-tiny-0-1b")["path"].string)
             let names = try await Shell.run(["find", path, "-type", "f", "-printf", "%P\\n"]).checked().lines.sorted()
-            #expect(names == ["config.json", "sub/model.bin"])
+            expectEqual(names, ["config.json", "sub/model.bin"])
             try await daemon.cli("model", "verify", "tiny-0-1b").checked()
             try await Shell.run(["truncate", "-s", "7", "\(path)/sub/model.bin"]).checked()
             let damaged = try await daemon.cli("model", "verify", "tiny-0-1b")
@@ -179,12 +180,12 @@ extension BlackBox {
             #expect(used.status == 7 && used.stderr.contains("chat"), "\(used)")
             try await daemon.delete("chat")
             try await daemon.cli("model", "rm", "tiny-0-1b", "--yes").checked()
-            #expect(try await Shell.run(["test", "-e", path]).status == 1, "\(path) is still there")
+            try await expectEqual(Shell.run(["test", "-e", path]).status, 1, "\(path) is still there")
             let past = try await daemon.node.run(
                 "curl", "-sSN", "--max-time", "2", "--unix-socket", daemon.socket,
                 "http://node/v1/events?kind=job&after=0")
             let told = past.stdout.matches(of: /"type":"job\.([a-z]+)"/).map { String($0.1) }
-            #expect(told == ["started", "completed", "failed", "started", "completed", "deleted"], "\(past)")
+            expectEqual(told, ["started", "completed", "failed", "started", "completed", "deleted"], "\(past)")
             try await hub.stop()
         }
 
@@ -198,7 +199,7 @@ extension BlackBox {
             let full = try await daemon.cli("volume", "backup", "data", "--test")
             #expect(!full.succeeded && full.stderr.contains("not have enough disk space for a test restore"), "\(full)")
             let kept = try await daemon.json("volume", "info", "data")["proof"]
-            #expect(kept["is_compared"].bool == true, "that says nothing of a backup: \(kept)")
+            expectEqual(kept["is_compared"].bool, true, "that says nothing of a backup: \(kept)")
 
             // Whole as a stream, but it has a second name of a file that is not in it.
             let script = "rm \(huge); echo 1 >a; ln a b; tar -cf odd.tar a b; tar --delete -f odd.tar a; rm a b"
@@ -227,7 +228,7 @@ extension BlackBox {
             let file = try #require(files.first?["path"].string)
             let names = try await Shell.run(["tar", "-tf", file]).checked().text.split(separator: "\n")
             #expect(names.contains("./dump") && names.contains("./written"), "\(names)")
-            #expect(try await Shell.run(["test", "-e", "\(path)/dump"]).status == 1, "the second command has run")
+            try await expectEqual(Shell.run(["test", "-e", "\(path)/dump"]).status, 1, "the second command has run")
             try await daemon.cli("volume", "backup", "data", "--schedule", "off").checked()
             #expect(try await Shell.run(["test", "-e", file]).succeeded, "the files stay")
 
@@ -235,7 +236,7 @@ extension BlackBox {
             try await Shell.run(["touch", "\(path)/kept"]).checked()
             try await daemon.cli("volume", "backup", "data", "--to", directory).checked()
             let there = try await daemon.json("volume", "backup", "ls", "data")["files"].array
-            #expect(there.count == 2, "\(there)")
+            expectEqual(there.count, 2, "\(there)")
             try await daemon.cli("volume", "backup", "data", "--test").checked()
             let proof = try await daemon.json("volume", "info", "data")["proof"]
             #expect(

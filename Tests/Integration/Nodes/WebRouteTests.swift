@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import TestSupport
 import Testing
@@ -92,7 +93,7 @@ extension BlackBox {
             try await eventually("it is said why nothing follows it", within: .seconds(60)) {
                 try await daemon.cli("why", "app", "shop").checked().unwrapped.contains("expected a number")
             }
-            #expect(try await daemon.ask("/v1/apps/shop")["replicas"]["desired"].int == 4)
+            try await expectEqual(daemon.ask("/v1/apps/shop")["replicas"]["desired"].int, 4)
             try await daemon.cli("app", "autoscale", "shop", "--off").checked()
         }
 
@@ -249,10 +250,10 @@ extension BlackBox {
                     try await Self.ask(daemon, "https://shop.example.com/", "--cacert", root, "--max-time", "60").stdout
                         .contains("hello 1.0"), "the request that wakes it is answered")
                 let checked = try await daemon.cli("route", "check", "shop.example.com", "-o", "json")
-                #expect(checked.status == 1)
+                expectEqual(checked.status, 1)
                 let check = try JSONValue(parsing: checked.stdout)
                 let failed = check["steps"].array.filter { $0["passed"].bool != true }.map { $0["what"].string ?? "" }
-                #expect(failed == ["name"], "only the name server does not know it: \(check)")
+                expectEqual(failed, ["name"], "only the name server does not know it: \(check)")
                 try await daemon.cli("app", "delete", "shop", "--yes").checked()
                 #expect(try await daemon.ask("/v1/routes").items.isEmpty)
                 try await eventually("nobody listens") {

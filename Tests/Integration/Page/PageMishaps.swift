@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -44,8 +45,8 @@ extension BlackBox.Page.Ways {
         try await browser.click("apply")
         try await shows("sentence", "")
         let limits: JSONValue = try await daemon.ask("/v1/apps/chat")["services"][0]["spec"]["resources"]
-        #expect(limits["cpu_millis"].int == 500)
-        #expect(limits["memory_bytes"].int == 67_108_864)
+        expectEqual(limits["cpu_millis"].int, 500)
+        expectEqual(limits["memory_bytes"].int, 67_108_864)
 
         try await browser.click("more")
         try await browser.click("scale")
@@ -60,7 +61,7 @@ extension BlackBox.Page.Ways {
         try await send("POST", "/v1/apps/chat/scale", #"{"replicas": 2}"#)
         try await browser.press("Enter", code: 13)
         try await says("has been changed again")
-        #expect(try await daemon.ask("/v1/apps/chat")["replicas"]["desired"].int == 2)
+        try await expectEqual(daemon.ask("/v1/apps/chat")["replicas"]["desired"].int, 2)
     }
 
     /// The page sleeps through a change whose events are no longer kept when it wakes, and its first question is lost.

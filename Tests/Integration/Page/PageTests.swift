@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -71,7 +72,7 @@ extension BlackBox {
                 performance.getEntriesByType('resource')
                   .filter(one => one.name.includes('/page/') && one.transferSize > 0).map(one => one.name).join(' ')
                 """
-            #expect(try await browser.run(sent).string == "", "came again")
+            try await expectEqual(browser.run(sent).string, "", "came again")
 
             try await holds(
                 "its stream tells the rest",
@@ -84,7 +85,7 @@ extension BlackBox {
                 performance.getEntriesByType('resource').map(one => one.name)
                   .filter(name => /v1.(status|cluster|alerts|timeline|metrics)/.test(name)).join(' ')
                 """
-            #expect(try await browser.run(asked).string == "", "was asked for")
+            try await expectEqual(browser.run(asked).string, "", "was asked for")
         }
 
         /// An app comes by its Compose file, and a secret that nobody sees again.
@@ -114,7 +115,7 @@ extension BlackBox {
             try await browser.fill("data", "open sesame")
             try await browser.click("confirm")
             try await shows("drawer", "Unused")
-            #expect(try await browser.run("document.body.innerHTML.includes('sesame')").bool == false)
+            try await expectEqual(browser.run("document.body.innerHTML.includes('sesame')").bool, false)
 
             // What is new takes the place of nothing.
             _ = try await browser.run("location.hash = '#/settings/quotas'")
@@ -160,7 +161,7 @@ extension BlackBox {
             try await browser.fill("directory", "restic:/mnt/restic")
             try await browser.fill("repository-password", "open sesame")
             let password = try await browser.run("document.querySelector('[data-test=repository-password]').type")
-            #expect(password.string == "password")
+            expectEqual(password.string, "password")
             try await browser.fill("directory", backups)
             try await browser.click("confirm")
             try await browser.click("restore")
@@ -195,8 +196,8 @@ extension BlackBox {
                 try await browser.text("log-lines")?.contains("in red⟨0008⟩") == true
             }
             let red = try await browser.run("document.querySelector('[data-test=log-lines] .ink1')?.textContent")
-            #expect(red.string == "red")
-            #expect(try await browser.text("log-lines")?.contains("named") == false)
+            expectEqual(red.string, "red")
+            try await expectEqual(browser.text("log-lines")?.contains("named"), false)
             try await browser.fill("log-search", "BOLD")
             let lines = "[...document.querySelectorAll('[data-test=log-lines] p')].length"
             try await eventually("only what is searched is left") { try await browser.run(lines).int == 1 }
@@ -297,7 +298,7 @@ extension BlackBox {
             try await shows("health", "Everything is healthy")
             try await shows("link", "Live")
             // Nothing of it was refused by its own policy, and no script failed.
-            #expect(try await browser.run("location.pathname").string == "/")
+            try await expectEqual(browser.run("location.pathname").string, "/")
 
             try await go("#/apps/default/web")
             try await shows("sentence", "2 of 2 replicas ready.")
@@ -309,7 +310,7 @@ extension BlackBox {
             try await browser.click("more")
             try await browser.click("scale")
             try await shows("sentence", "3 of 3 replicas ready.")
-            #expect(try await daemon.runningTasks("web").count == 3)
+            try await expectEqual(daemon.runningTasks("web").count, 3)
 
             try await go("#/apps/default/web/shell")
             try await browser.click("open-shell")
@@ -324,17 +325,17 @@ extension BlackBox {
                 .checked()
             try await go("#/apps/default/web/settings")
             try await shows("review", "")
-            #expect(try await browser.run("document.title").string?.contains("broken") == false)
+            try await expectEqual(browser.run("document.title").string?.contains("broken"), false)
 
             // A browser is known by its cookie and by what our page keeps: neither is enough.
-            #expect(try await browser.run("document.cookie").string == "")
-            #expect(try await browser.run("location.href").string?.contains("login") == false)
+            try await expectEqual(browser.run("document.cookie").string, "")
+            try await expectEqual(browser.run("location.href").string?.contains("login"), false)
             for request in ["'/v1/apps/web/stop', {method: 'POST'}", "'/v1/apps'"] {
-                #expect(try await browser.run("fetch(\(request)).then(r => r.status)").int == 403)
+                try await expectEqual(browser.run("fetch(\(request)).then(r => r.status)").int, 403)
             }
             for place in ["http://127.0.0.1:4480/v1/apps", link] {
                 let curl = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", place]
-                #expect(try await Shell.run(daemon.node.prefix + curl).stdout == "401", "a link is good once")
+                try await expectEqual(Shell.run(daemon.node.prefix + curl).stdout, "401", "a link is good once")
             }
         }
     }

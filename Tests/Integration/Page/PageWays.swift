@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import TestSupport
 import Testing
 
@@ -22,14 +23,14 @@ extension BlackBox.Page {
                     new DragEvent(kind, { dataTransfer, bubbles: true, cancelable: true })));
                 })()
                 """
-            #expect(try await browser.run(script).bool == true, "else the browser leaves the page for the file")
+            try await expectEqual(browser.run(script).bool, true, "else the browser leaves the page for the file")
             try await browser.click("review")
             try await shows("plan-sentence", "dropped will have 1 service: db.")
             try await browser.click("apply")
             try await browser.click("open-app")
             try await shows("drawer", "15432")
             let link = try await browser.run("document.querySelector('a[href*=\":15432\"]') === null")
-            #expect(link.bool == true, "a database port is not a link")
+            expectEqual(link.bool, true, "a database port is not a link")
 
             try await go("network")
             try await shows(
@@ -73,7 +74,7 @@ extension BlackBox.Page {
             try await browser.click("tab-releases")
             try await shows("drawer", "Rolled back")
             let current = try await browser.run("document.querySelector('.releases .current')?.innerText").string
-            #expect(current?.contains("Succeeded") == true, "\(current ?? "none is current")")
+            expectEqual(current?.contains("Succeeded"), true, "\(current ?? "none is current")")
             try await browser.click("tab-overview")
             try await shows("sentence", "3 of 3 replicas ready.")
             try await shows("failure", "failed and was rolled back")
@@ -97,7 +98,7 @@ extension BlackBox.Page {
             try await daemon.cli("job", "run", "errand", "--image", image, "--", "sh", "-c", "true").checked()
             try await daemon.cli("app", "deploy", "later", "--image", image, "--replicas", "0").checked()
             try await shows("apps-list", "later")
-            #expect(try await browser.text("apps-list")?.contains("errand") == false, "a job is no app")
+            try await expectEqual(browser.text("apps-list")?.contains("errand"), false, "a job is no app")
             try await daemon.cli("app", "delete", "later", "--yes").checked()
         }
 
@@ -122,7 +123,7 @@ extension BlackBox.Page {
             try await browser.fill("down-after", "30s")
             try await browser.click("confirm")
             try await shows("settings-cluster", "30s")
-            #expect(try await daemon.ask("/v1/cluster")["down_after"].string == "30s")
+            try await expectEqual(daemon.ask("/v1/cluster")["down_after"].string, "30s")
 
             try await browser.click("tab-browser")
             try await shows("colours", "dark")
@@ -131,7 +132,7 @@ extension BlackBox.Page {
                     (e => (e.value = '\(theme)', e.dispatchEvent(new Event('change')),
                       document.documentElement.dataset.theme ?? ''))(document.querySelector('[data-test=colours]'))
                     """
-                #expect(try await browser.run(script).string == theme)
+                try await expectEqual(browser.run(script).string, theme)
             }
 
             try await go("alerts")
@@ -140,7 +141,7 @@ extension BlackBox.Page {
                 try await shows("turn-clock_apart", isOn ? "Disable" : "Enable")
                 let rules: [JSONValue] = try await daemon.ask("/v1/alert-rules").items
                 let rule: JSONValue? = rules.first { $0["name"].string == "clock_apart" }
-                #expect(rule?["enabled"].bool == isOn)
+                expectEqual(rule?["enabled"].bool, isOn)
             }
         }
 
@@ -213,7 +214,7 @@ extension BlackBox.Page {
             for (place, mark, text, hidden) in offers {
                 try await go(place)
                 try await shows(mark, text)
-                #expect(try await browser.text(hidden) == nil, "a viewer is offered `\(hidden)`")
+                try await expectEqual(browser.text(hidden), nil, "a viewer is offered `\(hidden)`")
             }
         }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import TestSupport
 import Testing
@@ -37,7 +38,7 @@ struct JobRequests {
                 for number in first..<min(first + Self.clients, Self.perRound) {
                     group.addTask { [self] in
                         let first = try await ask(round, number), again = try await ask(round, number)
-                        #expect(first == again, "one request made two jobs")
+                        expectEqual(first, again, "one request made two jobs")
                         return first
                     }
                 }
@@ -76,7 +77,7 @@ struct JobRequests {
     /// All of them are there, no others are, and each has completed.
     mutating func judge() async throws {
         for (round, ids) in made.sorted(by: { $0.key < $1.key }) {
-            #expect(ids.count == Self.perRound, "two requests made one job")
+            expectEqual(ids.count, Self.perRound, "two requests made one job")
             try await eventually("the jobs of round \(round) have completed", within: .seconds(300)) {
                 () async throws -> Bool in
                 let jobs = try await list("/v1/jobs?name=round-\(round)")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Testing
@@ -64,7 +65,7 @@ struct ImageArchiveTests {
                 + TestTar.entry("hard", type: "1", link: "plain")
                 + TestTar.end)
         for (name, text) in [("plain", "1"), (long, "2"), (long + "2", "3"), ("dir/soft", "1"), ("/hard", "1")] {
-            #expect(try tar.readAll(try tar.file(name), bytesMax: 10) == Array(text.utf8), "\(name)")
+            try expectEqual(tar.readAll(try tar.file(name), bytesMax: 10), Array(text.utf8), "\(name)")
         }
         #expect(throws: ImageError.self) { try tar.file("dir") }
         #expect(throws: ImageError.self) { try tar.file("absent") }
@@ -88,7 +89,7 @@ struct ImageArchiveTests {
         ]
         for (name, bytes) in cases {
             let error = #expect(throws: ImageError.self, "\(name)") { _ = try open(bytes) }
-            #expect(error?.reason.code == .imageInvalid, "\(name)")
+            expectEqual(error?.reason.code, .imageInvalid, "\(name)")
         }
     }
 
@@ -102,18 +103,18 @@ struct ImageArchiveTests {
             let file = try directory.write("\(number)", part)
             packed += "\(command.joined(separator: " ")) \(file) >> \(directory.path)/all;"
         }
-        #expect(try OwnedProcess.run("/bin/sh", ["-ec", packed]) == 0)
+        try expectEqual(OwnedProcess.run("/bin/sh", ["-ec", packed]), 0)
         let tar = try TarArchive(path: directory.path + "/all")
-        #expect(try tar.readAll(try tar.file("a"), bytesMax: text.count) == text)
-        #expect(try tar.readAll(try tar.file("b"), bytesMax: 1) == Array("2".utf8))
+        try expectEqual(tar.readAll(try tar.file("a"), bytesMax: text.count), text)
+        try expectEqual(tar.readAll(try tar.file("b"), bytesMax: 1), Array("2".utf8))
         #expect(access(directory.path + "/all.unpacked", F_OK) != 0)
         let whole = try #require(readFile(directory.path + "/all"))
         let broken = ["cut": Array(whole.dropLast(5)), "damaged": Array(whole.prefix(40)) + Array(whole.dropFirst(50))]
         for (name, bytes) in broken {
             let path = try directory.write(name, bytes)
             let error = #expect(throws: ImageError.self, "\(name)") { _ = try TarArchive(path: path) }
-            #expect(
-                error?.reason.message == "the archive is corrupt or truncated and cannot be decompressed", "\(name)")
+            expectEqual(
+                error?.reason.message, "the archive is corrupt or truncated and cannot be decompressed", "\(name)")
         }
     }
 
@@ -141,10 +142,11 @@ struct ImageArchiveTests {
         let part = try directory.write("part.tar", TestTar.entry(LeftOutLayer.list, Array(list.utf8)) + rest)
         let first = try ImageArchive(path: whole, platform: amd)
         let second = try ImageArchive(path: part, platform: amd)
-        #expect(first.images.first?.target.descriptor == second.images.first?.target.descriptor)
+        expectEqual(first.images.first?.target.descriptor, second.images.first?.target.descriptor)
         let entry = try second.tar.file("b/layer.tar")
         let error = #expect(throws: ImageError.self) { _ = try second.tar.read(entry, at: 0, count: 1) }
-        #expect(error?.reason.code == .imageNotFound && error?.reason.message.contains(digest) == true)
+        expectEqual(error?.reason.code, .imageNotFound)
+        expectEqual(error?.reason.message.contains(digest), true)
         let damaged = try directory.write("damaged.tar", TestTar.entry(LeftOutLayer.list, [1]) + rest)
         #expect(throws: ImageError.self) { _ = try TarArchive(path: damaged) }
     }
@@ -163,8 +165,8 @@ struct ImageArchiveTests {
         for (number, body) in bodies.enumerated() {
             let path = try directory.write("\(number).tar", body + TestTar.end)
             let error = #expect(throws: ImageError.self) { _ = try ImageArchive(path: path, platform: amd) }
-            #expect(error?.reason.code == .imageInvalid)
-            #expect(error?.problemCause == (number == 0 ? Problem.Cause.notImageArchive : nil))
+            expectEqual(error?.reason.code, .imageInvalid)
+            expectEqual(error?.problemCause, (number == 0 ? Problem.Cause.notImageArchive : nil))
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import HTTPClient
 import Model
@@ -43,24 +44,27 @@ struct ImageGoingOutTests {
             case .bytes(let more): bytes += more
             case .blob(let digest, let size):
                 let content = [Self.config, Self.layer].first { $0.0.digest == digest }?.1 ?? []
-                #expect(content.count == Int(size))
+                expectEqual(content.count, Int(size))
                 bytes += content
             }
         }
         let directory = try OwnedDirectory()
         let tar = try TarArchive(path: try directory.write("saved.tar", bytes))
-        #expect(tar.entries.keys.count { $0.hasPrefix("blobs/") && !$0.hasSuffix("/") } == 3)
+        expectEqual(tar.entries.keys.count { $0.hasPrefix("blobs/") && !$0.hasSuffix("/") }, 3)
         let archive = try ImageArchive(path: directory.path + "/saved.tar", platform: .current)
-        #expect(archive.images.map(\.name) == ["docker.io/library/web:1", "registry:5000/team/web:2"])
+        expectEqual(archive.images.map(\.name), ["docker.io/library/web:1", "registry:5000/team/web:2"])
         #expect(tar.entries["manifest.json"] != nil, "for those that do not know the layout")
     }
 
     @Test func `what an image says of itself is told, steps without files have no size`() throws {
         let details = try ImageDetails(try image("web:1"))
-        #expect(details.command == ["/serve"] && details.author == "ada" && details.labels == ["some_key": "1"])
-        #expect(details.platform == "linux/\(Platform.current.architecture)" && details.layers.count == 2)
-        #expect(details.history.map(\.sizeBytes) == [Self.layer.0.size, 0])
-        #expect(details.createdAt == Timestamp("2026-01-02T03:04:05Z"))
+        expectEqual(details.command, ["/serve"])
+        expectEqual(details.author, "ada")
+        expectEqual(details.labels, ["some_key": "1"])
+        expectEqual(details.platform, "linux/\(Platform.current.architecture)")
+        expectEqual(details.layers.count, 2)
+        expectEqual(details.history.map(\.sizeBytes), [Self.layer.0.size, 0])
+        expectEqual(details.createdAt, Timestamp("2026-01-02T03:04:05Z"))
     }
 
     @Test(arguments: [
@@ -74,7 +78,8 @@ struct ImageGoingOutTests {
         location: String, url: String, isOwn: Bool
     ) throws {
         let place = try #require(UploadPlace(location, base: "https://r:5000"))
-        #expect(place.url == url && place.isOwnHost == isOwn)
+        expectEqual(place.url, url)
+        expectEqual(place.isOwnHost, isOwn)
         #expect(place.finished("sha256:ab").hasSuffix("\(url.contains("?") ? "&" : "?")digest=sha256%3Aab"))
     }
 
@@ -85,11 +90,12 @@ struct ImageGoingOutTests {
     ])
     func `what a storage calls its own host is not the registry's`(location: String, url: String, isOwn: Bool) throws {
         let place = try #require(UploadPlace(location, base: "https://r:5000", asked: "https://storage.example"))
-        #expect(place.url == url && place.isOwnHost == isOwn)
+        expectEqual(place.url, url)
+        expectEqual(place.isOwnHost, isOwn)
     }
 
     @Test(arguments: ["", " ", "//other/up", "https://", "https://user@r:5000/up"])
-    func `what is no place is refused`(location: String) { #expect(UploadPlace(location, base: "https://r") == nil) }
+    func `what is no place is refused`(location: String) { expectEqual(UploadPlace(location, base: "https://r"), nil) }
 
     /// Takes what is pushed to it.
     private final class Shelf: Sendable {
@@ -150,12 +156,12 @@ struct ImageGoingOutTests {
             }
         }
         #expect(try await push())
-        #expect(shelf[descriptor.digest] == bytes)
+        expectEqual(shelf[descriptor.digest], bytes)
         #expect(try await !push())
         let manifest = Descriptor(mediaType: MediaType.ociManifest, digest: Digest.of([1]), size: 1)
         try await client.push(manifest: [1], manifest, to: reference)
-        #expect(shelf["1"] == [1])
-        #expect(server.requests.last?.headers["content-type"] == MediaType.ociManifest)
+        expectEqual(shelf["1"], [1])
+        expectEqual(server.requests.last?.headers["content-type"], MediaType.ociManifest)
     }
 
     @Test(arguments: [false, true])
@@ -178,7 +184,7 @@ struct ImageGoingOutTests {
         }
         let reference = try ImageReference("\(registry.host)/web:1")
         let isSent = try? await client.push(Self.layer.0, of: reference, to: reference) { _ in Self.layer.1 }
-        #expect(isSent == (asksForOne ? nil : true))
+        expectEqual(isSent, (asksForOne ? nil : true))
         #expect(!storage.requests.isEmpty && storage.requests.allSatisfy { $0.headers["authorization"] == nil })
     }
 
@@ -191,6 +197,6 @@ struct ImageGoingOutTests {
                 throw ImageError(.imageNotFound, "it was removed")
             }
         }
-        #expect(error?.reason.message == "it was removed")
+        expectEqual(error?.reason.message, "it was removed")
     }
 }

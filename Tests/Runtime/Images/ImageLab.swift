@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Glibc
 import HTTPClient
@@ -140,7 +141,7 @@ final class ImageLab {
             let done = try await HTTPClient().send(
                 HTTPRequest(
                     method: "PUT", url: url, headers: ["Content-Type": "application/octet-stream"], body: .bytes(blob)))
-            #expect(done.status == 201)
+            expectEqual(done.status, 201)
         }
         try await put(image.manifest, MediaType.ociManifest, repository, key)
     }
@@ -150,7 +151,7 @@ final class ImageLab {
             HTTPRequest(
                 method: "PUT", url: "http://\(registry)/v2/\(repository)/manifests/\(key)",
                 headers: ["Content-Type": type], body: .bytes(manifest)))
-        #expect(done.status == 201)
+        expectEqual(done.status, 201)
     }
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -26,34 +27,37 @@ import Testing
     private static func refusal(_ code: Reason.Code) -> ImageError { ImageError(code, "the registry gives none") }
 
     @Test func `without the registry a tag means what came into the cluster last`() {
-        #expect(Self.meaning().stored == nil)
+        expectEqual(Self.meaning().stored, nil)
         let old = Self.held("sha256:a", storedAt: 1), pulled = Self.held("sha256:b", storedAt: 5)
         let lateCopy = Self.held("sha256:a", storedAt: 9)
-        #expect(Self.meaning(own: old, ["a": pulled, "b": lateCopy]).stored?.digest == "sha256:b")
+        expectEqual(Self.meaning(own: old, ["a": pulled, "b": lateCopy]).stored?.digest, "sha256:b")
         #expect(Self.meaning(own: old, silent: ["c"]).stored?.doubt != nil)
         let built = Self.held("sha256:c", importedAt: 7, storedAt: 7)
         let anew = Self.meaning(own: built, ["a": pulled], silent: ["c"]).stored
-        #expect(anew?.digest == "sha256:c" && anew?.doubt == nil)
+        expectEqual(anew?.digest, "sha256:c")
+        expectEqual(anew?.doubt, nil)
     }
 
     @Test func `the registry says what a tag means, and who imported another image is told`() {
         let meaning = Self.meaning(["a": Self.held("sha256:b", importedAt: 5)])
-        #expect(meaning.known == nil)
+        expectEqual(meaning.known, nil)
         let resolved = meaning.resolved("sha256:a")
-        #expect(resolved.digest == "sha256:a" && !resolved.isLocal)
-        #expect(resolved.doubt?.message.contains("node `a`") == true)
-        #expect(resolved.doubt?.hint?.contains("127.0.0.1:5000/team/app@sha256:b") == true)
-        #expect(meaning.resolved("sha256:b").doubt == nil)
-        #expect(Self.meaning(["a": Self.held("sha256:b")]).resolved("sha256:a").doubt == nil)
+        expectEqual(resolved.digest, "sha256:a")
+        #expect(!resolved.isLocal)
+        expectEqual(resolved.doubt?.message.contains("node `a`"), true)
+        expectEqual(resolved.doubt?.hint?.contains("127.0.0.1:5000/team/app@sha256:b"), true)
+        expectEqual(meaning.resolved("sha256:b").doubt, nil)
+        expectEqual(Self.meaning(["a": Self.held("sha256:b")]).resolved("sha256:a").doubt, nil)
     }
 
     @Test(arguments: [Reason.Code.imageNotFound, .registryDenied, .registryUnreachable])
     func `an image that was imported elsewhere is found where no registry gives it`(code: Reason.Code) throws {
         let others = ["a": Self.held("sha256:a", importedAt: 5), "b": Self.held("sha256:b", importedAt: 6)]
         let resolved = try Self.meaning(others).resolved(without: Self.refusal(code))
-        #expect(resolved.digest == "sha256:b" && resolved.isLocal)
+        expectEqual(resolved.digest, "sha256:b")
+        #expect(resolved.isLocal)
         // Whether the registry has a newer one is known only when it says that it has none.
-        #expect((resolved.doubt == nil) == (code == .imageNotFound))
+        expectEqual((resolved.doubt == nil), (code == .imageNotFound))
     }
 
     @Test func `a damaged answer of the registry is no reason to take another image`() {
@@ -66,31 +70,34 @@ import Testing
         func known(_ others: [String: HeldImage]) -> String? {
             Self.meaning(own: own, isImportedHere: true, others).known?.digest
         }
-        #expect(known([:]) == "sha256:own")
-        #expect(known(["a": Self.held("sha256:a", importedAt: 4), "b": Self.held("sha256:b")]) == "sha256:own")
-        #expect(known(["a": Self.held("sha256:a", importedAt: 6)]) == "sha256:a")
+        expectEqual(known([:]), "sha256:own")
+        expectEqual(known(["a": Self.held("sha256:a", importedAt: 4), "b": Self.held("sha256:b")]), "sha256:own")
+        expectEqual(known(["a": Self.held("sha256:a", importedAt: 6)]), "sha256:a")
         // A copy of an import is asked for at its registry.
-        #expect(Self.meaning(own: own).known == nil)
+        expectEqual(Self.meaning(own: own).known, nil)
     }
 
     @Test func `what a node once had from the registry counts only while that does not answer`() throws {
         let others = ["a": Self.held("sha256:a", storedAt: 1), "b": Self.held("sha256:b", storedAt: 2)]
         let latest = try Self.meaning(others).resolved(without: Self.refusal(.registryUnreachable))
-        #expect(latest.digest == "sha256:b" && latest.doubt?.message.contains("node `b`") == true)
+        expectEqual(latest.digest, "sha256:b")
+        expectEqual(latest.doubt?.message.contains("node `b`"), true)
         let own = try Self.meaning(own: Self.held("sha256:own"), others)
             .resolved(without: Self.refusal(.registryUnreachable))
-        #expect(own.digest == "sha256:own" && own.doubt?.message.contains("this node") == true)
+        expectEqual(own.digest, "sha256:own")
+        expectEqual(own.doubt?.message.contains("this node"), true)
         let gone = #expect(throws: ImageError.self) {
             try Self.meaning(others, silent: ["d", "c"]).resolved(without: Self.refusal(.imageNotFound))
         }
-        #expect(gone?.reason.code == .imageNotFound && gone?.reason.message.contains("c, d") == true)
-        #expect(gone?.reason.hint?.hasPrefix("try again") == true)
+        expectEqual(gone?.reason.code, .imageNotFound)
+        expectEqual(gone?.reason.message.contains("c, d"), true)
+        expectEqual(gone?.reason.hint?.hasPrefix("try again"), true)
     }
 
     @Test func `an image on its way somewhere is none yet`() {
         var coming = Self.held("sha256:a", importedAt: 5)
         coming.arrival = HeldImage.Arrival(turn: 1, receivedBytes: 0)
-        #expect(Self.meaning(["a": coming]).imported == nil)
+        expectEqual(Self.meaning(["a": coming]).imported, nil)
     }
 
     @Test func `a tag stays with the latest import, and gives way to a registry only where it was not imported`() {
@@ -100,17 +107,17 @@ import Testing
         }
         let (here, elsewhere) = (ImportLabel.here, ImportLabel.elsewhere)
         // From a registry.
-        #expect(left([:], [:]) == [:])
-        #expect(left([:], [elsewhere: time(1)]) == [:])
-        #expect(left([:], [here: time(1)]) == nil)
+        expectEqual(left([:], [:]), [:])
+        expectEqual(left([:], [elsewhere: time(1)]), [:])
+        expectEqual(left([:], [here: time(1)]), nil)
         // Imported here again, and a name that 0.1.0 imported.
-        #expect(left([here: time(9)], [here: time(10)]) == [here: time(9)])
-        #expect(left([:], [here: "true"]) == nil)
+        expectEqual(left([here: time(9)], [here: time(10)]), [here: time(9)])
+        expectEqual(left([:], [here: "true"]), nil)
         // Taken from another node.
-        #expect(left([elsewhere: time(4)], [here: "true"]) == nil)
-        #expect(left([elsewhere: time(6)], [here: "true"]) == [here: time(6)])
-        #expect(left([elsewhere: time(1)], [elsewhere: time(2)]) == nil)
-        #expect(left([elsewhere: time(3)], [elsewhere: time(2)]) == [elsewhere: time(3)])
-        #expect(left([elsewhere: time(3)], [:]) == [elsewhere: time(3)])
+        expectEqual(left([elsewhere: time(4)], [here: "true"]), nil)
+        expectEqual(left([elsewhere: time(6)], [here: "true"]), [here: time(6)])
+        expectEqual(left([elsewhere: time(1)], [elsewhere: time(2)]), nil)
+        expectEqual(left([elsewhere: time(3)], [elsewhere: time(2)]), [elsewhere: time(3)])
+        expectEqual(left([elsewhere: time(3)], [:]), [elsewhere: time(3)])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Synchronization
 import Testing
@@ -44,9 +45,9 @@ import Testing
         var got: [UInt8] = []
         try await source.stream(Self.blob(bytes)) { piece, end in
             got += piece
-            #expect(end == Int64(got.count))
+            expectEqual(end, Int64(got.count))
         }
-        #expect(got == bytes)
+        expectEqual(got, bytes)
         #expect(reads.withLock { $0.most } <= ImageSource.piecesAtOnce)
     }
 
@@ -57,10 +58,10 @@ import Testing
             do { try await source.stream(blob) { _, _ in } } catch { return (error as? ImageError)?.reason.code }
             return nil
         }
-        #expect(await code(Self.source { _, _, _ in nil }, Self.blob(bytes)) == .imageNotFound)
-        #expect(await code(Self.source { _, _, _ in throw Broken() }, Self.blob(bytes)) == .nodeDown)
+        await expectEqual(code(Self.source { _, _, _ in nil }, Self.blob(bytes)), .imageNotFound)
+        await expectEqual(code(Self.source { _, _, _ in throw Broken() }, Self.blob(bytes)), .nodeDown)
         let whole = Self.source { Self.part(bytes, $1, $2) }
-        #expect(await code(whole, Self.blob(bytes, size: 101)) == .digestMismatch)
+        await expectEqual(code(whole, Self.blob(bytes, size: 101)), .digestMismatch)
     }
 
     @Test func `a copy resumes at the piece that failed`() async throws {
@@ -77,19 +78,19 @@ import Testing
         var copy: [UInt8] = []
         try await source.retrying(for: .seconds(600), every: .zero).stream(Self.blob(bytes)) { piece, _ in copy += piece
         }
-        #expect(copy == bytes)
-        #expect(reads.withLock { $0 } == [1, 1, 1, 3, 1])
+        expectEqual(copy, bytes)
+        expectEqual(reads.withLock { $0 }, [1, 1, 1, 3, 1])
 
         let lost = Self.source { _, _, _ in throw Disconnected() }.retrying(for: .zero, every: .zero)
         let error = await #expect(throws: ImageError.self) { try await lost.stream(Self.blob(bytes)) { _, _ in } }
-        #expect(error?.reason.code == .nodeDown)
+        expectEqual(error?.reason.code, .nodeDown)
     }
 
     @Test func `a document is read whole and checked, and has an end`() async throws {
         let bytes = (0..<(ImageSource.pieceBytes + 5)).map { UInt8(truncatingIfNeeded: $0) }
         let whole = Self.source { Self.part(bytes, $1, $2) }
-        #expect(try await whole.document(Digest.of(bytes), bytesMax: bytes.count) == bytes)
-        #expect(try await Self.source { _, _, _ in nil }.document(Digest.of(bytes), bytesMax: 10) == nil)
+        try await expectEqual(whole.document(Digest.of(bytes), bytesMax: bytes.count), bytes)
+        try await expectEqual(Self.source { _, _, _ in nil }.document(Digest.of(bytes), bytesMax: 10), nil)
         await #expect(throws: ImageError.self) { try await whole.document(Digest.of([UInt8]()), bytesMax: bytes.count) }
         let endless = Self.source { _, _, count in [UInt8](repeating: 0, count: count) }
         await #expect(throws: ImageError.self) {
@@ -104,12 +105,13 @@ import Testing
         let first = arrivals.begin("a", digest: "sha256:d", now: Timestamp(milliseconds: 1))
         arrivals.expect([layer], first)
         arrivals.received(7, of: layer, first)
-        #expect(arrivals.pulls.map(\.image) == ["a", "b"])
+        expectEqual(arrivals.pulls.map(\.image), ["a", "b"])
         #expect(arrivals.pulls[0].receivedBytes == 7 && arrivals.pulls[0].sizeBytes == 10)
-        #expect(arrivals.arrival(of: "sha256:d") == HeldImage.Arrival(turn: first, receivedBytes: 7))
+        expectEqual(arrivals.arrival(of: "sha256:d"), HeldImage.Arrival(turn: first, receivedBytes: 7))
         arrivals.end(first)
-        #expect(arrivals.arrival(of: "sha256:d")?.turn == second)
+        expectEqual(arrivals.arrival(of: "sha256:d")?.turn, second)
         arrivals.end(second)
-        #expect(arrivals.pulls.isEmpty && arrivals.arrival(of: "sha256:d") == nil)
+        #expect(arrivals.pulls.isEmpty)
+        expectEqual(arrivals.arrival(of: "sha256:d"), nil)
     }
 }

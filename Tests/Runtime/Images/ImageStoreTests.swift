@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Glibc
 import Model
@@ -29,15 +30,15 @@ private func unpacksAhead(_ lab: ImageLab) async throws {
     try await store.withLease { () async throws -> Void in
         for (bytes, layer) in zip(image.layers, layers) { try await store.content.write(bytes, as: layer, labels: [:]) }
         let withoutLowest = try await unpacked(after: [1, 2], diffIDs: digests)
-        #expect(withoutLowest == [false, false, false])
+        expectEqual(withoutLowest, [false, false, false])
         let withoutMiddle = try await unpacked(after: [2, 0], diffIDs: digests)
-        #expect(withoutMiddle == [true, false, false])
+        expectEqual(withoutMiddle, [true, false, false])
         let all = try await unpacked(after: [2, 1, 0], diffIDs: digests)
-        #expect(all == [true, true, false])
+        expectEqual(all, [true, true, false])
         do {
             _ = try await unpacked(after: [0], diffIDs: Array(digests.reversed()))
             Issue.record("a layer passes for another")
-        } catch let error as ImageError { #expect(error.reason.code == .digestMismatch) }
+        } catch let error as ImageError { expectEqual(error.reason.code, .digestMismatch) }
         let isKept = try await store.unpacker.exists(digests[2])
         #expect(!isKept)
     }
@@ -53,7 +54,7 @@ struct ImageStoreTests {
             let image = lab.image(["one", "two", "three", "four", "two"])
             try await lab.push(image, "team/app", "v1")
             let resolved = try await lab.store.resolve(image: "\(lab.registry)/team/app:v1")
-            #expect(resolved.digest == image.digest)
+            expectEqual(resolved.digest, image.digest)
             #expect(!resolved.isLocal)
             // Many at once share one transfer.
             let store = lab.store
@@ -64,31 +65,32 @@ struct ImageStoreTests {
                 try await group.waitForAll()
             }
             let unpacked = try await lab.store.unpacked(image: resolved.reference, digest: resolved.digest)
-            #expect(unpacked.topChainID == image.chain)
-            #expect(unpacked.config.command == ["/bin/x"])
+            expectEqual(unpacked.topChainID, image.chain)
+            expectEqual(unpacked.config.command, ["/bin/x"])
             let fresh = ImageStore(client: lab.client, snapshotter: "native")
-            #expect(try await fresh.unpacked(image: resolved.reference, digest: resolved.digest) == unpacked)
+            try await expectEqual(fresh.unpacked(image: resolved.reference, digest: resolved.digest), unpacked)
             #expect(try await fresh.unpacker.exists(image.chain))
             let listed = try await lab.store.images()
-            #expect(listed.map(\.name) == [resolved.reference])
-            #expect(listed.first?.digest == image.digest)
+            expectEqual(listed.map(\.name), [resolved.reference])
+            expectEqual(listed.first?.digest, image.digest)
             #expect((listed.first?.sizeBytes ?? 0) > Int64(image.layers[0].count))
 
             lab.stopRegistry()
             let local = try await lab.store.resolve(image: resolved.reference)
-            #expect(local.digest == image.digest && local.isLocal)
+            expectEqual(local.digest, image.digest)
+            #expect(local.isLocal)
             try await lab.store.pull(image: resolved.reference, digest: resolved.digest)
 
             try await lab.store.removeImage(resolved.reference)
             #expect(try await lab.store.images().isEmpty)
-            #expect(try await lab.store.content.info(image.digest) == nil)
+            try await expectEqual(lab.store.content.info(image.digest), nil)
             #expect(try await !lab.store.unpacker.exists(image.chain))
             let gone = await #expect(throws: ImageError.self) { try await lab.store.removeImage(resolved.reference) }
-            #expect(gone?.reason.code == .imageNotFound)
+            expectEqual(gone?.reason.code, .imageNotFound)
             let away = await #expect(throws: ImageError.self) {
                 _ = try await lab.store.resolve(image: resolved.reference)
             }
-            #expect(away?.reason.code == .registryUnreachable)
+            expectEqual(away?.reason.code, .registryUnreachable)
         }
     }
 
@@ -102,17 +104,17 @@ struct ImageStoreTests {
             try await lab.put(both, MediaType.ociIndex, "multi", "latest")
             let name = "\(lab.registry)/multi"
             let resolved = try await lab.store.resolve(image: name)
-            #expect(resolved.digest == Digest.of(both))
+            expectEqual(resolved.digest, Digest.of(both))
             try await lab.store.pull(image: name, digest: resolved.digest)
-            #expect(try await lab.store.unpacked(image: name, digest: resolved.digest).topChainID == own.chain)
+            try await expectEqual(lab.store.unpacked(image: name, digest: resolved.digest).topChainID, own.chain)
 
             let foreign = lab.index([(other, "riscv64")])
             try await lab.put(foreign, MediaType.ociIndex, "multi", "foreign")
             let error = await #expect(throws: ImageError.self) {
                 try await lab.store.pull(image: name + ":foreign", digest: Digest.of(foreign))
             }
-            #expect(error?.reason.code == .platformUnavailable)
-            #expect(error?.reason.message.contains("linux/riscv64") == true)
+            expectEqual(error?.reason.code, .platformUnavailable)
+            expectEqual(error?.reason.message.contains("linux/riscv64"), true)
 
             let next = lab.image(["next"])
             try await lab.push(next, "multi", "latest")
@@ -143,13 +145,13 @@ struct ImageStoreTests {
             }
             let neighbour = ImageStore(
                 client: lab.client, snapshotter: "native", elsewhere: { _ in ImageSurvey(sources: [source]) })
-            #expect(try await architectures(imported.digest, neighbour) == [there])
+            try await expectEqual(architectures(imported.digest, neighbour), [there])
 
-            #expect(try await architectures(other.digest, lab.store) == [there])
+            try await expectEqual(architectures(other.digest, lab.store), [there])
             for (digest, expected) in [(own.digest, [here]), (Digest.of(both), ["amd64", "arm64"])] {
-                #expect(try await architectures(digest, lab.store) == expected)
+                try await expectEqual(architectures(digest, lab.store), expected)
                 try await lab.store.pull(image: name, digest: digest)
-                #expect(try await architectures(digest, lab.store) == expected)
+                try await expectEqual(architectures(digest, lab.store), expected)
             }
         }
     }
@@ -175,7 +177,7 @@ struct ImageStoreTests {
                 // Another daemon reads it from what is stored.
                 let fresh = ImageStore(client: lab.client, snapshotter: "native")
                 let unpacked = try await fresh.unpacked(image: reference, digest: Digest.of(index))
-                #expect(unpacked.topChainID == chosen.last?.chain, "\(name)")
+                expectEqual(unpacked.topChainID, chosen.last?.chain, "\(name)")
             }
         }
     }
@@ -194,7 +196,7 @@ struct ImageStoreTests {
                 // As the pull of another image with that layer begins.
                 try await lab.store.content.write(base, labels: [:]) { _ in Issue.record("it is fetched again") }
                 try await lab.store.removeImage(name)
-                #expect(try await lab.store.content.info(other) == nil)
+                try await expectEqual(lab.store.content.info(other), nil)
                 #expect(try await lab.store.content.info(base.digest) != nil)
             }
         }
@@ -206,7 +208,7 @@ struct ImageStoreTests {
             let missing = await #expect(throws: ImageError.self) {
                 _ = try await lab.store.resolve(image: "\(lab.registry)/nobody/nothing:1")
             }
-            #expect(missing?.reason.code == .imageNotFound)
+            expectEqual(missing?.reason.code, .imageNotFound)
 
             let image = lab.image(["good", String(repeating: "bad", count: 1000)])
             try await lab.push(image, "broken", "1")
@@ -219,9 +221,9 @@ struct ImageStoreTests {
             let error = await #expect(throws: ImageError.self) {
                 try await lab.store.pull(image: "\(lab.registry)/broken:1", digest: image.digest)
             }
-            #expect(error?.reason.code == .digestMismatch)
+            expectEqual(error?.reason.code, .digestMismatch)
             #expect(try await lab.store.images().isEmpty)
-            #expect(try await lab.store.content.info(Digest.of(image.layers[1])) == nil)
+            try await expectEqual(lab.store.content.info(Digest.of(image.layers[1])), nil)
             try await unpacksAhead(lab)
         }
     }
@@ -241,10 +243,11 @@ struct ImageStoreTests {
                             .utf8))
                 + TestTar.end
             let first = try await lab.store.importImages(archive: lab.directory.write("legacy.tar", legacy), name: nil)
-            #expect(first.map(\.name) == ["docker.io/library/legacy:1", "docker.io/library/legacy:2"])
+            expectEqual(first.map(\.name), ["docker.io/library/legacy:1", "docker.io/library/legacy:2"])
             let resolved = try await lab.store.resolve(image: "legacy:1")
             #expect(resolved.isLocal)
-            #expect(try await lab.store.unpacked(image: "legacy:1", digest: resolved.digest).topChainID == image.chain)
+            try await expectEqual(
+                lab.store.unpacked(image: "legacy:1", digest: resolved.digest).topChainID, image.chain)
 
             try await lab.push(image, "team/app", "v1")
             let path = lab.directory.path + "/oci.tar"
@@ -254,15 +257,15 @@ struct ImageStoreTests {
                     "copy", "--src-tls-verify=false", "docker://\(lab.registry)/team/app:v1",
                     "oci-archive:\(path):latest",
                 ])
-            #expect(status == 0)
+            expectEqual(status, 0)
             let nameless = await #expect(throws: ImageError.self) {
                 _ = try await lab.store.importImages(archive: path, name: nil)
             }
-            #expect(nameless?.reason.hint?.contains("--name") == true)
+            expectEqual(nameless?.reason.hint?.contains("--name"), true)
             let second = try await lab.store.importImages(archive: path, name: "web:1")
-            #expect(second.map(\.name) == ["docker.io/library/web:1"])
+            expectEqual(second.map(\.name), ["docker.io/library/web:1"])
             let web = try await lab.store.resolve(image: "web:1")
-            #expect(try await lab.store.unpacked(image: "web:1", digest: web.digest).topChainID == image.chain)
+            try await expectEqual(lab.store.unpacked(image: "web:1", digest: web.digest).topChainID, image.chain)
 
             let saved = lab.directory.path + "/saved.tar"
             let copy = try OwnedProcess.run(
@@ -271,9 +274,9 @@ struct ImageStoreTests {
                     "copy", "--src-tls-verify=false", "docker://\(lab.registry)/team/app:v1",
                     "docker-archive:\(saved):saved:3",
                 ])
-            #expect(copy == 0)
+            expectEqual(copy, 0)
             let third = try await lab.store.importImages(archive: saved, name: nil)
-            #expect(third.map(\.name) == ["docker.io/library/saved:3"])
+            expectEqual(third.map(\.name), ["docker.io/library/saved:3"])
             try await lab.store.removeImage("saved:3")
             // The others share its layers.
             #expect(try await lab.store.unpacker.exists(image.chain))
@@ -291,7 +294,7 @@ struct ImageStoreTests {
                 try await content.write(bytes, as: blob, labels: labels)
                 try await sink([7])
             }
-            #expect(try await content.read(blob.digest, at: blob.size - 1, count: 2) == [7])
+            try await expectEqual(content.read(blob.digest, at: blob.size - 1, count: 2), [7])
         }
     }
 
@@ -314,14 +317,15 @@ struct ImageStoreTests {
                 "part.tar", TestTar.entry(LeftOutLayer.list, Array(list.utf8)) + rest("two:1"))
             let first = try await lab.store.importImages(archive: whole, name: nil)
             let second = try await lab.store.importImages(archive: part, name: nil)
-            #expect(second.map(\.name) == ["docker.io/library/two:1"])
-            #expect(first.map(\.digest) == second.map(\.digest))
+            expectEqual(second.map(\.name), ["docker.io/library/two:1"])
+            expectEqual(first.map(\.digest), second.map(\.digest))
 
             for name in ["one:1", "two:1"] { try await lab.store.removeImage(name) }
             let gone = await #expect(throws: ImageError.self) {
                 _ = try await lab.store.importImages(archive: part, name: nil)
             }
-            #expect(gone?.reason.code == .imageNotFound && gone?.reason.message.contains(digest) == true)
+            expectEqual(gone?.reason.code, .imageNotFound)
+            expectEqual(gone?.reason.message.contains(digest), true)
             #expect(try await lab.store.images().isEmpty)
         }
     }
@@ -354,19 +358,19 @@ struct ImageStoreTests {
             let missing = await #expect(throws: ImageError.self) {
                 try await store.pull(image: name, digest: image.digest)
             }
-            #expect(missing?.reason.code == .nodeDown, "it may come back: \(String(describing: missing))")
-            #expect(missing?.reason.message.contains("broken, liar") == true)
-            #expect(missing?.reason.message.hasPrefix("cannot copy image ") == true)
+            expectEqual(missing?.reason.code, .nodeDown, "it may come back: \(String(describing: missing))")
+            expectEqual(missing?.reason.message.contains("broken, liar"), true)
+            expectEqual(missing?.reason.message.hasPrefix("cannot copy image "), true)
             #expect(try await lab.store.images().isEmpty)
 
             try await lab.push(image, "team/app", "1")
             try await store.pull(image: name, digest: image.digest)
-            #expect(try await store.unpacked(image: name, digest: image.digest).topChainID == image.chain)
+            try await expectEqual(store.unpacked(image: name, digest: image.digest).topChainID, image.chain)
             let said = given.withLock { $0 }
             #expect(said.contains("half \(image.digest)") && said.contains("half \(Digest.of(image.config))"))
             #expect(said.contains("liar \(second)") && said.contains("broken \(second)"))
             // Whoever failed once is left alone.
-            #expect(Set(said.filter { !$0.hasPrefix("half") }).count == 2, "\(said)")
+            expectEqual(Set(said.filter { !$0.hasPrefix("half") }).count, 2, "\(said)")
         }
     }
 
@@ -383,7 +387,7 @@ struct ImageStoreTests {
             let store = ImageStore(
                 client: lab.client, snapshotter: "native", elsewhere: { _ in ImageSurvey(sources: [source]) })
             try await store.pull(image: name, digest: image.digest)
-            #expect(try await store.unpacked(image: name, digest: image.digest).topChainID == image.chain)
+            try await expectEqual(store.unpacked(image: name, digest: image.digest).topChainID, image.chain)
         }
     }
 
@@ -403,30 +407,34 @@ struct ImageStoreTests {
                     return ImageSurvey(sources: [source])
                 })
             let resolved = try await store.resolve(image: name)
-            #expect(resolved.digest == image.digest && resolved.isLocal)
+            expectEqual(resolved.digest, image.digest)
+            #expect(resolved.isLocal)
             // It may have a newer one.
-            #expect(resolved.doubt?.code == .registryUnreachable)
+            expectEqual(resolved.doubt?.code, .registryUnreachable)
             #expect(try await store.declarations(of: name, digest: image.digest).volumes.isEmpty)
             try await store.pull(image: name, digest: image.digest)
-            #expect(asked.withLock { $0 }.first == name)
-            #expect(asked.withLock { Set($0.dropFirst()) } == ["\(lab.registry)/team/app@\(image.digest)"])
+            expectEqual(asked.withLock { $0 }.first, name)
+            expectEqual(asked.withLock { Set($0.dropFirst()) }, ["\(lab.registry)/team/app@\(image.digest)"])
             #expect(store.arrivals.pulls.isEmpty)
 
             // Now this node gives it to others.
             let held = try #require(try await store.held(image: name))
-            #expect(held.digest == image.digest && held.importedAt == at && held.arrival == nil)
-            #expect(try await store.held(image: "other/app@\(image.digest)")?.digest == image.digest)
-            #expect(try await store.held(image: "\(lab.registry)/team/app:2") == nil)
+            expectEqual(held.digest, image.digest)
+            expectEqual(held.importedAt, at)
+            expectEqual(held.arrival, nil)
+            try await expectEqual(store.held(image: "other/app@\(image.digest)")?.digest, image.digest)
+            try await expectEqual(store.held(image: "\(lab.registry)/team/app:2"), nil)
             let layer = image.layers[0]
             let digest = Digest.of(layer)
-            #expect(try await store.content.read(digest, at: 0, count: 1 << 20) == layer)
-            #expect(try await store.content.read(digest, at: 5, count: 7) == Array(layer[5..<12]))
-            #expect(try await store.content.read(digest, at: Int64(layer.count), count: 7) == [])
-            #expect(try await store.content.read(Digest.of([UInt8(1)]), at: 0, count: 7) == nil)
+            try await expectEqual(store.content.read(digest, at: 0, count: 1 << 20), layer)
+            try await expectEqual(store.content.read(digest, at: 5, count: 7), Array(layer[5..<12]))
+            try await expectEqual(store.content.read(digest, at: Int64(layer.count), count: 7), [])
+            try await expectEqual(store.content.read(Digest.of([UInt8(1)]), at: 0, count: 7), nil)
 
             // Without the other one it is what is left of the import.
             let alone = try await lab.store.resolve(image: name)
-            #expect(alone.digest == image.digest && alone.doubt?.code == .registryUnreachable)
+            expectEqual(alone.digest, image.digest)
+            expectEqual(alone.doubt?.code, .registryUnreachable)
         }
     }
 
@@ -451,7 +459,7 @@ struct ImageStoreTests {
                     return ImageSurvey(sources: [count < 3 ? early : source])
                 })
             try await store.pull(image: "\(lab.registry)/team/app:1", digest: image.digest)
-            #expect(questions.withLock { $0 } == 3)
+            expectEqual(questions.withLock { $0 }, 3)
             #expect(try await store.unpacker.exists(image.chain))
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import HTTPClient
 import Model
 import Synchronization
@@ -35,17 +36,18 @@ import Testing
         let client = client()
         let image = "\(registry.host)/team/app:1"
         let stranger = await refusal(client, image)
-        #expect(stranger?.reason.code == .registryDenied && stranger?.registryWithoutLogin == registry.host)
-        #expect(stranger?.reason.hint?.contains("hivemind registry login \(registry.host)") == true)
+        expectEqual(stranger?.reason.code, .registryDenied)
+        expectEqual(stranger?.registryWithoutLogin, registry.host)
+        expectEqual(stranger?.reason.hint?.contains("hivemind registry login \(registry.host)"), true)
 
         book[registry.host] = ada
         try await fetch(client, image)
         let count = registry.server.requests.count
         try await fetch(client, image)
-        #expect(registry.server.requests.count == count + 1, "what was given is used again")
+        expectEqual(registry.server.requests.count, count + 1, "what was given is used again")
 
         book[registry.host] = nil
-        #expect(await refusal(client, image)?.registryWithoutLogin == registry.host)
+        await expectEqual(refusal(client, image)?.registryWithoutLogin, registry.host)
     }
 
     @Test func `an identity token is exchanged, and stands in no address`() async throws {
@@ -55,7 +57,8 @@ import Testing
             username: RegistryLogin.tokenUser, secret: Secret(RegistryMock.identityToken))
         try await fetch(client(), "\(registry.host)/team/app:1")
         let exchange = try #require(registry.server.requests.first { $0.path.hasPrefix("/token") })
-        #expect(exchange.method == "POST" && exchange.path == "/token")
+        expectEqual(exchange.method, "POST")
+        expectEqual(exchange.path, "/token")
         #expect(String(decoding: exchange.body, as: UTF8.self).contains("scope=repository%3Ateam%2Fapp%3Apull"))
     }
 
@@ -71,8 +74,8 @@ import Testing
         let error = await refusal(client, "\(registry.host)/team/other:1")
         #expect(
             error?.reason.code == .registryDenied && error?.registryWithoutLogin == nil, "\(String(describing: error))")
-        #expect(error?.reason.message.contains("`ada`") == true)
-        #expect(book.asked.last == "\(registry.host) refused")
+        expectEqual(error?.reason.message.contains("`ada`"), true)
+        expectEqual(book.asked.last, "\(registry.host) refused")
         book[registry.host] = RegistryLogin(username: "ada", secret: Secret("another"))
         try await fetch(client, "\(registry.host)/team/other:1")
     }
@@ -90,8 +93,9 @@ import Testing
         let error = await #expect(throws: ImageError.self) {
             _ = try await client.manifest(of: reference, key: "1", attempts: 1)
         }
-        #expect(error?.isTransient == true && error?.reason.message.contains("nobody opens it") == true)
-        #expect(error?.registryWithoutLogin == nil)
+        expectEqual(error?.isTransient, true)
+        expectEqual(error?.reason.message.contains("nobody opens it"), true)
+        expectEqual(error?.registryWithoutLogin, nil)
     }
 
     @Test(arguments: RegistryMock.Entrance.allCases)
@@ -104,15 +108,16 @@ import Testing
         // One that asks for nothing takes everything.
         guard entrance != .open else { return try await client.check(wrong, for: registry.host) }
         let error = await #expect(throws: ImageError.self) { try await client.check(wrong, for: registry.host) }
-        #expect(error?.reason.code == .registryDenied && error?.reason.message.contains("`ada`") == true)
-        #expect(error.map { "\($0)".contains("wrong") } == false)
+        expectEqual(error?.reason.code, .registryDenied)
+        expectEqual(error?.reason.message.contains("`ada`"), true)
+        expectEqual(error.map { "\($0)".contains("wrong") }, false)
     }
 
     @Test func `what is not a registry stores no login`() async throws {
         let server = try HTTPTestServer { _, connection in connection.answer(404) }
         defer { server.stop() }
         let error = await #expect(throws: ImageError.self) { try await client().check(ada, for: server.host) }
-        #expect(error?.reason.message.contains("does not respond like an image registry") == true)
+        expectEqual(error?.reason.message.contains("does not respond like an image registry"), true)
     }
 
     @Test func `a mirror is asked first and never shown the registry's login`() async throws {
@@ -124,12 +129,12 @@ import Testing
         let client = client(RegistrySettings(mirrors: [registry.host: ["http://\(mirror.host)"]]))
         book[registry.host] = ada
         try await fetch(client, "\(registry.host)/team/app:1")
-        #expect(mirror.server.requests.map { $0.headers["authorization"] } == [nil])
+        expectEqual(mirror.server.requests.map { $0.headers["authorization"] }, [nil])
         let count = registry.server.requests.count
         // With a login of its own it is enough.
         book[mirror.host] = ada
         try await fetch(client, "\(registry.host)/team/app:1")
-        #expect(registry.server.requests.count == count)
+        expectEqual(registry.server.requests.count, count)
     }
 
     @Test func `a mirror that is away is left alone for a while, one that gives something else is not believed`()
@@ -152,9 +157,9 @@ import Testing
         let reference = try ImageReference("\(registry.host)/team/app:1")
         for _ in 0..<3 {
             let found = try await client.manifest(of: reference, key: Digest.of(RegistryMock.manifest))
-            #expect(found.bytes == RegistryMock.manifest)
+            expectEqual(found.bytes, RegistryMock.manifest)
         }
-        #expect(asked.withLock { $0 } == 1)
+        expectEqual(asked.withLock { $0 }, 1)
     }
 }
 
@@ -169,7 +174,7 @@ import Testing
             ("99999999999999999999", Int.max),
         ] as [(String, Int?)])
     func `Retry-After is seconds or a date`(header: String, seconds: Int?) {
-        #expect(RetryAfter.seconds(header, now: Self.now) == seconds)
+        expectEqual(RetryAfter.seconds(header, now: Self.now), seconds)
     }
 
     private func error(
@@ -196,16 +201,17 @@ import Testing
         let error = try error(status)
         #expect(error.reason.code == code && error.reason.hint?.contains(hint) == true, "\(error)")
         #expect(error.reason.message.contains("because") && error.reason.message.contains("\(status)"))
-        #expect(error.isTransient == (status >= 429))
-        #expect((error.registryWithoutLogin != nil) == [401, 403].contains(status))
+        expectEqual(error.isTransient, (status >= 429))
+        expectEqual((error.registryWithoutLogin != nil), [401, 403].contains(status))
     }
 
     @Test func `against the limit of Docker Hub a login helps, to whoever has none`() throws {
         let anybody = try error(429, image: "nginx", retryAfter: 90)
-        #expect(anybody.reason.hint?.contains("hivemind registry login docker.io") == true)
-        #expect(anybody.reason.hint?.contains("wait 90 s") == true && anybody.retryAfterSeconds == 90)
+        expectEqual(anybody.reason.hint?.contains("hivemind registry login docker.io"), true)
+        expectEqual(anybody.reason.hint?.contains("wait 90 s"), true)
+        expectEqual(anybody.retryAfterSeconds, 90)
         let known = try error(429, image: "nginx", visitor: RegistryVisitor(user: "ada"))
-        #expect(known.reason.hint?.contains("registry login") == false)
+        expectEqual(known.reason.hint?.contains("registry login"), false)
     }
 
     @Test func `a registry whose host nobody knows is told from one that is away`() throws {
@@ -215,7 +221,7 @@ import Testing
         // As libcurl numbers them: no address for the name, and nobody there.
         for (code, isUnknown) in [(6, true), (7, false)] as [(UInt32, Bool)] {
             let fault = HTTPError(code: .couldNotConnect, message: "no", curlCode: code)
-            #expect(registry.unreachable(fault, reference, source).isHostUnknown == isUnknown)
+            expectEqual(registry.unreachable(fault, reference, source).isHostUnknown, isUnknown)
         }
     }
 
@@ -226,6 +232,7 @@ import Testing
         let error = await #expect(throws: ImageError.self) {
             _ = try await RegistryClient(http: HTTPClient()).manifest(of: reference, key: "1")
         }
-        #expect(error?.reason.hint?.contains("wait 3600 s") == true && server.requests.count == 1)
+        expectEqual(error?.reason.hint?.contains("wait 3600 s"), true)
+        expectEqual(server.requests.count, 1)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import HTTPClient
 import Model
 import TestSupport
@@ -17,10 +18,12 @@ import Testing
     @Test func `others than loopback are reached by TLS alone, and nobody is asked which it is`() async throws {
         let sources = sources()
         let hub = try await sources.way(to: sources.settings.source(of: "docker.io"))
-        #expect(hub.base == "https://registry-1.docker.io" && hub.trust == .system)
-        #expect(hub.connect == .seconds(30))
+        expectEqual(hub.base, "https://registry-1.docker.io")
+        expectEqual(hub.trust, .system)
+        expectEqual(hub.connect, .seconds(30))
         let other = try await sources.way(to: sources.settings.source(of: "reg.example:5000"))
-        #expect(other.base == "https://reg.example:5000" && other.trust == .system)
+        expectEqual(other.base, "https://reg.example:5000")
+        expectEqual(other.trust, .system)
     }
 
     @Test func `plain http on loopback is found out once`() async throws {
@@ -28,7 +31,7 @@ import Testing
         defer { server.stop() }
         let sources = sources()
         let source = sources.settings.source(of: server.host)
-        for _ in 0..<2 { #expect(try await sources.way(to: source).base == server.url) }
+        for _ in 0..<2 { try await expectEqual(sources.way(to: source).base, server.url) }
         #expect(server.requests.isEmpty, "a greeting in TLS was no request to it")
     }
 
@@ -45,10 +48,10 @@ import Testing
                 return
             }
             #expect(text.hasPrefix("-- named --\n-- docker's --\n") && !text.contains("no authority"))
-            #expect(try sources.trust(in: "other.example") == .system)
+            try expectEqual(sources.trust(in: "other.example"), .system)
             let lost = self.sources(RegistrySettings(authorities: ["a": directory.file("absent.pem")]))
             let error = #expect(throws: ImageError.self) { try lost.trust(in: "a") }
-            #expect(error?.reason.message.contains("absent.pem") == true)
+            expectEqual(error?.reason.message.contains("absent.pem"), true)
         }
     }
 
@@ -69,7 +72,8 @@ import Testing
                 }
                 let open = sources()
                 let way = try await open.way(to: open.settings.source(of: "127.0.0.1:\(port)"))
-                #expect(way.base == "https://127.0.0.1:\(port)" && way.trust == .unverified)
+                expectEqual(way.base, "https://127.0.0.1:\(port)")
+                expectEqual(way.trust, .unverified)
                 let strict = sources(
                     RegistrySettings(
                         authorities: [
@@ -79,9 +83,9 @@ import Testing
                     let way = try await strict.way(to: strict.settings.source(of: host))
                     return try await HTTPClient().send(HTTPRequest(url: way.base + "/", trust: way.trust)).status
                 }
-                #expect(try await ask("localhost:\(port)") == 200)
+                try await expectEqual(ask("localhost:\(port)"), 200)
                 let error = await #expect(throws: HTTPError.self) { try await ask("127.0.0.1:\(port)") }
-                #expect(error?.code == .tls, "it has another name")
+                expectEqual(error?.code, .tls, "it has another name")
             } catch {
                 try await server.kill9()
                 throw error

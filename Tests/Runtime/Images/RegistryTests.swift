@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import HTTPClient
 import Model
 import Synchronization
@@ -23,16 +24,16 @@ struct RegistryReferenceTests {
             ("quay.io/x/y:V_1.0-rc", "quay.io/x/y:V_1.0-rc"),
         ] as [(String, String)])
     func `a reference is completed as docker does`(text: String, full: String) throws {
-        #expect(try ImageReference(text).description == full)
-        #expect(try ImageReference(full).description == full)
+        try expectEqual(ImageReference(text).description, full)
+        try expectEqual(ImageReference(full).description, full)
     }
 
     @Test
     func `a digest stands beside or instead of the tag`() throws {
         let digest = "sha256:" + String(repeating: "ab", count: 32)
-        #expect(try ImageReference("nginx@\(digest)").description == "docker.io/library/nginx@\(digest)")
-        #expect(try ImageReference("nginx:1@\(digest)").description == "docker.io/library/nginx:1@\(digest)")
-        #expect(try ImageReference("nginx:1@\(digest)").manifestKey == digest)
+        try expectEqual(ImageReference("nginx@\(digest)").description, "docker.io/library/nginx@\(digest)")
+        try expectEqual(ImageReference("nginx:1@\(digest)").description, "docker.io/library/nginx:1@\(digest)")
+        try expectEqual(ImageReference("nginx:1@\(digest)").manifestKey, digest)
     }
 
     @Test(arguments: [
@@ -42,7 +43,7 @@ struct RegistryReferenceTests {
     ])
     func `a wrong reference is refused with a hint`(text: String) {
         let error = #expect(throws: ImageError.self) { _ = try ImageReference(text) }
-        #expect(error?.reason.code == .imageInvalid)
+        expectEqual(error?.reason.code, .imageInvalid)
         #expect(error?.reason.hint != nil)
     }
 }
@@ -52,13 +53,13 @@ struct RegistryPartsTests {
     func `challenges are read with quotes and several schemes`() {
         let found = AuthChallenge.parse(
             #"Basic realm="x", Bearer realm="https://auth.example/token?a=b",service="reg, istry",SCOPE="a\"b""#)
-        #expect(found.map(\.scheme) == ["basic", "bearer"])
-        #expect(found.last?.parameters["realm"] == "https://auth.example/token?a=b")
-        #expect(found.last?.parameters["service"] == "reg, istry")
-        #expect(found.last?.parameters["scope"] == "a\"b")
+        expectEqual(found.map(\.scheme), ["basic", "bearer"])
+        expectEqual(found.last?.parameters["realm"], "https://auth.example/token?a=b")
+        expectEqual(found.last?.parameters["service"], "reg, istry")
+        expectEqual(found.last?.parameters["scope"], "a\"b")
         #expect(AuthChallenge.parse("").isEmpty)
-        #expect(AuthChallenge.parse("Negotiate").map(\.scheme) == ["negotiate"])
-        #expect(AuthChallenge.parse("Bearer realm=\"open").map(\.scheme) == ["bearer"])
+        expectEqual(AuthChallenge.parse("Negotiate").map(\.scheme), ["negotiate"])
+        expectEqual(AuthChallenge.parse("Bearer realm=\"open").map(\.scheme), ["bearer"])
     }
 
     private func entry(_ os: String, _ architecture: String, _ variant: String? = nil) -> Descriptor {
@@ -75,13 +76,13 @@ struct RegistryPartsTests {
             entry("unknown", "unknown"), entry("windows", "amd64"), entry("linux", "amd64", "v3"),
             entry("linux", "amd64"), entry("linux", "arm64"), entry("linux", "arm64", "v8"),
         ]
-        #expect(amd.choose(from: all)?.digest == "linux-amd64-")
-        #expect(arm.choose(from: all)?.digest == "linux-arm64-v8")
-        #expect(arm.choose(from: [entry("linux", "arm64")])?.digest == "linux-arm64-")
-        #expect(amd.choose(from: [entry("linux", "arm64"), entry("unknown", "unknown")]) == nil)
+        expectEqual(amd.choose(from: all)?.digest, "linux-amd64-")
+        expectEqual(arm.choose(from: all)?.digest, "linux-arm64-v8")
+        expectEqual(arm.choose(from: [entry("linux", "arm64")])?.digest, "linux-arm64-")
+        expectEqual(amd.choose(from: [entry("linux", "arm64"), entry("unknown", "unknown")]), nil)
         let bare = [entry("", ""), entry("linux", "arm64")]
-        #expect(amd.candidates(from: bare).map(\.digest) == ["--"])
-        #expect(arm.candidates(from: bare).map(\.digest) == ["linux-arm64-"])
+        expectEqual(amd.candidates(from: bare).map(\.digest), ["--"])
+        expectEqual(arm.candidates(from: bare).map(\.digest), ["linux-arm64-"])
         #expect(amd.candidates(from: [entry("unknown", "unknown")]).isEmpty)
         #expect(Platform.names(of: all).contains("linux/arm64/v8"))
         #expect(!Platform.names(of: all).contains("unknown/unknown"))
@@ -90,9 +91,9 @@ struct RegistryPartsTests {
     @Test
     func `chain ids follow the image specification`() {
         let (a, b) = ("sha256:" + String(repeating: "a", count: 64), "sha256:" + String(repeating: "b", count: 64))
-        #expect(Digest.chain([a]) == a)
-        #expect(Digest.chain([a, b]) == Digest.of("\(a) \(b)".utf8))
-        #expect(Digest.of([]) == "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
+        expectEqual(Digest.chain([a]), a)
+        expectEqual(Digest.chain([a, b]), Digest.of("\(a) \(b)".utf8))
+        expectEqual(Digest.of([]), "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
     }
 }
 
@@ -120,10 +121,10 @@ struct RegistryClientTests {
         port.withLock { $0 = server.port }
         let reference = try ImageReference("\(server.host)/a/b:1")
         let fetched = try await client.manifest(of: reference, key: "1")
-        #expect(fetched.descriptor.digest == Digest.of(Self.manifest))
+        expectEqual(fetched.descriptor.digest, Digest.of(Self.manifest))
         _ = try await client.manifest(of: reference, key: "1")
         let tokens = server.requests.filter { $0.path.hasPrefix("/token") }
-        #expect(tokens.map(\.path) == ["/token?scope=repository%3Aa%2Fb%3Apull&service=s%20x"])
+        expectEqual(tokens.map(\.path), ["/token?scope=repository%3Aa%2Fb%3Apull&service=s%20x"])
     }
 
     @Test
@@ -152,7 +153,7 @@ struct RegistryClientTests {
         _ = try await client.manifest(of: reference, key: "1")
         given.withLock { $0 += 1 }
         _ = try await client.manifest(of: reference, key: "2")
-        #expect(given.withLock { $0 } == 3)
+        expectEqual(given.withLock { $0 }, 3)
     }
 
     @Test
@@ -170,9 +171,9 @@ struct RegistryClientTests {
         let descriptor = Descriptor(mediaType: "x", digest: Digest.of(blob), size: Int64(blob.count))
         let got = Mutex<[UInt8]>([])
         try await client.blob(descriptor, of: reference) { bytes throws(ImageError) in got.withLock { $0 += bytes } }
-        #expect(got.withLock { $0 } == blob)
-        #expect(server.requests.count == 2)
-        #expect(server.requests.last?.headers["range"]?.hasPrefix("bytes=") == true)
+        expectEqual(got.withLock { $0 }, blob)
+        expectEqual(server.requests.count, 2)
+        expectEqual(server.requests.last?.headers["range"]?.hasPrefix("bytes="), true)
     }
 
     @Test
@@ -182,13 +183,13 @@ struct RegistryClientTests {
         let reference = try ImageReference("\(server.host)/a/b:1")
         let other = "sha256:" + String(repeating: "0", count: 64)
         let first = await #expect(throws: ImageError.self) { _ = try await client.manifest(of: reference, key: other) }
-        #expect(first?.reason.code == .digestMismatch)
+        expectEqual(first?.reason.code, .digestMismatch)
         for size in [Self.manifest.count, Self.manifest.count - 1, Self.manifest.count + 1] {
             let descriptor = Descriptor(mediaType: "x", digest: other, size: Int64(size))
             let error = await #expect(throws: ImageError.self) {
                 _ = try await client.blob(descriptor, of: reference, bytesMax: 1 << 20)
             }
-            #expect(error?.reason.code == .digestMismatch)
+            expectEqual(error?.reason.code, .digestMismatch)
         }
     }
 
@@ -205,8 +206,8 @@ struct RegistryClientTests {
         let error = await #expect(throws: ImageError.self) {
             _ = try await client.manifest(of: reference, key: "1", attempts: 2)
         }
-        #expect(error?.reason.code == code)
-        #expect(error?.reason.message.contains("because") == true)
-        #expect(server.requests.count == (status == 500 ? 2 : 1))
+        expectEqual(error?.reason.code, code)
+        expectEqual(error?.reason.message.contains("because"), true)
+        expectEqual(server.requests.count, (status == 500 ? 2 : 1))
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -17,7 +18,7 @@ import Testing
         defer { registry.stop() }
         let image = "team//\(registry.host)/team/app:1", client = RegistryClient(http: HTTPClient())
         let refusal = await #expect(throws: ImageError.self) { try await fetch(client, image) }
-        #expect(refusal?.reason.hint?.contains("--insecure-registry \(registry.host)") == true)
+        expectEqual(refusal?.reason.hint?.contains("--insecure-registry \(registry.host)"), true)
         await #expect(throws: ImageError.self) {
             try await client.check(RegistryLogin(username: "a", secret: Secret("b")), for: "team//\(registry.host)")
         }
@@ -37,7 +38,7 @@ import Testing
         try await fetch(client, "a//\(host)/team/app:1")
         for image in ["b//\(host)/team/app:1", "\(host)/team/app:1"] {
             let refusal = await #expect(throws: ImageError.self) { try await fetch(client, image) }
-            #expect(refusal?.reason.code == .registryDenied)
+            expectEqual(refusal?.reason.code, .registryDenied)
         }
     }
 
@@ -50,7 +51,7 @@ import Testing
             let error = await #expect(throws: HTTPError.self) {
                 _ = try await client.send(HTTPRequest(url: "http://\(host):\(port)/v2/"))
             }
-            #expect(error?.message.contains("loopback or link-local") == true, "\(host)")
+            expectEqual(error?.message.contains("loopback or link-local"), true, "\(host)")
         }
         #expect(registry.server.requests.isEmpty)
     }
@@ -72,8 +73,8 @@ import Testing
         let others: [[UInt8]] = [
             [10, 0, 0, 1], [169, 253, 0, 1], zeros + [255, 255, 10, 0, 0, 1], [0x20, 1, 0x0D, 0xB8, 0, 0] + zeros,
         ]
-        for address in local { #expect(isLocal(address) == true, "\(address)") }
-        for address in others { #expect(isLocal(address) == false, "\(address)") }
+        for address in local { expectEqual(isLocal(address), true, "\(address)") }
+        for address in others { expectEqual(isLocal(address), false, "\(address)") }
         #expect(
             ["localhost:5000", "a.localhost", "169.254.7.7:80", "0.0.0.0", "[fe80::1]"].allSatisfy(RegistryName.isLocal)
         )

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -35,7 +36,7 @@ struct TaskLogCopyTests {
         ///   nothing to go on with.
         mutating func send() async throws -> (texts: [String], isBeginning: Bool)? {
             let found = await own.news(of: [(task: "t", mark: mark)], bytesMax: Self.bytesMax, bytesWanted: 1 << 20)
-            #expect(found.looked == 1)
+            expectEqual(found.looked, 1)
             guard let news = found.news.first else { return nil }
             guard
                 try await copy.add(
@@ -64,17 +65,19 @@ struct TaskLogCopyTests {
             #expect(try await pair.send() == nil)
             pair.write(["a", "b"])
             let first = try #require(try await pair.send())
-            #expect(first.texts == ["a", "b"] && first.isBeginning)
-            #expect(try await pair.send() == nil, "nothing was written")
+            expectEqual(first.texts, ["a", "b"])
+            #expect(first.isBeginning)
+            try await expectEqual(pair.send(), nil, "nothing was written")
             pair.write(["c"])
             pair.rotate()
             pair.write(["d"])
             pair.write(["e"], to: "1.log")
             let second = try #require(try await pair.send())
-            #expect(second.texts == ["c", "d", "e"] && !second.isBeginning)
-            #expect(try await pair.copied() == ["a", "b", "c", "d", "e"])
-            #expect(try await pair.copied(.last) == ["e"])
-            #expect(try await pair.copied(.beforeLast) == ["a", "b", "c", "d"])
+            expectEqual(second.texts, ["c", "d", "e"])
+            #expect(!second.isBeginning)
+            try await expectEqual(pair.copied(), ["a", "b", "c", "d", "e"])
+            try await expectEqual(pair.copied(.last), ["e"])
+            try await expectEqual(pair.copied(.beforeLast), ["a", "b", "c", "d"])
         }
     }
 
@@ -84,12 +87,12 @@ struct TaskLogCopyTests {
             pair.write(["old"])
             _ = try await pair.send()
             pair.write((0..<100).map { "line \($0)" })
-            #expect(try await pair.send()?.isBeginning == true)
+            try await expectEqual(pair.send()?.isBeginning, true)
             let last = try await pair.copied()
             #expect(last == (100 - last.count..<100).map { "line \($0)" } && last.count > 15, "\(last)")
             for number in 100..<160 {
                 pair.write(["line \(number)"])
-                #expect(try await pair.send()?.isBeginning == false)
+                try await expectEqual(pair.send()?.isBeginning, false)
             }
             let now = try await pair.copied()
             #expect(now == (160 - now.count..<160).map { "line \($0)" } && (20...50).contains(now.count), "\(now)")
@@ -104,12 +107,12 @@ struct TaskLogCopyTests {
             try await pair.copy.remove(task: "t")
             pair.write(["b"])
             #expect(try await pair.send() == nil)
-            #expect(try await pair.send()?.texts == ["a", "b"])
+            try await expectEqual(pair.send()?.texts, ["a", "b"])
             let part = TaskLogPart(attempt: 0, records: Array("2026-03-01T12:30:10.250000000Z stdout F x\n".utf8))
             _ = try await pair.copy.add([part], of: "u", isBeginning: true, bytesMax: 1_000)
-            #expect(await pair.copy.tasks() == ["t", "u"])
+            await expectEqual(pair.copy.tasks(), ["t", "u"])
             try await pair.copy.keep(only: ["u", "v"], bytesMax: 1_000)
-            #expect(await pair.copy.tasks() == ["u"])
+            await expectEqual(pair.copy.tasks(), ["u"])
             try await pair.copy.keep(only: ["u"], bytesMax: 10)
             #expect(await pair.copy.tasks().isEmpty, "they have no room")
         }
@@ -118,8 +121,8 @@ struct TaskLogCopyTests {
     @Test func `what was packed is had again, and nothing else`() {
         for bytes in [[], Array("line\n".utf8), Array(repeating: UInt8(7), count: 100_000)] as [[UInt8]] {
             let packed = PackedBytes.pack(bytes)
-            #expect(PackedBytes.unpack(packed, count: bytes.count) == bytes)
-            #expect(PackedBytes.unpack(packed, count: bytes.count + 1) == nil)
+            expectEqual(PackedBytes.unpack(packed, count: bytes.count), bytes)
+            expectEqual(PackedBytes.unpack(packed, count: bytes.count + 1), nil)
             #expect(PackedBytes.unpack(Array(packed.dropLast(3)), count: bytes.count) == nil || bytes.isEmpty)
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import TestSupport
@@ -61,18 +62,21 @@ struct TaskLogPageTests {
     @Test func `another reader goes on where one stopped, also when the file has another name`() async throws {
         try await withTemporaryDirectory("pages") { directory in
             let log = try Log(directory)
-            #expect(try await rest(log.pages()).texts == [])
+            try await expectEqual(rest(log.pages()).texts, [])
             log.write("a", "b")
             let first = try await rest(log.pages())
-            #expect(first.texts == ["a", "b"] && first.place?.lines == 2)
+            expectEqual(first.texts, ["a", "b"])
+            expectEqual(first.place?.lines, 2)
             log.write("c")
             try log.rotate(deleted: nil)
             log.write("d")
             log.write("e", to: "1.log")
             let second = try await rest(log.pages(after: first.place))
-            #expect(second.texts == ["c", "d", "e"] && !second.isGap)
-            #expect(second.place?.attempt == 1 && second.place?.lines == 1)
-            #expect(try await rest(log.pages(after: second.place)).texts == [])
+            expectEqual(second.texts, ["c", "d", "e"])
+            #expect(!second.isGap)
+            expectEqual(second.place?.attempt, 1)
+            expectEqual(second.place?.lines, 1)
+            try await expectEqual(rest(log.pages(after: second.place)).texts, [])
         }
     }
 
@@ -82,7 +86,7 @@ struct TaskLogPageTests {
             log.write("1", "2", "3")
             let place = try await rest(log.pages()).place
             let open = try log.pages(after: place)
-            #expect(try await rest(open).texts == [])
+            try await expectEqual(rest(open).texts, [])
             log.write("4")
             try log.rotate(deleted: nil)
             log.write("5", "6", at: 11)
@@ -96,7 +100,8 @@ struct TaskLogPageTests {
             // The writer of 0.1.0 does not count.
             try log.directory.write("", to: "t/0.log.cut")
             let unknown = try await rest(log.pages(after: place))
-            #expect(unknown.lost == 0 && unknown.isGap)
+            expectEqual(unknown.lost, 0)
+            #expect(unknown.isGap)
         }
     }
 
@@ -107,9 +112,10 @@ struct TaskLogPageTests {
             log.write("long ", tag: "P")
             log.write("b", stream: "stderr")
             let first = try await rest(log.pages())
-            #expect(first.texts == ["a", "b"] && first.place?.lines == 1)
+            expectEqual(first.texts, ["a", "b"])
+            expectEqual(first.place?.lines, 1)
             log.write("line")
-            #expect(try await rest(log.pages(after: first.place)).texts == ["b", "long line"])
+            try await expectEqual(rest(log.pages(after: first.place)).texts, ["b", "long line"])
         }
     }
 
@@ -122,7 +128,8 @@ struct TaskLogPageTests {
             let since = try #require(Timestamp("2026-03-01T12:30:25Z")).milliseconds
             let pages = try log.pages(since: since)
             let page = try await pages.next()
-            #expect(page.lines.map(\.text) == ["new", "back"] && page.first == 1)
+            expectEqual(page.lines.map(\.text), ["new", "back"])
+            expectEqual(page.first, 1)
         }
     }
 
@@ -131,12 +138,13 @@ struct TaskLogPageTests {
             let log = try Log(directory)
             log.write("a")
             let pages = try log.pages()
-            #expect(try await rest(pages).texts == ["a"])
+            try await expectEqual(rest(pages).texts, ["a"])
             log.write("b")
             try await log.store.remove(task: "t")
             let last = try await pages.next()
             let end = try await pages.next()
-            #expect((last.lines + end.lines).map(\.text) == ["b"] && (last.isEnd || end.isEnd))
+            expectEqual((last.lines + end.lines).map(\.text), ["b"])
+            #expect((last.isEnd || end.isEnd))
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Glibc
 import Model
 import Programs
@@ -61,15 +62,15 @@ struct TaskLogWriterTests {
         writer.out("one\n")
         writer.err("two\n")
         writer.out("\nlast")
-        #expect(writer.finish() == 0)
+        expectEqual(writer.finish(), 0)
         let lines = String(decoding: try #require(readFile(path)), as: UTF8.self).split(separator: "\n")
-        #expect(lines.count == 4)
+        expectEqual(lines.count, 4)
         #expect(lines.allSatisfy { TaskLogRecord(Array($0.utf8)[...]) != nil })
-        #expect(lines.filter { $0.contains(" stdout F") }.map { $0.dropFirst(39) } == [" one", " ", "-last"])
-        #expect(lines.filter { $0.hasSuffix(" stderr F two") }.count == 1)
+        expectEqual(lines.filter { $0.contains(" stdout F") }.map { $0.dropFirst(39) }, [" one", " ", "-last"])
+        expectEqual(lines.filter { $0.hasSuffix(" stderr F two") }.count, 1)
         var status = stat()
-        #expect(stat(path, &status) == 0)
-        #expect(status.st_mode & 0o777 == 0o640)
+        expectEqual(stat(path, &status), 0)
+        expectEqual(status.st_mode & 0o777, 0o640)
     }
 
     @Test
@@ -83,8 +84,8 @@ struct TaskLogWriterTests {
         var query = TaskLogQuery(task: "t")
         query.isEnding = true
         async let lines = collect(TaskLogStore(directory: directory.path), query)
-        #expect(writer.finish() == 0)
-        #expect(try await lines.map(\.text) == ["last"])
+        expectEqual(writer.finish(), 0)
+        try await expectEqual(lines.map(\.text), ["last"])
         #expect(files.waitForWriters(atMost: 0))
     }
 
@@ -110,13 +111,13 @@ struct TaskLogWriterTests {
             close(out[1])
             close(err[1])
         }
-        #expect(status == 0)
+        expectEqual(status, 0)
         var shown: [UInt8] = []
         while let output = try await session.read() {
             if case .output(let bytes) = output { shown += bytes }
-            if case .ended(let code) = output { #expect(code == 3) }
+            if case .ended(let code) = output { expectEqual(code, 3) }
         }
-        #expect(shown == Array("\(long)\r\nlast\r\n".utf8))
+        expectEqual(shown, Array("\(long)\r\nlast\r\n".utf8))
         let ending = terminal == nil ? "\r" : ""
         try await eventually("it is written") {
             let lines = try await collect(TaskLogStore(directory: directory.path), TaskLogQuery(task: "t"))
@@ -130,11 +131,11 @@ struct TaskLogWriterTests {
         let writer = try Writer(["path", directory.path + "/t/0.log"])
         let long = String(repeating: "0123456789", count: 10_000)
         writer.out(long + "\n" + String(repeating: "x", count: 16384) + "\nshort\n")
-        #expect(writer.finish() == 0)
+        expectEqual(writer.finish(), 0)
         let bytes = try #require(readFile(directory.path + "/t/0.log"))
         #expect(bytes.split(separator: UInt8(ascii: "\n")).allSatisfy { $0.count <= 16384 + 40 })
         let lines = try await collect(TaskLogStore(directory: directory.path), TaskLogQuery(task: "t"))
-        #expect(lines.map(\.text) == [long, String(repeating: "x", count: 16384), "short"])
+        expectEqual(lines.map(\.text), [long, String(repeating: "x", count: 16384), "short"])
     }
 
     @Test
@@ -142,17 +143,17 @@ struct TaskLogWriterTests {
         let directory = try OwnedDirectory()
         let writer = try Writer(["max_bytes", "8192", "path", directory.path + "/t/0.log", "files", "3"])
         for number in 0..<2000 { writer.out("line \(number)\n") }
-        #expect(writer.finish() == 0)
-        #expect(readFile(directory.path + "/t/0.log.3") == nil)
+        expectEqual(writer.finish(), 0)
+        expectEqual(readFile(directory.path + "/t/0.log.3"), nil)
         for name in ["0.log", "0.log.1", "0.log.2"] {
             #expect(try #require(readFile("\(directory.path)/t/\(name)")).count <= 8192)
         }
         let lines = try await collect(TaskLogStore(directory: directory.path), TaskLogQuery(task: "t")).map(\.text)
-        #expect(lines.last == "line 1999")
+        expectEqual(lines.last, "line 1999")
         let first = try #require(lines.first?.split(separator: " ").last.flatMap { Int($0) })
-        #expect(lines == (first..<2000).map { "line \($0)" })
+        expectEqual(lines, (first..<2000).map { "line \($0)" })
         #expect(lines.count > 250)
-        #expect(readFile(directory.path + "/t/0.log.cut") == Array("\(first)".utf8), "as many as are missing")
+        expectEqual(readFile(directory.path + "/t/0.log.cut"), Array("\(first)".utf8), "as many as are missing")
     }
 
     @Test
@@ -180,16 +181,17 @@ struct TaskLogWriterTests {
         for word in ["first", "second"] {
             let ends = try #require(try OpenTerminal.open(in: directory.path))
             #expect(throws: RuntimeError.self) { try OpenTerminal.open(in: directory.path) }
-            #expect(write(ends.input, word, word.utf8.count) == word.utf8.count && typed().text == word)
+            expectEqual(write(ends.input, word, word.utf8.count), word.utf8.count)
+            expectEqual(typed().text, word)
             writer.out("\(word)\r\n$ ")
-            #expect(shown(to: ends) == "\(word)\r\n$ ")
+            expectEqual(shown(to: ends), "\(word)\r\n$ ")
             close(ends.input)
             close(ends.output)
-            #expect(typed().count == -1, "no end of the input")
+            expectEqual(typed().count, -1, "no end of the input")
         }
-        #expect(writer.finish() == 0)
+        expectEqual(writer.finish(), 0)
         let lines = String(decoding: try #require(readFile(log)), as: UTF8.self).split(separator: "\n")
-        #expect(lines.map { $0.dropFirst(40) } == ["before", "first", "$ second", "$ "])
+        expectEqual(lines.map { $0.dropFirst(40) }, ["before", "first", "$ second", "$ "])
         #expect(try OpenTerminal.open(in: directory.path + "/t") == nil, "a container without")
     }
 
@@ -201,7 +203,7 @@ struct TaskLogWriterTests {
         writer.process.signal(SIGTERM)
         writer.process.signal(SIGHUP)
         writer.out("after\n")
-        #expect(writer.finish() == 0)
+        expectEqual(writer.finish(), 0)
         let text = String(decoding: try #require(readFile(directory.path + "/t/0.log")), as: UTF8.self)
         #expect(text.contains("before") && text.contains("after"))
     }
@@ -229,7 +231,7 @@ struct TaskLogWriterTests {
                 writer.err("again\n")
                 return false
             })
-        #expect(writer.finish() == 0)
+        expectEqual(writer.finish(), 0)
         #expect(text.contains(" lines were lost: No space left on device]"))
     }
 
@@ -237,7 +239,7 @@ struct TaskLogWriterTests {
         ["path"], ["path", "relative"], ["path", "/tmp/x", "what", "1"], ["path", "/tmp/x", "files", "0"], [],
     ])
     func `wrong arguments end it with code 2`(arguments: [String]) throws {
-        #expect(try OwnedProcess.run(Writer.program, arguments) == 2)
+        try expectEqual(OwnedProcess.run(Writer.program, arguments), 2)
     }
 }
 
@@ -262,10 +264,10 @@ struct TaskLogStoreTests {
         _ = try directory.write("t/2.log", record(4, "c") + Array("garbage\n".utf8))
         _ = try directory.write("t/2.log.next", record(4, "no"))
         let all = try await collect(store, TaskLogQuery(task: "t"))
-        #expect(all.map(\.text) == ["a", "x", "b1b2", "c", "d", "open"])
-        #expect(all.map(\.stream) == [.stdout, .stderr, .stdout, .stdout, .stdout, .stdout])
+        expectEqual(all.map(\.text), ["a", "x", "b1b2", "c", "d", "open"])
+        expectEqual(all.map(\.stream), [.stdout, .stderr, .stdout, .stdout, .stdout, .stdout])
         let since = try await collect(store, TaskLogQuery(task: "t", since: Timestamp("2026-03-01T12:30:04Z")))
-        #expect(since.map(\.text) == ["c", "d", "open"])
+        expectEqual(since.map(\.text), ["c", "d", "open"])
     }
 
     @Test(arguments: [0, 1, 2, 3, 5, 500, 3999, 4000, 9000])
@@ -283,7 +285,7 @@ struct TaskLogStoreTests {
             }
             _ = try directory.write(file, bytes)
         }
-        #expect(try await store.tail(task: "t", lines: count).map(\.text) == lines.suffix(count))
+        try await expectEqual(store.tail(task: "t", lines: count).map(\.text), lines.suffix(count))
     }
 
     @Test
@@ -292,8 +294,8 @@ struct TaskLogStoreTests {
         _ = try directory.write(
             "t/0.log",
             record(1, "old") + record(2, "A", "P") + record(2, "err", stream: "stderr") + record(3, "B"))
-        #expect(try await store.tail(task: "t", lines: 1).map(\.text) == ["AB"])
-        #expect(try await store.tail(task: "t", lines: 2).map(\.text) == ["err", "AB"])
+        try await expectEqual(store.tail(task: "t", lines: 1).map(\.text), ["AB"])
+        try await expectEqual(store.tail(task: "t", lines: 2).map(\.text), ["err", "AB"])
     }
 
     @Test
@@ -308,14 +310,14 @@ struct TaskLogStoreTests {
             return try await collect(store, query).map(\.text)
         }
         let errors = try LinePattern("error")
-        #expect(try await texts { $0.pattern = errors } == ["old error", "an error here", "error 4", "error 6"])
-        #expect(try await texts { ($0.pattern, $0.tail) = (errors, 2) } == ["error 4", "error 6"])
+        try await expectEqual(texts { $0.pattern = errors }, ["old error", "an error here", "error 4", "error 6"])
+        try await expectEqual(texts { ($0.pattern, $0.tail) = (errors, 2) }, ["error 4", "error 6"])
         let early = Timestamp("2026-03-01T12:30:04Z")
-        #expect(try await texts { ($0.until, $0.tail) = (early, 2) } == ["fine", "error 4"])
-        #expect(try await texts { ($0.since, $0.until) = (early, early) } == ["error 4"])
-        #expect(try await texts { $0.containers = .last } == ["error 4", "fine", "error 6"])
-        #expect(try await texts { $0.containers = .beforeLast } == ["an error here", "fine"])
-        #expect(try await texts { ($0.containers, $0.tail) = (.beforeLast, 1) } == ["fine"])
+        try await expectEqual(texts { ($0.until, $0.tail) = (early, 2) }, ["fine", "error 4"])
+        try await expectEqual(texts { ($0.since, $0.until) = (early, early) }, ["error 4"])
+        try await expectEqual(texts { $0.containers = .last }, ["error 4", "fine", "error 6"])
+        try await expectEqual(texts { $0.containers = .beforeLast }, ["an error here", "fine"])
+        try await expectEqual(texts { ($0.containers, $0.tail) = (.beforeLast, 1) }, ["fine"])
     }
 
     @Test
@@ -326,13 +328,13 @@ struct TaskLogStoreTests {
             for try await batch in store.logs(query) where batch.keptSince != nil { return batch.keptSince }
             return nil
         }
-        #expect(try await keptSince(TaskLogQuery(task: "t")) == nil)
+        try await expectEqual(keptSince(TaskLogQuery(task: "t")), nil)
         _ = try directory.write("t/0.log.cut", [])
         let first = Timestamp("2026-03-01T12:30:03Z")
-        #expect(try await keptSince(TaskLogQuery(task: "t")) == first)
-        #expect(try await keptSince(TaskLogQuery(task: "t", since: first)) == nil)
-        #expect(try await keptSince(TaskLogQuery(task: "t", tail: 2)) == nil)
-        #expect(try await keptSince(TaskLogQuery(task: "t", tail: 3)) == first)
+        try await expectEqual(keptSince(TaskLogQuery(task: "t")), first)
+        try await expectEqual(keptSince(TaskLogQuery(task: "t", since: first)), nil)
+        try await expectEqual(keptSince(TaskLogQuery(task: "t", tail: 2)), nil)
+        try await expectEqual(keptSince(TaskLogQuery(task: "t", tail: 3)), first)
     }
 
     @Test
@@ -340,7 +342,8 @@ struct TaskLogStoreTests {
         let (directory, store) = try make()
         _ = try directory.write("t/0.log", Array(record(1, "x").dropLast()) + [0, 0xFF, 0x0A])
         let line = try #require(try await collect(store, TaskLogQuery(task: "t")).first)
-        #expect(line.text == "x\0\u{FFFD}" && line.bytes == "eAD/")
+        expectEqual(line.text, "x\0\u{FFFD}")
+        expectEqual(line.bytes, "eAD/")
     }
 
     @Test
@@ -377,7 +380,7 @@ struct TaskLogStoreTests {
         }
         mkdir(directory.path + "/later", 0o755)
         _ = try directory.write("later/0.log", record(1, "hello"))
-        #expect(try await reader.value == "hello")
+        try await expectEqual(reader.value, "hello")
         let other = Task { try await store.logs(TaskLogQuery(task: "never", follow: true)).first { !$0.lines.isEmpty } }
         other.cancel()
         _ = await other.result
@@ -388,9 +391,9 @@ struct TaskLogStoreTests {
         let (directory, store) = try make()
         for attempt in 0..<6 { _ = try directory.write("t/\(attempt).log", record(attempt, "\(attempt)")) }
         await store.prune(task: "t", keepingAttempts: 2)
-        #expect(try await collect(store, TaskLogQuery(task: "t")).count == 6, "they are small")
+        try await expectEqual(collect(store, TaskLogQuery(task: "t")).count, 6, "they are small")
         await store.prune(task: "t", keepingAttempts: 2, bytesMax: 1)
-        #expect(try await collect(store, TaskLogQuery(task: "t")).map(\.text) == ["4", "5"])
+        try await expectEqual(collect(store, TaskLogQuery(task: "t")).map(\.text), ["4", "5"])
         for id in ["..", ".", "", "../t", "a/b"] {
             #expect(try await collect(store, TaskLogQuery(task: TaskID(id))).isEmpty)
             try await store.remove(task: TaskID(id))

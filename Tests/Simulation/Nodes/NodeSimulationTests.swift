@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -34,18 +35,18 @@ import Testing
     @Test func `a deploy ends with every replica running and in the tables`() throws {
         let node = try SimulatedNode(seed: 1)
         _ = try node.perform(spec("web"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         let tasks = try node.serving("web")
-        #expect(tasks.count == 3)
-        #expect(node.balancing.services.first?.endpoints == tasks.map(\.address).sorted())
-        #expect(node.names.clients.count == 3)
-        #expect(try node.picture("web")?.rollout?.state == .succeeded)
+        expectEqual(tasks.count, 3)
+        expectEqual(node.balancing.services.first?.endpoints, tasks.map(\.address).sorted())
+        expectEqual(node.names.clients.count, 3)
+        try expectEqual(node.picture("web")?.rollout?.state, .succeeded)
     }
 
     @Test func `an update replaces tasks one by one and never serves fewer than wanted`() throws {
         let node = try SimulatedNode(seed: 2)
         _ = try node.perform(spec("web"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         let before = Set(try node.serving("web").map(\.id))
         _ = try node.perform(spec("web", image: "web:2"))
         var fewest = 3
@@ -56,9 +57,9 @@ import Testing
             most = max(most, endpoints)
             return try node.difference() == nil
         }
-        #expect(try node.difference() == nil)
-        #expect(fewest == 3)
-        #expect(most == 4)
+        try expectEqual(node.difference(), nil)
+        expectEqual(fewest, 3)
+        expectEqual(most, 4)
         #expect(before.isDisjoint(with: try node.serving("web").map(\.id)))
         #expect(try node.violations().isEmpty)
     }
@@ -67,7 +68,7 @@ import Testing
         let node = try SimulatedNode(seed: 3)
         let mount = MountSpec(source: .volume("data"), target: "/data")
         _ = try node.perform(spec("db", replicas: 1, mounts: [mount]))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         _ = try node.perform(spec("db", image: "web:2", replicas: 1, mounts: [mount]))
         var most = 0
         _ = try node.run(milliseconds: 60_000) {
@@ -76,8 +77,8 @@ import Testing
                 node.containers.values.filter { if case .running = $0.observed.state { true } else { false } }.count)
             return try node.difference() == nil
         }
-        #expect(most == 1)
-        #expect(try node.serving("db").first?.image == "web:2")
+        expectEqual(most, 1)
+        try expectEqual(node.serving("db").first?.image, "web:2")
     }
 
     @Test func `an image whose command is missing fails the first deploy with its reason`() throws {
@@ -86,8 +87,8 @@ import Testing
         _ = try node.perform(spec("bad", image: "bad:1"))
         _ = try node.run(milliseconds: 30_000) { try node.picture("bad")?.rollout?.state != .running }
         let rollout = try node.picture("bad")?.rollout
-        #expect(rollout?.state == .failed)
-        #expect(rollout?.reason?.code == .commandNotFound)
+        expectEqual(rollout?.state, .failed)
+        expectEqual(rollout?.reason?.code, .commandNotFound)
         #expect(rollout?.failedTask != nil)
     }
 
@@ -97,40 +98,40 @@ import Testing
         _ = try node.perform(spec("crash", image: "crash:1", replicas: 1))
         let began = node.now
         _ = try node.run(milliseconds: 60_000) { try node.picture("crash")?.rollout?.state != .running }
-        #expect(try node.picture("crash")?.rollout?.state == .failed)
-        #expect(try node.picture("crash")?.rollout?.reason?.code == .crashLoop)
+        try expectEqual(node.picture("crash")?.rollout?.state, .failed)
+        try expectEqual(node.picture("crash")?.rollout?.reason?.code, .crashLoop)
         #expect(node.now - began < 15_000)
     }
 
     @Test func `an update that crashes goes back to the release before`() throws {
         let node = try SimulatedNode(seed: 6)
         _ = try node.perform(spec("web"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         let before = Set(try node.serving("web").map(\.id))
         node.behaviours["crash:1"] = .exits(code: 3, afterMilliseconds: 50)
         _ = try node.perform(spec("web", image: "crash:1"))
         _ = try node.run(milliseconds: 60_000) { try node.picture("web")?.rollout?.state != .running }
-        #expect(try node.picture("web")?.rollout?.state == .rolledBack)
-        #expect(try node.picture("web")?.rollout?.reason?.code == .crashLoop)
-        #expect(try settle(node) == nil)
+        try expectEqual(node.picture("web")?.rollout?.state, .rolledBack)
+        try expectEqual(node.picture("web")?.rollout?.reason?.code, .crashLoop)
+        try expectEqual(settle(node), nil)
         let after = try node.serving("web")
         #expect(after.allSatisfy { $0.image == "web:1" })
-        #expect(before == Set(after.map(\.id)), "start-first: the old tasks never left")
+        expectEqual(before, Set(after.map(\.id)), "start-first: the old tasks never left")
     }
 
     @Test func `a one-shot task that finishes is completed and not started again`() throws {
         let node = try SimulatedNode(seed: 7)
         node.behaviours["job:1"] = .exits(code: 0, afterMilliseconds: 200)
         _ = try node.perform(spec("job", image: "job:1", replicas: 1, restart: .no))
-        #expect(try settle(node) == nil)
-        #expect(try node.picture("job")?.rollout?.state == .succeeded)
-        #expect(node.starts.count == 1)
+        try expectEqual(settle(node), nil)
+        try expectEqual(node.picture("job")?.rollout?.state, .succeeded)
+        expectEqual(node.starts.count, 1)
     }
 
     @Test func `a killed container runs again at once as the next attempt of its task`() throws {
         let node = try SimulatedNode(seed: 8)
         _ = try node.perform(spec("web", replicas: 1))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         _ = try node.run(milliseconds: 15_000) { false }
         guard let task = try node.serving("web").first, let container = task.status.container else {
             Issue.record("no task")
@@ -142,37 +143,37 @@ import Testing
             try node.serving("web").first?.status.container == ContainerID(task: task.id, attempt: 1)
         }
         #expect(node.now - killed < 200)
-        #expect(try node.serving("web").first?.status.restarts == 1)
-        #expect(try settle(node) == nil)
+        try expectEqual(node.serving("web").first?.status.restarts, 1)
+        try expectEqual(settle(node), nil)
     }
 
     @Test func `a crash of the daemon leaves containers as they are`() throws {
         let node = try SimulatedNode(seed: 9)
         _ = try node.perform(spec("web"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         let before = try node.serving("web").map { $0.status }
         for losesState in [false, true] {
             try node.crash(losesState: losesState)
-            #expect(try settle(node) == nil)
+            try expectEqual(settle(node), nil)
             _ = try node.run(milliseconds: 3000) { false }
-            #expect(try node.serving("web").map { $0.status } == before)
+            try expectEqual(node.serving("web").map { $0.status }, before)
         }
-        #expect(node.starts.count == 3)
+        expectEqual(node.starts.count, 3)
     }
 
     @Test func `scaling and deleting leave nothing behind`() throws {
         let node = try SimulatedNode(seed: 10)
         _ = try node.perform(spec("web"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         for replicas in [7, 1, 0, 4] {
             _ = try node.perform(
                 .scaleService(ScaleService(app: ObjectKey(name: "web"), service: "web", replicas: replicas)))
-            #expect(try settle(node) == nil)
-            #expect(try node.serving("web").count == replicas)
+            try expectEqual(settle(node), nil)
+            try expectEqual(node.serving("web").count, replicas)
         }
         _ = try node.perform(.deleteApp(AppChange(app: ObjectKey(name: "web"))))
         _ = try node.run(milliseconds: 60_000) { try node.picture("web") == nil }
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         #expect(node.containers.isEmpty)
         #expect(node.attached.isEmpty)
         #expect(node.logged.isEmpty)
@@ -226,9 +227,9 @@ import Testing
             }
         }
         let difference = try settle(node, 300_000)
-        #expect(difference == nil, "SEED=\(seed): make simulate SEED=\(seed)")
+        expectEqual(difference, nil, "SEED=\(seed): make simulate SEED=\(seed)")
         for (name, exists) in acknowledged.sorted(by: { $0.key < $1.key }) {
-            #expect((try node.picture(name) != nil) == exists, "SEED=\(seed) app \(name)")
+            expectEqual((try node.picture(name) != nil), exists, "SEED=\(seed) app \(name)")
         }
         #expect(try node.violations().isEmpty, "SEED=\(seed)")
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -38,27 +39,27 @@ import Testing
     @Test func `a command runs once although the daemon dies in the middle`() throws {
         let node = try node(seed: 1)
         _ = try node.perform(put("web:1"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         let before = node.starts.count
-        #expect(before == 3, "the command and two replicas")
+        expectEqual(before, 3, "the command and two replicas")
         _ = try node.perform(put("web:2"))
         _ = try node.run(milliseconds: 10_000) { node.starts.count > before }
         _ = try node.run(milliseconds: 200) { false }
         try node.crash()
-        #expect(try settle(node) == nil)
-        #expect(node.starts.count == 6)
+        try expectEqual(settle(node), nil)
+        expectEqual(node.starts.count, 6)
         #expect(try node.serving("web").allSatisfy { $0.image == "web:2" })
     }
 
     @Test func `a command that fails leaves the app as it was`() throws {
         let node = try node(seed: 2)
         _ = try node.perform(put("web:1"))
-        #expect(try settle(node) == nil)
+        try expectEqual(settle(node), nil)
         let before = try node.serving("web").map(\.id)
         _ = try node.perform(put("web:2", command: "break"))
-        #expect(try settle(node) == nil)
-        #expect(try node.serving("web").map(\.id) == before)
-        #expect(try node.picture("web")?.rollout?.state == .rolledBack)
+        try expectEqual(settle(node), nil)
+        try expectEqual(node.serving("web").map(\.id), before)
+        try expectEqual(node.picture("web")?.rollout?.state, .rolledBack)
     }
 
     /// Whatever happens, no two commands run at a time, and each generation has one that ended well at most.
@@ -68,7 +69,7 @@ import Testing
         let node = try node(seed: seed)
         var random = SplitMix64(seed: seed &* 7919)
         _ = try node.perform(put("web:0"))
-        #expect(try settle(node) == nil, "SEED=\(seed)")
+        try expectEqual(settle(node), nil, "SEED=\(seed)")
         var finished: [Int: TaskID] = [:]
         func look() throws {
             let tasks = try node.state.read { try $0.tasks(app: ObjectKey(name: "web")) }
@@ -77,7 +78,7 @@ import Testing
             for task in tasks where task.status.exitCode == 0 {
                 let first = finished[task.generation] ?? task.id
                 finished[task.generation] = first
-                #expect(first == task.id, "SEED=\(seed) generation \(task.generation)")
+                expectEqual(first, task.id, "SEED=\(seed) generation \(task.generation)")
             }
         }
         for step in 1...20 {
@@ -96,7 +97,7 @@ import Testing
                 try look()
             }
         }
-        #expect(try settle(node) == nil, "SEED=\(seed)")
+        try expectEqual(settle(node), nil, "SEED=\(seed)")
         try look()
         #expect(try node.violations().isEmpty, "SEED=\(seed)")
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -51,11 +52,11 @@ import Testing
             try #require(!isBroken, "\(node.containers.keys), files of \(node.filed)")
         }
         _ = try node.run(milliseconds: 2000) { false }
-        #expect(try settled(node, after: .stopApp(app))?.status.state.isTerminal == true)
+        try expectEqual(settled(node, after: .stopApp(app))?.status.state.isTerminal, true)
         #expect(node.containers.isEmpty && node.attached.isEmpty && node.filed == [task])
         #expect(try settled(node, after: .startApp(app))?.status.pid != nil)
-        #expect(Set(node.starts).count == node.starts.count, "\(node.starts)")
-        #expect(try settled(node, after: .deleteApp(app)) == nil)
+        expectEqual(Set(node.starts).count, node.starts.count, "\(node.starts)")
+        try expectEqual(settled(node, after: .deleteApp(app)), nil)
         #expect(node.containers.isEmpty && node.attached.isEmpty && node.filed.isEmpty && node.logged.isEmpty)
     }
 
@@ -64,9 +65,9 @@ import Testing
             ($0.command, $0.restart) = (["fail"], .onFailure)
             $0.standalone?.restartsMax = 1
         }
-        #expect(try settled(node, after: .startApp(app))?.status.restarts == 1)
-        #expect(try settled(node, after: .startApp(app))?.status.state == .failed)
-        #expect(try exitCodes(node) == [3, 3, 3, 3])
+        try expectEqual(settled(node, after: .startApp(app))?.status.restarts, 1)
+        try expectEqual(settled(node, after: .startApp(app))?.status.state, .failed)
+        try expectEqual(exitCodes(node), [3, 3, 3, 3])
     }
 
     @Test func `the exit code outlives a container that removes itself`() throws {
@@ -74,17 +75,17 @@ import Testing
             $0.command = ["fail"]
             $0.standalone?.removesAtExit = true
         }
-        #expect(try settled(node, after: .startApp(app)) == nil)
+        try expectEqual(settled(node, after: .startApp(app)), nil)
         #expect(try exitCodes(node) == [3] && node.filed.isEmpty)
     }
 
     @Test func `a delayed report does not end the next run`() throws {
         let node = try created()
         let first = try settled(node, after: .startApp(app))
-        #expect(try settled(node, after: .restartApp(app))?.address == first?.address)
+        try expectEqual(settled(node, after: .restartApp(app))?.address, first?.address)
         var report = TaskReport(task: task, status: TaskStatus(state: .stopped))
         report.run = 0
-        #expect(try settled(node, after: .recordTasks(RecordTasks(reports: [report])))?.status.state == .running)
+        try expectEqual(settled(node, after: .recordTasks(RecordTasks(reports: [report])))?.status.state, .running)
     }
 
     @Test func `a deploy or a scale does not replace a container`() throws {
@@ -92,7 +93,9 @@ import Testing
         let deploy = PutApp(spec: AppSpec(key: app.app, services: [ServiceSpec(name: "box", image: "box:2")]))
         for change in [Change.putApp(deploy), .scaleService(ScaleService(app: app.app, service: "box", replicas: 2))] {
             let spec = try settled(node, after: change)?.spec
-            #expect(spec?.image == "box:1" && spec?.replicas == 1 && node.starts.isEmpty)
+            expectEqual(spec?.image, "box:1")
+            expectEqual(spec?.replicas, 1)
+            #expect(node.starts.isEmpty)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import GRDB
 import Model
 import Synchronization
@@ -26,11 +27,11 @@ import Testing
                     }
                 }
             }
-            #expect(try fixture.refusal(change) == nil)
+            try expectEqual(fixture.refusal(change), nil)
             let all: [String] = statements.withLock { $0 }
             counts.append(texts.map { text in all.filter { $0.contains(text) }.count })
         }
-        #expect(counts[0] == counts[1])
+        expectEqual(counts[0], counts[1])
         #expect(!counts[0].contains(0))
     }
 

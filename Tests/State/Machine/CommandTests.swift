@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import Model
 import TestSupport
@@ -233,17 +234,17 @@ import Testing
         for change in Self.changes {
             let command = Command(request: "r", at: Timestamp(milliseconds: 1_700_000_000_001), change: change)
             let bytes = try command.encoded()
-            #expect(try Command(decoding: bytes) == command)
-            #expect(Array(bytes.prefix(2)) == [0, 2])
+            try expectEqual(Command(decoding: bytes), command)
+            expectEqual(Array(bytes.prefix(2)), [0, 2])
             kinds.insert(Array(bytes[2..<4]))
             let anonymous = Command(at: Timestamp(milliseconds: 0), change: change)
-            #expect(try Command(decoding: anonymous.encoded()) == anonymous)
+            try expectEqual(Command(decoding: anonymous.encoded()), anonymous)
         }
         let ranges: [ClosedRange<UInt8>] = [
             1...25, 30...33, 35...36, 40...41, 46...46, 55...56, 60...62, 70...71, 80...88, 90...94, 100...110,
             112...134, 140...140, 200...202, 210...210, 220...220, 230...231, 240...240,
         ]
-        #expect(kinds == Set(ranges.joined().map { [0, $0] }))
+        expectEqual(kinds, Set(ranges.joined().map { [0, $0] }))
     }
 
     @Test func `a kind, a version or a body this build does not know is an error that names it`() throws {
@@ -262,19 +263,19 @@ import Testing
             let early = Command(request: "r", at: Timestamp(milliseconds: 5), change: change)
             var bytes = try early.encoded()
             let late = Timestamp(milliseconds: 1_800_000_000_123)
-            #expect(Command.time(of: bytes) == early.at)
+            expectEqual(Command.time(of: bytes), early.at)
             #expect(Command.stamp(&bytes, at: late))
-            #expect(Command.time(of: bytes) == late)
-            #expect(try Command(decoding: bytes) == Command(request: "r", at: late, change: change))
+            expectEqual(Command.time(of: bytes), late)
+            try expectEqual(Command(decoding: bytes), Command(request: "r", at: late, change: change))
             // A clock that is off beyond all years still gives a command everybody can read.
             #expect(Command.stamp(&bytes, at: Timestamp(milliseconds: .min)))
-            #expect(try Command(decoding: bytes).at == Timestamp(milliseconds: 0))
+            try expectEqual(Command(decoding: bytes).at, Timestamp(milliseconds: 0))
         }
         for var bytes: [UInt8] in [[], [0, 2], [0, 1] + [UInt8](repeating: 0, count: 30)] {
             let before = bytes
             #expect(!Command.stamp(&bytes, at: Timestamp(milliseconds: 1)))
-            #expect(bytes == before)
-            #expect(Command.time(of: bytes) == nil)
+            expectEqual(bytes, before)
+            expectEqual(Command.time(of: bytes), nil)
         }
     }
 
@@ -299,7 +300,7 @@ import Testing
             }
             do {
                 let command = try Command(decoding: bytes)
-                #expect(try Command(decoding: command.encoded()) == command, "seed \(seed): \(bytes)")
+                try expectEqual(Command(decoding: command.encoded()), command, "seed \(seed): \(bytes)")
                 commands += 1
             } catch let error as Command.Unknown {
                 #expect(!error.detail.isEmpty)
@@ -327,9 +328,9 @@ import Testing
         put.condition = .none
         try fixture.apply(.putApp(put))
         let spec = try #require(try fixture.state.read { try $0.services(namespace: "team", app: "web") }.first?.spec)
-        #expect(spec.environment == put.spec.services[0].environment)
-        #expect(spec.labels == ["App_Name": "x"])
-        #expect(spec.mounts == put.spec.services[0].mounts)
+        expectEqual(spec.environment, put.spec.services[0].environment)
+        expectEqual(spec.labels, ["App_Name": "x"])
+        expectEqual(spec.mounts, put.spec.services[0].mounts)
     }
 
     @Test func `the same request id answers the same and changes nothing`() async throws {
@@ -340,26 +341,26 @@ import Testing
         let refused = try fixture.apply(
             .putConfig(PutConfig(config: key, data: "2", condition: .absent)), request: "two")
         let unchanged = try fixture.apply(.putVolume(PutVolume(volume: key, node: nil)))
-        #expect(unchanged.outcome == .done(.created))
+        expectEqual(unchanged.outcome, .done(.created))
         let again = try fixture.apply(.putVolume(PutVolume(volume: key, node: nil)), request: "three")
-        #expect(again.outcome == .done(.unchanged))
+        expectEqual(again.outcome, .done(.unchanged))
         let before = try await fixture.dump().filter { !$0.hasPrefix("meta") }
         for (request, answer) in [("one", first), ("two", refused), ("three", again)] {
             let repeated = try fixture.apply(
                 .putConfig(PutConfig(config: key, data: "other", condition: .none)), request: request)
-            #expect(repeated.outcome == answer.outcome, "\(request)")
-            #expect(repeated.version == answer.index, "\(request)")
+            expectEqual(repeated.outcome, answer.outcome, "\(request)")
+            expectEqual(repeated.version, answer.index, "\(request)")
             #expect(repeated.index > answer.index)
         }
-        #expect(try await fixture.dump().filter { !$0.hasPrefix("meta") } == before)
+        try await expectEqual(fixture.dump().filter { !$0.hasPrefix("meta") }, before)
     }
 
     @Test func `an answer with a rollout comes again as it was`() throws {
         let fixture = try F()
         let first = try fixture.apply(F.put("x", [F.service("a")]), request: "r")
         let again = try fixture.apply(F.put("x", [F.service("a", image: "other")]), request: "r")
-        #expect(again.outcome == .done(.rollout(id: "deploy-2", created: true)))
-        #expect(again.outcome == first.outcome)
+        expectEqual(again.outcome, .done(.rollout(id: "deploy-2", created: true)))
+        expectEqual(again.outcome, first.outcome)
     }
 
     @Test func `answers are forgotten after an hour of log time`() async throws {
@@ -368,7 +369,7 @@ import Testing
         for number in 0..<5 { try fixture.apply(put, request: "r\(number)", after: 1_800_000) }
         while fixture.log.count < 64 { try fixture.apply(put) }
         let kept = try await fixture.state.query("SELECT id FROM requests ORDER BY id").rows
-        #expect(kept == [[.text("r3")], [.text("r4")]])
+        expectEqual(kept, [[.text("r3")], [.text("r4")]])
     }
 
     @Test func `answers and events are bounded by count, too`() async throws {
@@ -389,16 +390,18 @@ import Testing
         }
         try pass(50_200)
         let compacted = try await state.read { try $0.meta().eventsCompacted }
-        #expect(compacted == 50_176 - 50_000)
-        #expect(
-            try await state.query("SELECT min(log_index), count(*) FROM events").rows == [
+        expectEqual(compacted, 50_176 - 50_000)
+        try await expectEqual(
+            state.query("SELECT min(log_index), count(*) FROM events").rows,
+            [
                 [.integer(177), .integer(24)]
             ])
-        #expect(try await state.query("SELECT count(*) FROM requests").rows == [[.integer(200)]])
+        try await expectEqual(state.query("SELECT count(*) FROM requests").rows, [[.integer(200)]])
         try pass(100_200)
-        #expect(try await state.query("SELECT count(*) FROM events").rows == [[.integer(0)]])
-        #expect(
-            try await state.query("SELECT min(applied_index), count(*) FROM requests").rows == [
+        try await expectEqual(state.query("SELECT count(*) FROM events").rows, [[.integer(0)]])
+        try await expectEqual(
+            state.query("SELECT min(applied_index), count(*) FROM requests").rows,
+            [
                 [.integer(161), .integer(40)]
             ])
     }
@@ -412,7 +415,7 @@ import Testing
         let (results, touched) = try fixture.state.apply(fixture.log)
         #expect(results.isEmpty)
         #expect(touched.isEmpty)
-        #expect(try await fixture.dump() == before)
+        try await expectEqual(fixture.dump(), before)
     }
 
     @Test func `replaying a log gives the same rows whatever the batches are`() async throws {
@@ -435,13 +438,13 @@ import Testing
                 _ = try replica.apply(
                     Array(fixture.log[max(0, start - size / 2)..<min(start + size, fixture.log.count)]))
             }
-            #expect(try await F.dump(replica) == expected, "batches of \(size)")
+            try await expectEqual(F.dump(replica), expected, "batches of \(size)")
         }
     }
 
     @Test func `a change that contradicts the state is refused and the next one applies`() throws {
         let fixture = try F()
-        #expect(try fixture.refusal(.putNode(F.node("node2", subnet: "10.210.0.0/24")))?.code == .conflict)
-        #expect(try fixture.apply(.putNode(F.node("node2", subnet: "10.210.1.0/24"))).outcome == .done(.changed))
+        try expectEqual(fixture.refusal(.putNode(F.node("node2", subnet: "10.210.0.0/24")))?.code, .conflict)
+        try expectEqual(fixture.apply(.putNode(F.node("node2", subnet: "10.210.1.0/24"))).outcome, .done(.changed))
     }
 }

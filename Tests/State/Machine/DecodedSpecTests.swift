@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -7,12 +8,12 @@ import Testing
 @Suite struct DecodedSpecTests {
     @Test func `each text has its own spec, also when Swift calls two texts equal`() throws {
         let composed = "caf\u{e9}", decomposed = "cafe\u{301}"
-        #expect(composed == decomposed)
+        expectEqual(composed, decomposed)
         for _ in 0..<2 {
             for name in [composed, decomposed] {
                 let spec = try decodeSpec(
                     encodeText(ServiceSpec(name: "web", image: "web", environment: ["NAME": name])))
-                #expect(spec.environment["NAME"].map { Array($0.utf8) } == Array(name.utf8))
+                expectEqual(spec.environment["NAME"].map { Array($0.utf8) }, Array(name.utf8))
             }
         }
     }
@@ -31,10 +32,10 @@ import Testing
             }
         }
         for _ in 0..<3 { read(0..<2_000) }
-        #expect(decoded == 2_000)
+        expectEqual(decoded, 2_000)
         read(2_000..<12_000)
         read(0..<1)
-        #expect(decoded == 12_001)
+        expectEqual(decoded, 12_001)
     }
 
     @Test func `a cache that is not full drops the specs that were not read for a whole period`() {
@@ -49,6 +50,6 @@ import Testing
             }
             cache.dropUnused()
         }
-        #expect(decoded == ["kept", "deleted", "deleted"])
+        expectEqual(decoded, ["kept", "deleted", "deleted"])
     }
 }

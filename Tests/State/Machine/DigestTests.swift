@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import GRDB
 import Model
@@ -41,7 +42,7 @@ import Testing
         let memory = try StateMachine(path: nil)
         _ = try memory.apply(log)
         let expected = try memory.digest()
-        #expect(expected.index == UInt64(log.count))
+        expectEqual(expected.index, UInt64(log.count))
         for size in [1, 7, 64] {
             let path = directory.file("s\(size)")
             for start in stride(from: 0, to: log.count, by: size) {
@@ -51,7 +52,7 @@ import Testing
                     _ = try state.apply(Array(log[max(0, part - 2)..<min(part + size, log.count)]))
                 }
             }
-            #expect(try StateMachine(path: path).digest() == expected, "batches of \(size)")
+            try expectEqual(StateMachine(path: path).digest(), expected, "batches of \(size)")
         }
     }
 
@@ -87,12 +88,12 @@ import Testing
             let copy = directory.file("\(table).\(column)")
             try FileManager.default.copyItem(atPath: path, toPath: copy)
             let replica = try StateMachine(path: copy)
-            #expect(try replica.digest() == digest)
+            try expectEqual(replica.digest(), digest)
             try await DatabaseQueue(path: copy).write { db in
                 try db.execute(sql: "UPDATE \(table) SET \(column) = \(changed)")
             }
             let isSkipped = Prose.columns[table]?[column] == .text
-            #expect((try replica.digest().bytes == digest.bytes) == isSkipped, "\(table).\(column)")
+            expectEqual((try replica.digest().bytes == digest.bytes), isSkipped, "\(table).\(column)")
             compared.insert(table)
         }
         #expect(
@@ -119,12 +120,12 @@ import Testing
                 input(5, put("3")),
             ]
             let (results, touched) = try state.apply(inputs)
-            #expect(results.map(\.index) == [1, 2, 3, 4, 5])
-            #expect(touched.pictures.map(\.index) == [2, 4])
+            expectEqual(results.map(\.index), [1, 2, 3, 4, 5])
+            expectEqual(touched.pictures.map(\.index), [2, 4])
             _ = try state.apply([input(6, put("4"))])
             for picture in touched.pictures {
                 _ = try other.apply(Array(inputs.prefix(Int(picture.index))))
-                #expect(try picture.digest() == other.digest(), "file: \(isFile)")
+                try expectEqual(picture.digest(), other.digest(), "file: \(isFile)")
             }
             // Met again after a crash they are no longer true.
             #expect(try state.apply(inputs).touched.pictures.isEmpty)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Raft
@@ -23,13 +24,14 @@ import Testing
         ("0.10.0", .newest), ("1.0.0", .newest), ("test", .level4), ("", .level4),
     ])
     func `a program's version says what it knows`(version: String, level: FeatureLevel) {
-        #expect(FeatureLevel.known(to: version) == level)
+        expectEqual(FeatureLevel.known(to: version), level)
     }
 
     @Test func `every level has its tables and its release, and this program knows the newest`() {
-        #expect(FeatureLevel.known(to: BuildInfo.version) == .newest)
-        #expect(FeatureLevel.allCases.map(\.rawValue) == Array(4..<4 + FeatureLevel.allCases.count))
-        #expect(FeatureLevel.allCases.last == .newest && FeatureLevel.allCases.first == .first)
+        expectEqual(FeatureLevel.known(to: BuildInfo.version), .newest)
+        expectEqual(FeatureLevel.allCases.map(\.rawValue), Array(4..<4 + FeatureLevel.allCases.count))
+        expectEqual(FeatureLevel.allCases.last, .newest)
+        expectEqual(FeatureLevel.allCases.first, .first)
     }
 
     @Test func `a node with an older program, or one nobody knows, keeps the level where it is`() throws {
@@ -38,14 +40,14 @@ import Testing
         try fixture.apply(.putNode(Self.node("b", 2, version: "0.1.0")))
         let refusal = try #require(try fixture.refusal(Self.raise))
         #expect(refusal.detail.contains("`b` runs 0.1.0") && !refusal.detail.contains("`a`"))
-        #expect(refusal.hint?.contains(FeatureLevel.newest.release) == true)
+        expectEqual(refusal.hint?.contains(FeatureLevel.newest.release), true)
         try fixture.apply(.putNode(Self.node("b", 2, version: BuildInfo.version)))
         try fixture.adopt(Membership(voters: [1, 2, 3]))
-        #expect(try fixture.refusal(Self.raise)?.detail.contains("member 3") == true)
+        try expectEqual(fixture.refusal(Self.raise)?.detail.contains("member 3"), true)
         try fixture.apply(.putNode(Self.node("c", 3, version: "\(FeatureLevel.newest.release)-rc1")))
-        #expect(try fixture.apply(Self.raise).outcome == .done(.changed))
-        #expect(try fixture.apply(Self.raise).outcome == .done(.unchanged))
-        #expect(try fixture.state.read { try $0.meta() }.level == .newest)
+        try expectEqual(fixture.apply(Self.raise).outcome, .done(.changed))
+        try expectEqual(fixture.apply(Self.raise).outcome, .done(.unchanged))
+        try expectEqual(fixture.state.read { try $0.meta() }.level, .newest)
     }
 
     @Test func `a machine that does not know the cluster's level is not let in`() throws {
@@ -57,23 +59,23 @@ import Testing
         func admit(_ name: String, _ version: String) throws -> Problem? {
             try fixture.refusal(.admitNode(AdmitNode(token: "t", node: Self.node(name, 0, version: version))))
         }
-        #expect(try admit("b", "0.1.0") == nil, "the cluster is as 0.1.0 knows it")
+        try expectEqual(admit("b", "0.1.0"), nil, "the cluster is as 0.1.0 knows it")
         let node = try #require(try fixture.state.read { try $0.node("b") })
         var upgraded = node
         upgraded.version = BuildInfo.version
         try fixture.apply(.putNode(upgraded))
         try fixture.apply(Self.raise)
         for version in Released.versions {
-            #expect(try admit("c", version)?.hint?.contains("install \(FeatureLevel.newest.release)") == true)
+            try expectEqual(admit("c", version)?.hint?.contains("install \(FeatureLevel.newest.release)"), true)
         }
-        #expect(try admit("c", BuildInfo.version) == nil)
+        try expectEqual(admit("c", BuildInfo.version), nil)
     }
 
     @Test func `what a level brought is refused below it and unknown to programs before`() throws {
         let fixture = try F()
         let change = Change.setNetwork(SetNetwork(overlayPort: 4_790))
-        #expect(change.level == .level5)
-        #expect(try fixture.refusal(change)?.detail.contains("feature level 5") == true)
+        expectEqual(change.level, .level5)
+        try expectEqual(fixture.refusal(change)?.detail.contains("feature level 5"), true)
         // As a later program writes it.
         var bytes = try Command(at: fixture.now, change: Self.raise).encoded()
         let text = String(decoding: bytes, as: UTF8.self)
@@ -92,9 +94,9 @@ import Testing
         try fixture.apply(.setNetwork(SetNetwork(overlayPort: 4_790)))
         let file = try StateMachine(path: directory.file("s"))
         _ = try file.apply(Array(fixture.log.prefix(1)))
-        #expect(try file.digest() == before)
+        try expectEqual(file.digest(), before)
         _ = try file.apply(fixture.log)
-        #expect(try file.digest() == fixture.state.digest())
+        try expectEqual(file.digest(), fixture.state.digest())
         let other = try StateMachine(path: nil)
         _ = try other.apply(Array(fixture.log.prefix(2)))
         let port = Command(at: fixture.now, change: .setNetwork(SetNetwork(overlayPort: 4_791)))
@@ -128,7 +130,7 @@ import Testing
             found.append(try opened.read { try $0.meta() }.level)
             // From either the log goes on to the same.
             _ = try opened.apply(fixture.log)
-            #expect(try opened.digest() == fixture.state.digest(), "cut at \(cut)")
+            try expectEqual(opened.digest(), fixture.state.digest(), "cut at \(cut)")
         }
         #expect(found == found.sorted() && Set(found) == [.first, .newest], "\(found)")
     }
@@ -143,13 +145,13 @@ import Testing
                     ranges: AddressRanges(
                         containers: try #require(IPv4Subnet(containers)), virtual: try #require(IPv4Subnet(virtual)))))
         }
-        #expect(try fixture.refusal(try ranges("10.0.0.0/16", "10.0.1.0/24"))?.detail.contains("overlap") == true)
-        #expect(try fixture.apply(try ranges("10.50.0.0/16", "10.51.0.0/16")).outcome == .done(.changed))
+        try expectEqual(fixture.refusal(try ranges("10.0.0.0/16", "10.0.1.0/24"))?.detail.contains("overlap"), true)
+        try expectEqual(fixture.apply(try ranges("10.50.0.0/16", "10.51.0.0/16")).outcome, .done(.changed))
         let node = try #require(try fixture.state.read { try $0.node("a") })
-        #expect(node.subnet.description == "10.50.0.0/24")
+        expectEqual(node.subnet.description, "10.50.0.0/24")
         try fixture.apply(F.put("x", [F.service("a", ports: [F.port(5_000)])]))
-        #expect(try fixture.services("x").first?.vip?.description.hasPrefix("10.51.") == true)
-        #expect(try fixture.refusal(try ranges("10.60.0.0/16", "10.61.0.0/16"))?.detail.contains("`x`") == true)
+        try expectEqual(fixture.services("x").first?.vip?.description.hasPrefix("10.51."), true)
+        try expectEqual(fixture.refusal(try ranges("10.60.0.0/16", "10.61.0.0/16"))?.detail.contains("`x`"), true)
     }
 
     @Test func `the overlay does not take a port that an app publishes`() throws {
@@ -158,8 +160,8 @@ import Testing
         try fixture.apply(Self.raise)
         let port = PortSpec(hostPort: 4_790, containerPort: 53, protocol: .udp)
         try fixture.apply(F.put("dns", [F.service("a", ports: [port])]))
-        #expect(try fixture.refusal(.setNetwork(SetNetwork(overlayPort: 4_790)))?.code == .portConflict)
-        #expect(try fixture.refusal(.setNetwork(SetNetwork(overlayPort: 0)))?.code == .badRequest)
-        #expect(try fixture.apply(.setNetwork(SetNetwork(overlayPort: 4_791))).outcome == .done(.changed))
+        try expectEqual(fixture.refusal(.setNetwork(SetNetwork(overlayPort: 4_790)))?.code, .portConflict)
+        try expectEqual(fixture.refusal(.setNetwork(SetNetwork(overlayPort: 0)))?.code, .badRequest)
+        try expectEqual(fixture.apply(.setNetwork(SetNetwork(overlayPort: 4_791))).outcome, .done(.changed))
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -43,42 +44,43 @@ import Testing
         #expect(try old.state.read { try $0.list(notes) }.isEmpty)
 
         let fixture = try cluster(at: level)
-        #expect(try fixture.apply(create).outcome == .done(.created))
+        try expectEqual(fixture.apply(create).outcome, .done(.created))
         let first = try #require(try fixture.state.read { try $0.get(notes, a) })
         try fixture.apply(change(try first.replaced(by: "2")))
-        #expect(try fixture.refusal(change(try notes.put(b, "3"), first.deletion))?.code == .preconditionFailed)
+        try expectEqual(fixture.refusal(change(try notes.put(b, "3"), first.deletion))?.code, .preconditionFailed)
         let kept = try fixture.state.read { try $0.list(notes, in: "team") }
-        #expect(kept.map(\.value) == ["2"] && kept.map(\.sealed) == ["s"])
+        expectEqual(kept.map(\.value), ["2"])
+        expectEqual(kept.map(\.sealed), ["s"])
 
         try fixture.apply(change(try notes.put(b, "3"), kept[0].deletion))
-        #expect(try fixture.state.read { try $0.list(notes, after: first.version) }.map(\.key) == [b])
+        try expectEqual(fixture.state.read { try $0.list(notes, after: first.version) }.map(\.key), [b])
     }
 
     @Test func `full namespaces block another one only below level 7`() throws {
         let fixture = try cluster(at: .level6)
         for number in 1...5 { try fixture.apply(try thousandRevisions(in: "team\(number)")) }
         let sixth = try thousandRevisions(in: "team6")
-        #expect(try fixture.refusal(sixth)?.detail == "limit of 5000 helm_revision records reached")
+        try expectEqual(fixture.refusal(sixth)?.detail, "limit of 5000 helm_revision records reached")
         try fixture.rise()
-        #expect(try fixture.refusal(sixth) == nil)
+        try expectEqual(fixture.refusal(sixth), nil)
     }
 
     @Test func `limits reject only growth, by namespace and by cluster`() throws {
         let fixture = try cluster(at: .level7)
         let large = String(repeating: "x", count: FeatureRecord.bytesMax)
-        #expect(try fixture.refusal(change(try Self.notes.put(key("a"), large)))?.code == .badRequest)
+        try expectEqual(fixture.refusal(change(try Self.notes.put(key("a"), large)))?.code, .badRequest)
         for name in ["a", "b", "c"] { try fixture.apply(change(try Self.notes.put(key(name), ""))) }
 
         let tight = Self.type(limits: RecordLimits(perNamespace: 2, perCluster: 4))
         let refusal = try fixture.refusal(change(try tight.put(key("d"), "")))
-        #expect(refusal?.detail == "limit of 2 note records reached in namespace `team`")
+        expectEqual(refusal?.detail, "limit of 2 note records reached in namespace `team`")
         #expect(try fixture.refusal(change(try tight.put(key("d"), ""), tight.delete(key("missing")))) != nil)
-        #expect(try fixture.refusal(change(try tight.put(key("a"), "changed"))) == nil)
-        #expect(try fixture.refusal(change(try tight.put(key("d"), ""), tight.delete(key("b")))) == nil)
-        #expect(try fixture.refusal(change(try tight.put(key("a", in: "other"), ""))) == nil)
+        try expectEqual(fixture.refusal(change(try tight.put(key("a"), "changed"))), nil)
+        try expectEqual(fixture.refusal(change(try tight.put(key("d"), ""), tight.delete(key("b")))), nil)
+        try expectEqual(fixture.refusal(change(try tight.put(key("a", in: "other"), ""))), nil)
         let full = try fixture.refusal(change(try tight.put(key("b", in: "other"), "")))
-        #expect(full?.detail.hasPrefix("the cluster is near its limit of 4 note records") == true)
-        #expect(try fixture.state.read { try $0.list(tight, in: "team") }.map(\.key.name) == ["a", "c", "d"])
+        expectEqual(full?.detail.hasPrefix("the cluster is near its limit of 4 note records"), true)
+        try expectEqual(fixture.state.read { try $0.list(tight, in: "team") }.map(\.key.name), ["a", "c", "d"])
     }
 
     @Test(arguments: [FeatureLevel.level6, .level7])
@@ -91,8 +93,8 @@ import Testing
             recent.delete(key("missing")), try Self.type("other").put(key("e"), ""))
         let command = Command(at: fixture.now, change: last)
         let input = StateMachine.Input(index: UInt64(fixture.log.count) + 1, term: 1, command: command)
-        #expect(try fixture.state.apply([input]).touched.keys(recent).map(\.name) == ["a", "b", "c", "d"])
-        #expect(try fixture.state.read { try $0.keys(recent) }.map(\.name) == ["c", "d"])
+        try expectEqual(fixture.state.apply([input]).touched.keys(recent).map(\.name), ["a", "b", "c", "d"])
+        try expectEqual(fixture.state.read { try $0.keys(recent) }.map(\.name), ["c", "d"])
     }
 
     @Test func `namespaces with many records leave the reserve to one with few`() throws {
@@ -103,7 +105,7 @@ import Testing
             while try fixture.refusal(change(try notes.put(key("n\(count)", in: namespace), ""))) == nil { count += 1 }
             return count
         }
-        #expect(try ["a", "b", "c", "d", "e"].map(fill) == [25, 25, 4, 4, 3])
+        try expectEqual(["a", "b", "c", "d", "e"].map(fill), [25, 25, 4, 4, 3])
     }
 
     @Test(arguments: [FeatureLevel.level6, .level7])
@@ -116,9 +118,9 @@ import Testing
         func hasDropped(_ namespace: String?, after index: UInt64) throws -> Bool {
             try fixture.state.read { try $0.hasDropped(history, in: namespace, after: index) }
         }
-        #expect(try fixture.state.read { try $0.list(history, in: "team").count } == 20)
-        #expect(try fixture.state.read { try $0.list(history, in: "quiet").count } == (level == .level7 ? 1 : 0))
-        #expect(try hasDropped("quiet", after: start) == (level == .level6))
+        try expectEqual(fixture.state.read { try $0.list(history, in: "team").count }, 20)
+        try expectEqual(fixture.state.read { try $0.list(history, in: "quiet").count }, (level == .level7 ? 1 : 0))
+        try expectEqual(hasDropped("quiet", after: start), (level == .level6))
         for namespace in ["team", nil] {
             #expect(try hasDropped(namespace, after: start + 30))
             #expect(try !hasDropped(namespace, after: start + 31))
@@ -130,7 +132,7 @@ import Testing
         let history = Self.type(limits: RecordLimits(keepNewest: 10))
         let start = UInt64(fixture.log.count)
         try fixture.apply(try (1...120).map { change(try history.put(key("a", in: "team\($0)"), "")) })
-        #expect(try fixture.state.read { try $0.span(history).count } == 100)
+        try expectEqual(fixture.state.read { try $0.span(history).count }, 100)
         #expect(try fixture.state.read { try $0.hasDropped(history, in: "team1", after: start) })
         #expect(try fixture.state.read { try !$0.hasDropped(history, in: "team21", after: start + 20) })
     }
@@ -149,18 +151,19 @@ import Testing
         let fixture = try cluster(at: .level7)
         let numbers = RecordType<ObjectKey, Int>("note", coding: .exact, level: .level6)
         let newer = change(try Self.type(format: 2).put(key("newer"), ""))
-        #expect(newer.level == .level7)
+        expectEqual(newer.level, .level7)
         try fixture.apply([newer, change(try numbers.put(key("broken"), 1), try Self.notes.put(key("good"), "x"))])
 
         let list = try fixture.state.read { try $0.list(Self.notes) }
-        #expect(list.map(\.value) == ["x"] && list.unreadable.map(\.key.name) == ["broken", "newer"])
+        expectEqual(list.map(\.value), ["x"])
+        expectEqual(list.unreadable.map(\.key.name), ["broken", "newer"])
         #expect(throws: Problem.self) { try list.complete() }
         for name in ["broken", "newer"] {
             #expect(throws: Problem.self) { try fixture.state.read { try $0.get(Self.notes, key(name)) } }
         }
-        #expect(try fixture.refusal(change(try Self.notes.put(key("newer"), "")))?.code == .conflict)
-        #expect(try fixture.refusal(change(Self.notes.delete(key("newer")), Self.notes.delete(key("broken")))) == nil)
-        #expect(try fixture.state.read { try $0.list(Self.notes).complete() }.count == 1)
+        try expectEqual(fixture.refusal(change(try Self.notes.put(key("newer"), "")))?.code, .conflict)
+        try expectEqual(fixture.refusal(change(Self.notes.delete(key("newer")), Self.notes.delete(key("broken")))), nil)
+        try expectEqual(fixture.state.read { try $0.list(Self.notes).complete() }.count, 1)
     }
 
     @Test func `a record is deleted with its owner, and with its owner's owner`() throws {
@@ -195,9 +198,9 @@ import Testing
                 change(try parent.put(key("parent\(number)"), ""), try child.put(key("child\(number)"), "")))
         }
         for (number, removal) in removals.enumerated() {
-            for step in removal.1 { #expect(try fixture.refusal(step) == nil) }
+            for step in removal.1 { try expectEqual(fixture.refusal(step), nil) }
             let left = try fixture.state.read { try $0.keys(Self.notes) }
-            #expect(left.count == 2 * (removals.count - number - 1), "after \(removal.0)")
+            expectEqual(left.count, 2 * (removals.count - number - 1), "after \(removal.0)")
         }
     }
 
@@ -215,7 +218,7 @@ import Testing
             let fixture = try cluster(at: .level6)
             try fixture.apply(order)
             let rows = try await fixture.state.query("SELECT namespace, owner, format FROM feature_records").rows
-            #expect(rows == [[.text("team"), .text("record:helm_release:team/web"), .integer(1)]])
+            expectEqual(rows, [[.text("team"), .text("record:helm_release:team/web"), .integer(1)]])
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import GRDB
 import Model
 import Testing
@@ -44,7 +45,7 @@ import Testing
     /// Level 6 must keep the growth of `table`, because its members may run 0.3.0 and must all have the same rows.
     private func expectNoGrowth(of table: String, _ round: (F, Int) throws -> Void) throws {
         #expect(try growingTables(at: .level6, round).contains(table))
-        #expect(try growingTables(at: .newest, round) == [])
+        try expectEqual(growingTables(at: .newest, round), [])
     }
 
     @Test func `restarts of an app without tasks`() throws {
@@ -82,16 +83,16 @@ import Testing
         for number in 1...20 { try fixture.apply(F.put("shop", [F.service("web\(number)")])) }
         try fixture.fail("shop")
         let after = try fixture.services("shop").filter { !$0.removed }
-        #expect(after.map(\.spec) == [before.spec])
-        #expect(after.map(\.vip) == [before.vip])
+        expectEqual(after.map(\.spec), [before.spec])
+        expectEqual(after.map(\.vip), [before.vip])
     }
 
     @Test func `a task keeps its spec through many restarts`() throws {
         let fixture = try fixture()
         try fixture.assign("shop", "web", id: "t1", offset: 2)
         for _ in 1...20 { try fixture.apply(.restartApp(AppChange(app: shop))) }
-        #expect(try fixture.tasks("shop").map(\.generation) == [1])
-        #expect(try rowCounts(fixture)["specs"] == 12)
+        try expectEqual(fixture.tasks("shop").map(\.generation), [1])
+        try expectEqual(rowCounts(fixture)["specs"], 12)
     }
 
     @Test func `autoscaled services that leave their app`() throws {
@@ -110,9 +111,9 @@ import Testing
             var web = F.service("web")
             web.routes = [DeclaredRoute(address: "shop.example/p\(number)", spec: WebRouteSpec(app: "shop", port: 80))]
             let refusal = try fixture.refusal(F.put("shop", [web]))
-            #expect(refusal == nil)
+            expectEqual(refusal, nil)
         }
-        #expect(grown == [])
+        expectEqual(grown, [])
     }
 
     @Test func `renames of an app with a delivered alert`() throws {
@@ -137,9 +138,9 @@ import Testing
         work.restart = .no
         try fixture.apply(.putJob(PutJob(namespace: "default", name: "shop", spec: JobSpec(service: work))))
         let problem = try fixture.refusal(.renameApp(RenameApp(app: shop, name: "store")))
-        #expect(problem?.detail.contains("policy `p`") == true)
-        #expect(try fixture.state.read { try $0.networkPolicies(namespace: "default") }.map(\.spec) == [spec])
-        #expect(try fixture.services("shop").count == 1)
+        expectEqual(problem?.detail.contains("policy `p`"), true)
+        try expectEqual(fixture.state.read { try $0.networkPolicies(namespace: "default") }.map(\.spec), [spec])
+        try expectEqual(fixture.services("shop").count, 1)
     }
 
     @Test func `a long rejection is stored in short`() throws {
@@ -151,7 +152,7 @@ import Testing
             if case .refused(let problem) = applied.outcome { details.append(problem.detail) }
         }
         try #require(details.count == 2)
-        #expect(details[1] == "\(details[0].prefix(1_024))…")
+        expectEqual(details[1], "\(details[0].prefix(1_024))…")
     }
 
     @Test func `entries with many events push out the oldest events`() throws {
@@ -164,7 +165,7 @@ import Testing
                     """)
         }
         while fixture.log.count < 64 { try fixture.apply(.restartApp(AppChange(app: shop))) }
-        #expect(try fixture.state.read { try $0.meta().eventsCompacted } == 2)
+        try expectEqual(fixture.state.read { try $0.meta().eventsCompacted }, 2)
         #expect((100..<1_000).contains(try rowCounts(fixture)["events"] ?? 0))
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import FoundationEssentials
 import GRDB
 import Model
@@ -105,12 +106,12 @@ import Testing
     @Test func `every table and column is classified`() throws {
         try cluster().state.read { try ImportDraft.checkSchema($0.db) }
         let tables = Set(Schema.tables(at: .newest).map(\.name))
-        #expect(ImportTable.leftOut.union(ImportTable.byName.keys) == tables)
+        expectEqual(ImportTable.leftOut.union(ImportTable.byName.keys), tables)
         #expect(ImportTable.leftOut.isDisjoint(with: ImportTable.byName.keys))
         for table in ImportTable.all {
-            #expect(table.sealed == Set(table.columns.filter { $0.contains("sealed") }), "\(table.name)")
+            expectEqual(table.sealed, Set(table.columns.filter { $0.contains("sealed") }), "\(table.name)")
             let indexes = table.columns.filter { ["version", "sequence"].contains($0) || $0.hasSuffix("index") }
-            #expect(table.indexes == Set(indexes), "\(table.name)")
+            expectEqual(table.indexes, Set(indexes), "\(table.name)")
         }
     }
 
@@ -118,22 +119,24 @@ import Testing
         let (old, new) = (try oldCluster(), try cluster())
         let draft = try draft(of: old, for: new)
         let commit = try stage(draft, in: new)
-        for table in ["apps", "volumes", "secret_versions", "crons"] { #expect(try count(table, in: new) == 0) }
+        for table in ["apps", "volumes", "secret_versions", "crons"] { try expectEqual(count(table, in: new), 0) }
         try done(commit, in: new)
         #expect(try count("import_parts", in: new) == 0 && count("jobs", in: new) == 0)
-        #expect(try passwords(of: Self.shop, in: new) == ["new second", "new second", "new first"])
+        try expectEqual(passwords(of: Self.shop, in: new), ["new second", "new second", "new first"])
         let oldData = try old.state.read { try $0.volume(ObjectKey(name: "data"))?.data?.id }
         try new.state.read { view in
             #expect(try view.stopTime(of: Self.shop) != nil && view.webRoute(Self.address)?.app == Self.shop)
             let service = try #require(try view.services(of: Self.shop).first)
             #expect(service.vip != nil && service.spec.placement == nil)
             let volume = try #require(try view.volume(ObjectKey(name: "data")))
-            #expect(volume.node == nil && volume.data?.fault == .imported && volume.data?.id == oldData)
-            #expect(volume.users == ["shop"])
+            expectEqual(volume.node, nil)
+            expectEqual(volume.data?.fault, .imported)
+            expectEqual(volume.data?.id, oldData)
+            expectEqual(volume.users, ["shop"])
             let login = try view.db.row("SELECT sealed_secret FROM registry_logins")?.text("sealed_secret")
-            #expect(login == "new login")
+            expectEqual(login, "new login")
         }
-        #expect(try new.ports() == ["shop/web 8080"])
+        try expectEqual(new.ports(), ["shop/web 8080"])
         for word in ["node.hostname == gone", "`once-"] { #expect(draft.findings.notes.contains { $0.contains(word) }) }
     }
 
@@ -142,14 +145,15 @@ import Testing
         try done(try stage(try draft(of: try oldCluster(), for: new), in: new), in: new)
         try done(.startApp(AppChange(app: Self.shop)), in: new)
         try done(.putSecret(PutSecret(secret: Self.password, sealedData: "third")), in: new)
-        #expect(try new.state.read { try $0.newestSecret(Self.password)?.sealedData } == "third")
+        try expectEqual(new.state.read { try $0.newestSecret(Self.password)?.sealedData }, "third")
         #expect(try new.rollout("shop")?.release == 4 && new.rollout("shop")?.previousRelease == 3)
         try new.endRollout("shop", .succeeded)
         try done(.rollBackApp(RollBackApp(app: Self.shop, release: 1)), in: new)
         let spec = try #require(try new.services("shop").first?.spec)
-        #expect(spec.image == "web:1" && spec.placement == nil)
+        expectEqual(spec.image, "web:1")
+        expectEqual(spec.placement, nil)
         let version = try #require(spec.version(of: FileKey(.config, "site")))
-        #expect(try new.state.read { try $0.config(ObjectKey(name: "site"), version: version) } == "page 499")
+        try expectEqual(new.state.read { try $0.config(ObjectKey(name: "site"), version: version) }, "page 499")
     }
 
     @Test func `a replay of the log, with a restart in the middle, gives the same state`() throws {
@@ -174,10 +178,10 @@ import Testing
         try first.close()
         let second = try StateMachine(path: directory.file("state.sqlite"))
         _ = try second.apply(inputs)
-        #expect(try second.digest() == new.state.digest())
+        try expectEqual(second.digest(), new.state.digest())
         let sql = "SELECT data FROM configs WHERE name = 'c2'"
-        #expect(
-            try second.read { try $0.db.row(sql)?.text("data") } == old.state.read { try $0.db.row(sql)?.text("data") })
+        try expectEqual(
+            second.read { try $0.db.row(sql)?.text("data") }, old.state.read { try $0.db.row(sql)?.text("data") })
     }
 
     @Test func `an import is committed once, and an unfinished attempt is removed`() throws {
@@ -186,9 +190,9 @@ import Testing
         let commit = try stage(try draft(of: old, for: new), in: new)
         #expect(try new.refusal(killed)?.code == .busy && count("import_parts", in: new) == 1)
         try done(commit, in: new)
-        #expect(try new.apply(commit).outcome == .done(.unchanged))
-        #expect(try new.apply(step(.begin(isWhole: true))).outcome == .done(.unchanged))
-        #expect(try new.refusal(step(.begin(isWhole: true), id: "r2"))?.code == .conflict)
+        try expectEqual(new.apply(commit).outcome, .done(.unchanged))
+        try expectEqual(new.apply(step(.begin(isWhole: true))).outcome, .done(.unchanged))
+        try expectEqual(new.refusal(step(.begin(isWhole: true), id: "r2"))?.code, .conflict)
 
         let idle = try cluster()
         _ = try stage(try draft(of: old, for: idle), in: idle)
@@ -201,7 +205,7 @@ import Testing
         let new = try cluster()
         let commit = try stage(try draft(of: try oldCluster(), for: new), in: new)
         try done(F.put("other", [F.service("other")]), in: new)
-        #expect(try new.refusal(commit)?.code == .conflict)
+        try expectEqual(new.refusal(commit)?.code, .conflict)
         #expect(try count("apps", in: new) == 1 && count("secret_versions", in: new) == 0)
     }
 
@@ -227,8 +231,8 @@ import Testing
         let draft = try draft(of: try oldCluster(), for: new)
         #expect(try new.state.read { try draft.yield(to: $0) }.contains { $0.contains("secret `password`") })
         try done(try stage(draft, in: new), in: new)
-        #expect(try new.state.read { try $0.newestSecret(Self.password)?.sealedData } == "own")
-        #expect(try passwords(of: Self.shop, in: new) == ["new second", "new second", "new first"])
+        try expectEqual(new.state.read { try $0.newestSecret(Self.password)?.sealedData }, "own")
+        try expectEqual(passwords(of: Self.shop, in: new), ["new second", "new second", "new first"])
     }
 
     @Test func `a schedule waits for the release of its namespace, and skips the times that have passed`() throws {
@@ -236,10 +240,10 @@ import Testing
         try done(try stage(try draft(of: try oldCluster(), for: new), in: new), in: new)
         #expect(try new.state.read { try $0.nextCrons(limit: 9).isEmpty && $0.namespacesHeldByImport() == ["default"] })
         let later = new.now + 86_400_000
-        #expect(try new.state.read { try $0.release(ofImport: "r1", namespaces: ["other"], now: later) } == nil)
+        try expectEqual(new.state.read { try $0.release(ofImport: "r1", namespaces: ["other"], now: later) }, nil)
         let release = try #require(try new.state.read { try $0.release(ofImport: "r1", namespaces: nil, now: later) })
         try done(.importState(release), in: new)
-        #expect(try new.state.read { try $0.nextCrons(limit: 9).map { $0.nextAt > later } } == [true])
+        try expectEqual(new.state.read { try $0.nextCrons(limit: 9).map { $0.nextAt > later } }, [true])
         #expect(try new.state.read { try $0.namespacesHeldByImport() }.isEmpty)
     }
 
@@ -250,9 +254,9 @@ import Testing
         try old.assign("migrate", "migrate", id: "m1", offset: 2)
         try old.record("m1", TaskStatus(state: .stopped, exitCode: 0, reason: Reason(.completed, "done")))
         let draft = try draft(of: old, for: new)
-        #expect(draft.findings.stopped == [ObjectKey(name: "migrate")])
+        expectEqual(draft.findings.stopped, [ObjectKey(name: "migrate")])
         try done(try stage(draft, in: new), in: new)
-        #expect(try new.apply(.startApp(AppChange(app: Self.shop))).outcome == .done(.changed))
+        try expectEqual(new.apply(.startApp(AppChange(app: Self.shop))).outcome, .done(.changed))
         #expect(try new.services("shop").map(\.spec.image) == ["web:2"] && count("tasks", in: new) == 0)
     }
 
@@ -262,22 +266,23 @@ import Testing
         let scope = ImportDraft.Scope.copy(apps: ["shop"], secrets: [], from: "default", into: "drill")
         let (first, second) = (try draft(of: live, scope, for: live), try draft(of: live, scope, for: live))
         try done(try stage(first, in: live), in: live)
-        #expect(try passwords(of: copy, in: live) == ["new second", "new second", "new first"])
-        #expect(try passwords(of: Self.shop, in: live) == ["second", "second", "first"])
+        try expectEqual(passwords(of: copy, in: live), ["new second", "new second", "new first"])
+        try expectEqual(passwords(of: Self.shop, in: live), ["second", "second", "first"])
         try done(.rollBackApp(RollBackApp(app: copy, release: 1)), in: live)
         try live.state.read { view in
             let service = try #require(try view.services(of: copy).first)
-            #expect(service.spec.ports.isEmpty && service.spec.routes == nil)
-            #expect(service.spec.environment["DB"] == "db.drill.hive.internal")
+            #expect(service.spec.ports.isEmpty)
+            expectEqual(service.spec.routes, nil)
+            expectEqual(service.spec.environment["DB"], "db.drill.hive.internal")
             #expect(try service.vip != nil && service.vip != view.services(of: Self.shop).first?.vip)
             #expect(try view.webRoute(Self.address)?.app == Self.shop && view.namespacesHeldByImport().isEmpty)
-            #expect(try view.volume(ObjectKey(namespace: "drill", name: "data"))?.data?.fault == .imported)
-            #expect(try view.volume(ObjectKey(name: "data"))?.data?.fault == nil)
+            try expectEqual(view.volume(ObjectKey(namespace: "drill", name: "data"))?.data?.fault, .imported)
+            try expectEqual(view.volume(ObjectKey(name: "data"))?.data?.fault, nil)
         }
         #expect(try live.ports() == ["shop/web 8080"] && count("crons", in: live) == 1)
 
         let again = try stage(second, in: live, id: "r2")
-        #expect(try live.refusal(again)?.detail.contains("already has the app `shop`") == true)
+        try expectEqual(live.refusal(again)?.detail.contains("already has the app `shop`"), true)
     }
 
     @Test func `the hook of a copy keeps the limits of its author, although its command changes`() throws {
@@ -292,7 +297,7 @@ import Testing
         try done(try stage(try draft(of: live, scope, for: live), in: live), in: live)
         let copied = WorkKind.hook.grantKey(
             of: ObjectKey(namespace: "drill", name: "shop"), content: ["migrate", "db.drill.hive.internal"])
-        #expect(try live.state.read { try $0.get(StoredGrant.records, copied)?.value.namespace } == "drill")
+        try expectEqual(live.state.read { try $0.get(StoredGrant.records, copied)?.value.namespace }, "drill")
     }
 
     @Test func `a standalone container is created again on a node of the new cluster`() throws {
@@ -322,12 +327,12 @@ import Testing
         try done(F.put("web", [app]), in: old)
         let draft = try draft(of: old, for: new)
         try done(try stage(draft, in: new), in: new)
-        #expect(try new.services("db").first?.spec.placement?.constraints == ["node.labels.zone == eu"])
-        #expect(try new.services("web").first?.spec.placement?.constraints == constraints)
+        try expectEqual(new.services("db").first?.spec.placement?.constraints, ["node.labels.zone == eu"])
+        try expectEqual(new.services("web").first?.spec.placement?.constraints, constraints)
         let notes: [String] = draft.findings.notes.filter { $0.contains("`disk=fast`") }
         let dropped: [String] = notes.filter { $0.contains("no longer has that constraint") }
         #expect(notes.count == 2 && dropped.count == 1, "\(notes)")
-        #expect(dropped.first?.hasPrefix("service `db`") == true)
+        expectEqual(dropped.first?.hasPrefix("service `db`"), true)
     }
 
     @Test func `a model is downloaded again instead of being lost`() throws {
@@ -339,9 +344,10 @@ import Testing
             places: ["m-1", "m-2"].map { PutWeights.Place(volume: $0, node: old.node) }, sealedToken: nil)
         try done(.putWeights(model), in: old)
         try done(try stage(try draft(of: old, for: new), in: new), in: new)
-        #expect(try new.state.read { try $0.weightsVolumes() }.map(\.phase) == [.fetching, .waiting])
+        try expectEqual(new.state.read { try $0.weightsVolumes() }.map(\.phase), [.fetching, .waiting])
         let volumes = try new.state.read { try $0.volumes() }
-        #expect(volumes.map(\.node) == [new.node, new.node] && volumes.compactMap(\.data?.fault).isEmpty)
+        expectEqual(volumes.map(\.node), [new.node, new.node])
+        #expect(volumes.compactMap(\.data?.fault).isEmpty)
     }
 
     @Test func `a state of an earlier feature level can be imported`() throws {
@@ -349,7 +355,7 @@ import Testing
         try done(.putVolume(PutVolume(volume: ObjectKey(name: "data"), node: old.node)), in: old)
         try done(F.put("shop", [F.service("web", volumes: ["data"])]), in: old)
         try done(try stage(try draft(of: old, for: new), in: new), in: new)
-        #expect(try new.services("shop").count == 1)
-        #expect(try new.state.read { try $0.volume(ObjectKey(name: "data"))?.data?.fault } == .imported)
+        try expectEqual(new.services("shop").count, 1)
+        try expectEqual(new.state.read { try $0.volume(ObjectKey(name: "data"))?.data?.fault }, .imported)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Store
@@ -22,8 +23,8 @@ import Testing
             for number in 0..<kilobytes / 4 { service.labels["l\(number)"] = String(repeating: "a", count: 4_000) }
             let data = String(repeating: "a", count: kilobytes * 1_000)
             let config = PutConfig(config: ObjectKey(name: name), data: data, condition: .none)
-            #expect(try fixture.refusal(StateFixture.put(name, [service])) == nil)
-            #expect(try fixture.refusal(.putConfig(config)) == nil)
+            try expectEqual(fixture.refusal(StateFixture.put(name, [service])), nil)
+            try expectEqual(fixture.refusal(.putConfig(config)), nil)
         }
         try store("large", kilobytes: 1_000)
         try fixture.rise()
@@ -47,6 +48,6 @@ import Testing
         try fixture.apply(.raiseLevel(RaiseLevel(level: .level7)))
         let after = try await fixture.state.query(columns).rows
         #expect(before.count > 40)
-        #expect(before.filter { !after.contains($0) } == [])
+        expectEqual(before.filter { !after.contains($0) }, [])
     }
 }

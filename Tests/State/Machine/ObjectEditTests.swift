@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -14,20 +15,21 @@ import Testing
         try fixture.rise()
         let edit = ObjectEdit(object: "a", checkedAt: UInt64(fixture.log.count))
         let first = try fixture.apply(put("1"), as: edit)
-        #expect(first.outcome == .done(.created))
+        expectEqual(first.outcome, .done(.created))
         guard case .refused(let problem) = try fixture.apply(put("2"), as: edit).outcome else {
             Issue.record("the second edit was applied")
             return
         }
-        #expect(problem.code == .preconditionFailed && problem.cause == .editedMeanwhile)
-        #expect(try fixture.state.read { try $0.lastEdit(of: "a") } == first.index)
+        expectEqual(problem.code, .preconditionFailed)
+        expectEqual(problem.cause, .editedMeanwhile)
+        try expectEqual(fixture.state.read { try $0.lastEdit(of: "a") }, first.index)
 
         let others = [
             ObjectEdit(object: "b", checkedAt: edit.checkedAt), ObjectEdit(object: "a", checkedAt: first.index),
             ObjectEdit(object: "a", checkedAt: nil),
         ]
         for (number, other) in others.enumerated() {
-            #expect(try fixture.apply(put("other \(number)"), as: other).outcome == .done(.changed))
+            try expectEqual(fixture.apply(put("other \(number)"), as: other).outcome, .done(.changed))
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -28,12 +29,13 @@ import Testing
         } after: { view in
             try view.services(of: Self.key)
         }
-        #expect(seen.before == ["web:1"])
-        #expect(seen.after.map(\.spec.image) == ["web:2"] && seen.after.first?.generation == 2)
+        expectEqual(seen.before, ["web:1"])
+        expectEqual(seen.after.map(\.spec.image), ["web:2"])
+        expectEqual(seen.after.first?.generation, 2)
         #expect(seen.after.first?.spec.configs?.first?.version != nil)
-        #expect(try await fixture.dump() == before)
+        try await expectEqual(fixture.dump(), before)
         // The log goes on as if nothing had been.
-        #expect(try fixture.apply(Self.put("web:1")).outcome == .done(.unchanged))
+        try expectEqual(fixture.apply(Self.put("web:1")).outcome, .done(.unchanged))
     }
 
     @Test func `what the state would refuse is refused in the same words, and leaves no trace either`() async throws {
@@ -51,12 +53,12 @@ import Testing
                 } after: { _ in
                 }
             } catch let problem as Problem { refusal = problem }
-            #expect(try await fixture.dump() == before)
+            try await expectEqual(fixture.dump(), before)
             #expect(refusal != nil)
             let real = try StateFixture()
             try real.rise()
             try real.apply(.putApp(PutApp(spec: other)))
-            #expect(try real.refusal(change) == refusal)
+            try expectEqual(real.refusal(change), refusal)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import GRDB
 import Model
 import Raft
@@ -57,7 +58,7 @@ import Testing
         let other = try StateMachine(path: nil)
         _ = try Wording.$isReleased.withValue(true) { try other.apply(fixture.log) }
         #expect(try await F.dump(other) != fixture.dump())
-        #expect((try other.digest() == fixture.state.digest()) == (level == .level7))
+        expectEqual((try other.digest() == fixture.state.digest()), (level == .level7))
     }
 
     @Test(arguments: [
@@ -66,7 +67,7 @@ import Testing
     func `stored hints name the commands of their level`(level: FeatureLevel, command: String) throws {
         let refusal = try fixture(at: level).refusal(
             .removeNetworkPolicy(NetworkPolicyChange(policy: ObjectKey(name: "absent"))))
-        #expect(refusal?.hint?.contains(command) == true)
+        expectEqual(refusal?.hint?.contains(command), true)
     }
 
     @Test(arguments: [FeatureLevel.level6, .level7])
@@ -87,7 +88,7 @@ import Testing
             _ = try other.apply([input])
             try other.database.write { try $0.execute(sql: (plain + json).joined(separator: ";")) }
         }
-        #expect((try other.digest() == fixture.state.digest()) == (level == .level7))
+        expectEqual((try other.digest() == fixture.state.digest()), (level == .level7))
     }
 
     @Test(arguments: [
@@ -108,10 +109,10 @@ import Testing
     func `causes are stored from level 7 on`(level: FeatureLevel) async throws {
         let fixture = try history(at: level)
         let isStored = level == .level7
-        #expect(try fixture.tasks("x").first?.status.reason?.cause == (isStored ? .scaledDown : nil))
+        try expectEqual(fixture.tasks("x").first?.status.reason?.cause, (isStored ? .scaledDown : nil))
         let incidents = try await fixture.state.read { try $0.incidents(of: "a1") }["a1"]
-        #expect(incidents?.map(\.reason.cause) == [isStored ? .initContainer : nil])
-        #expect(try await fixture.dump().contains { $0.contains("scaled_down") } == isStored)
+        expectEqual(incidents?.map(\.reason.cause), [isStored ? .initContainer : nil])
+        try await expectEqual(fixture.dump().contains { $0.contains("scaled_down") }, isStored)
     }
 
     @Test(arguments: [FeatureLevel.level6, .level7])
@@ -120,7 +121,7 @@ import Testing
         try fixture.apply(F.put("x", [F.service("a")]))
         let reason = Reason(.deadlineExceeded, "no progress", cause: .volumeLost, subject: "v")
         try fixture.endRollout("x", .failed(reason, task: nil))
-        #expect(try fixture.rollout("x")?.reason == (level == .level7 ? reason : reason.withoutCause))
+        try expectEqual(fixture.rollout("x")?.reason, (level == .level7 ? reason : reason.withoutCause))
     }
 
     @Test func `a cause makes no report a change at level 6`() throws {
@@ -129,7 +130,7 @@ import Testing
         var status = before.status
         status.reason?.cause = .notYetHealthy
         try fixture.record("a1", status)
-        #expect(try fixture.tasks("x").first == before)
+        try expectEqual(fixture.tasks("x").first, before)
     }
 
     @Test func `a late report keeps the job that has borrowed a device`() throws {
@@ -138,7 +139,7 @@ import Testing
         try fixture.assign("x", "a", id: "a1", offset: 2)
         try fixture.apply(.stopTasks(StopTasks(tasks: ["a1"], reason: Reason(.deviceLent, "lent", subject: "train"))))
         try fixture.record("a1", TaskStatus(state: .running))
-        #expect(try fixture.tasks("x").first?.status.reason?.borrowingJob == "train")
+        try expectEqual(fixture.tasks("x").first?.status.reason?.borrowingJob, "train")
     }
 
     @Test func `every new text column is declared as prose or as exact`() throws {
@@ -155,9 +156,10 @@ import Testing
         let all = try textColumns(at: .newest)
         let prose = Set(Prose.columns.flatMap { table, columns in columns.keys.map { "\(table).\($0)" } })
         let undeclared = all.subtracting(try textColumns(at: .level6)).subtracting(prose).subtracting(Self.exactColumns)
-        #expect(undeclared == [], "add each to `Prose.columns` if it holds text for people, or else to `exactColumns`")
-        #expect(prose.union(Self.exactColumns).subtracting(all) == [])
+        expectEqual(
+            undeclared, [], "add each to `Prose.columns` if it holds text for people, or else to `exactColumns`")
+        expectEqual(prose.union(Self.exactColumns).subtracting(all), [])
         let suspects = all.filter { name in ["message", "hint", "detail", "reason"].contains { name.hasSuffix($0) } }
-        #expect(suspects.subtracting(prose) == [])
+        expectEqual(suspects.subtracting(prose), [])
     }
 }

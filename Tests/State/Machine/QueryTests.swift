@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import TestSupport
@@ -26,8 +27,8 @@ import Testing
         for isFile in [false, true] {
             let directory = try TemporaryDirectory()
             defer { directory.remove() }
-            #expect(
-                try await refused(sql, path: isFile ? "\(directory.path)/s.sqlite" : nil)?.code == .badRequest, "\(sql)"
+            try await expectEqual(
+                refused(sql, path: isFile ? "\(directory.path)/s.sqlite" : nil)?.code, .badRequest, "\(sql)"
             )
         }
     }
@@ -40,7 +41,7 @@ import Testing
         let state = try StateMachine(path: nil)
         _ = try await state.query(sql)
         let problem = await #expect(throws: Problem.self) { try await state.query(sql, withSecrets: false) }
-        #expect(problem?.code == .forbidden)
+        expectEqual(problem?.code, .forbidden)
     }
 
     @Test(arguments: [
@@ -48,13 +49,13 @@ import Testing
         "WITH x(n) AS (SELECT 1) SELECT n FROM x", "VALUES (1), (2)", "EXPLAIN QUERY PLAN SELECT 1",
     ])
     func `reading is allowed`(sql: String) async throws {
-        #expect(try await refused(sql) == nil, "\(sql)")
+        try await expectEqual(refused(sql), nil, "\(sql)")
     }
 
     @Test func `numbers without end are answered as text`() async throws {
         let view = try await StateMachine(path: nil).query("SELECT 9e999, -9e999, 1.5")
         let answered = try JSON.decode(QueryView.self, from: try JSON.encode(view))
-        #expect(answered.rows == [[.text("Inf"), .text("-Inf"), .real(1.5)]])
+        expectEqual(answered.rows, [[.text("Inf"), .text("-Inf"), .real(1.5)]])
     }
 
     // Its own limit is 5 s; the rest is for a machine whose cores other tests keep busy.
@@ -65,16 +66,16 @@ import Testing
         let state = try StateMachine(path: "\(directory.path)/state.sqlite")
         let endless = "WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT count(*) FROM c"
         await #expect(throws: Problem.self) { try await state.query(endless) }
-        #expect(try await state.query("SELECT 1").rows == [[.integer(1)]])
+        try await expectEqual(state.query("SELECT 1").rows, [[.integer(1)]])
         let apps = try await state.read { try $0.apps().count }
-        #expect(apps == 0)
+        expectEqual(apps, 0)
     }
 
     @Test func `rows and bytes of an answer are bounded`() async throws {
         let state = try StateMachine(path: nil)
         let many = try await state.query(
             "WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 20000) SELECT n FROM c")
-        #expect(many.rows.count == StateMachine.queryRowsMax)
+        expectEqual(many.rows.count, StateMachine.queryRowsMax)
         #expect(many.truncated)
         let large = try await state.query(
             "WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 100) "
@@ -102,7 +103,7 @@ import Testing
         try state.read { view in
             _ = try view.apps()
             try put(2)
-            #expect(try state.checkpoint() == false)
+            try expectEqual(state.checkpoint(), false)
         }
         #expect(try state.checkpoint())
     }

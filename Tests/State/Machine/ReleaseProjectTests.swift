@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -17,7 +18,7 @@ import Testing
     private func deploy(_ image: String, project: String?, succeeds: Bool = true) throws {
         var deploy = PutApp(spec: AppSpec(key: Self.shop, services: [F.service("web", image: image)]))
         deploy.project = project.map { SealedProject(sealed: $0) }
-        #expect(try fixture.refusal(.putApp(deploy)) == nil)
+        try expectEqual(fixture.refusal(.putApp(deploy)), nil)
         if succeeds { try fixture.endRollout("shop", .succeeded) }
     }
 
@@ -36,39 +37,39 @@ import Testing
     @Test func `a deploy that changes no service replaces the project`() throws {
         try deploy("web:1", project: "one")
         try deploy("web:1", project: "with a comment", succeeds: false)
-        #expect(try kept() == "with a comment")
-        #expect(try drift() == [])
-        #expect(try count() == 1)
+        try expectEqual(kept(), "with a comment")
+        try expectEqual(drift(), [])
+        try expectEqual(count(), 1)
     }
 
     @Test func `the project follows a rollback and a failed deploy`() throws {
         try deploy("web:1", project: "one")
         try deploy("web:2", project: "two")
-        #expect(try fixture.refusal(.rollBackApp(RollBackApp(app: Self.shop, release: 1))) == nil)
+        try expectEqual(fixture.refusal(.rollBackApp(RollBackApp(app: Self.shop, release: 1))), nil)
         try fixture.endRollout("shop", .succeeded)
-        #expect(try kept() == "one")
+        try expectEqual(kept(), "one")
         try deploy("web:3", project: "three", succeeds: false)
-        #expect(try kept() == "three")
+        try expectEqual(kept(), "three")
         try fixture.fail("shop")
-        #expect(try kept() == "one")
-        #expect(try drift() == [])
+        try expectEqual(kept(), "one")
+        try expectEqual(drift(), [])
     }
 
     @Test func `it outlives its release, and other deploys are drift`() throws {
         try deploy("web:0", project: "one")
         for number in 1...12 { try deploy("web:\(number)", project: nil) }
-        #expect(try kept() == "one")
-        #expect(try drift() == ["service `web` was changed"])
+        try expectEqual(kept(), "one")
+        try expectEqual(drift(), ["service `web` was changed"])
         for number in 13...30 { try deploy("web:\(number)", project: "\(number)") }
-        #expect(try count() == 10)
+        try expectEqual(count(), 10)
     }
 
     @Test func `it is renamed and deleted with its app`() throws {
         let store = ObjectKey(name: "store")
         try deploy("web:1", project: "one")
-        #expect(try fixture.refusal(.renameApp(RenameApp(app: Self.shop, name: "store"))) == nil)
-        #expect(try [kept(), kept(store)] == [nil, "one"])
+        try expectEqual(fixture.refusal(.renameApp(RenameApp(app: Self.shop, name: "store"))), nil)
+        try expectEqual([kept(), kept(store)], [nil, "one"])
         try fixture.apply([.deleteApp(AppChange(app: store)), .removeApp(AppChange(app: store))])
-        #expect(try count() == 0)
+        try expectEqual(count(), 0)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Raft
@@ -40,7 +41,7 @@ import Testing
         func compared(_ lines: [String]) -> Set<Substring> {
             Set(lines.map { line in line.prefix { $0 != ":" || FeatureLevel.known(to: version) < .level7 } })
         }
-        #expect(compared(found).symmetricDifference(compared(try lines(version, "refusals.txt"))).sorted() == [])
+        expectEqual(compared(found).symmetricDifference(compared(try lines(version, "refusals.txt"))).sorted(), [])
     }
 
     /// Applies the log of the node `alpha` to a new state, which must equal the state that the node has left.
@@ -49,7 +50,7 @@ import Testing
     {
         let kept = try StateMachine(path: directory.file("alpha/state.sqlite"))
         let level = FeatureLevel.known(to: version)
-        #expect(try await kept.read { try $0.meta() }.level == level)
+        try await expectEqual(kept.read { try $0.meta() }.level, level)
         let inputs = try entries(directory.file("alpha/log")).map { try StateMachine.Input($0) }
         let founder = try #require(try await kept.read { try $0.nodes() }.first { $0.name == "alpha" }).member
         let made = try StateMachine(path: nil, initialMembership: Membership(voters: [founder]))
@@ -58,14 +59,14 @@ import Testing
         let different = Set(keptRows).symmetricDifference(madeRows).sorted()
         // From level 7 on, rows may differ in the text that the digest skips.
         #expect(different == [] || level >= .level7)
-        #expect(try kept.digest() == made.digest(), "\(different)")
+        try expectEqual(kept.digest(), made.digest(), "\(different)")
         return (inputs, results)
     }
 
     private static func compareEncodings(in directory: TemporaryDirectory, of version: String) throws {
         for entry in try entries(directory.file("alpha/log")) {
             guard case .command(let command) = try StateMachine.Input(entry).content else { continue }
-            #expect(try entry.payload == command.encoded(), "\(command)")
+            try expectEqual(entry.payload, command.encoded(), "\(command)")
             #expect(command.change.level <= .known(to: version), "\(command)")
         }
     }
@@ -125,12 +126,12 @@ import Testing
             #expect(problem.detail.contains("`alpha` runs \(version)"))
             var node = try #require(try await state.read { try $0.nodes() }.first)
             node.version = FeatureLevel.newest.release
-            #expect(try apply(2, .putNode(node)) == .done(.changed))
-            #expect(try apply(3, raise) == .done(.changed))
-            #expect(try apply(4, .setNetwork(SetNetwork(overlayPort: 4_795))) == .done(.changed))
+            try expectEqual(apply(2, .putNode(node)), .done(.changed))
+            try expectEqual(apply(3, raise), .done(.changed))
+            try expectEqual(apply(4, .setNetwork(SetNetwork(overlayPort: 4_795))), .done(.changed))
             let again = try StateMachine(path: directory.file("alpha/state.sqlite"))
-            #expect(try await again.read { try $0.meta() }.level == .newest)
-            #expect(try await again.read { try $0.settings() }.overlayPort == 4_795)
+            try await expectEqual(again.read { try $0.meta() }.level, .newest)
+            try await expectEqual(again.read { try $0.settings() }.overlayPort, 4_795)
             // Everything else is as it was, although a later level may append columns.
             let after = Set(try await StateFixture.dump(again))
             let gone = before.filter { row in
@@ -151,8 +152,8 @@ import Testing
             let definitions = "SELECT sql FROM sqlite_master WHERE sql IS NOT NULL ORDER BY name"
             let (old, new) = (try await released.query(definitions), try await fixture.state.query(definitions))
             #expect(old.rows.count > 20)
-            #expect(old.rows.filter { !new.rows.contains($0) } == [], "changed or removed")
-            #expect(new.rows.filter { !old.rows.contains($0) } == [], "additions belong in `Schema.unreleased`")
+            expectEqual(old.rows.filter { !new.rows.contains($0) }, [], "changed or removed")
+            expectEqual(new.rows.filter { !old.rows.contains($0) }, [], "additions belong in `Schema.unreleased`")
         }
     }
 
@@ -172,7 +173,7 @@ import Testing
         for recorded in try Self.lines(version, "commands.txt") {
             let bytes = try #require(recorded.split(separator: " ").last.flatMap { Data(base64Encoded: String($0)) })
             let command = try Command(decoding: Array(bytes))
-            #expect(try line(command) == recorded)
+            try expectEqual(line(command), recorded)
             released.insert(name(command.change))
         }
         for change in CommandTests.changes where change.level <= .known(to: version) {
@@ -189,12 +190,12 @@ import Testing
             let theirs = try SnapshotStore(path: directory.file("alpha/snapshots"))
             let newest = try #require(theirs.newest)
             let state = try StateMachine(path: directory.file("new"))
-            #expect(try state.install(newest, from: theirs) == newest.meta)
+            try expectEqual(state.install(newest, from: theirs), newest.meta)
             #expect(try state.read { try $0.apps() }.map(\.key.name).contains("web"))
             let ours = try SnapshotStore(path: directory.file("ours"))
             let taken = try ours.take(from: state, at: Timestamp(milliseconds: 0))
-            #expect(taken.schemaVersion == newest.schemaVersion)
-            #expect(taken.schemaVersion == FeatureLevel.known(to: version).rawValue)
+            expectEqual(taken.schemaVersion, newest.schemaVersion)
+            expectEqual(taken.schemaVersion, FeatureLevel.known(to: version).rawValue)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Raft
@@ -29,10 +30,10 @@ import Testing
         let now = Timestamp(milliseconds: 1_800_000_000_000)
         var schedule = SnapshotSchedule(interval: Self.day)
         let newest = start.age.map { now + -$0 }
-        #expect(schedule.wait(newest: newest, now: now, monotonic: 500) == start.wait)
-        #expect(schedule.wait(newest: newest, now: now, monotonic: 500 + start.wait - 1) == 1)
-        #expect(schedule.wait(newest: newest, now: now, monotonic: 500 + start.wait) == 0)
-        #expect(schedule.wait(newest: newest, now: now, monotonic: 500 + start.wait + 99) == 0, "still due")
+        expectEqual(schedule.wait(newest: newest, now: now, monotonic: 500), start.wait)
+        expectEqual(schedule.wait(newest: newest, now: now, monotonic: 500 + start.wait - 1), 1)
+        expectEqual(schedule.wait(newest: newest, now: now, monotonic: 500 + start.wait), 0)
+        expectEqual(schedule.wait(newest: newest, now: now, monotonic: 500 + start.wait + 99), 0, "still due")
     }
 
     @Test func `a clock that jumps while the node runs changes nothing`() {
@@ -49,7 +50,7 @@ import Testing
             }
             monotonic += 3_600_000
         }
-        #expect(taken == (0..<10).map { 3_600_000 + $0 * Self.day })
+        expectEqual(taken, (0..<10).map { 3_600_000 + $0 * Self.day })
     }
 
     @Test func `what failed is tried again soon, what is wanted often no sooner than wanted`() {
@@ -57,7 +58,7 @@ import Testing
         daily.failed(monotonic: 7)
         often.failed(monotonic: 7)
         let now = Timestamp(milliseconds: 0)
-        #expect(daily.wait(newest: nil, now: now, monotonic: 7) == SnapshotSchedule.retryMilliseconds)
-        #expect(often.wait(newest: nil, now: now, monotonic: 7) == 1_000)
+        expectEqual(daily.wait(newest: nil, now: now, monotonic: 7), SnapshotSchedule.retryMilliseconds)
+        expectEqual(often.wait(newest: nil, now: now, monotonic: 7), 1_000)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import GRDB
 import Model
@@ -97,19 +98,19 @@ import Testing
         for index: UInt64 in [61, 62, 63] {
             _ = try state.apply([Self.input(index)])
             let manifest = try store.take(from: state, at: now)
-            #expect(manifest.position == LogPosition(index: index, term: 1))
-            #expect(
-                manifest.configuration == ConfigurationPoint(index: 50, membership: Membership(voters: [1, 2, 50])))
-            #expect(manifest.clusterID == "cluster-1")
-            #expect(try SnapshotManifest(decoding: manifest.encoded()) == manifest)
+            expectEqual(manifest.position, LogPosition(index: index, term: 1))
+            expectEqual(
+                manifest.configuration, ConfigurationPoint(index: 50, membership: Membership(voters: [1, 2, 50])))
+            expectEqual(manifest.clusterID, "cluster-1")
+            try expectEqual(SnapshotManifest(decoding: manifest.encoded()), manifest)
             taken.append(manifest)
         }
-        #expect(try store.take(from: state, at: now) == taken[2], "nothing was applied since")
-        #expect(store.snapshots == Array(taken.suffix(2)))
+        try expectEqual(store.take(from: state, at: now), taken[2], "nothing was applied since")
+        expectEqual(store.snapshots, Array(taken.suffix(2)))
         for snapshot in store.snapshots { try store.verify(snapshot) }
         let files = try FileManager.default.contentsOfDirectory(atPath: directory.file("snapshots"))
-        #expect(files.count == 4)
-        #expect(try SnapshotStore(path: directory.file("snapshots")).snapshots == store.snapshots)
+        expectEqual(files.count, 4)
+        try expectEqual(SnapshotStore(path: directory.file("snapshots")).snapshots, store.snapshots)
     }
 
     @Test func `what is being read stays until it is let go`() throws {
@@ -122,14 +123,14 @@ import Testing
             _ = try state.apply([Self.input(index)])
             _ = try store.take(from: state, at: now)
         }
-        #expect(store.snapshots.map(\.position.index) == [10, 13, 14])
-        #expect(try reader?.chunk(at: 0)?.isIntact == true)
-        #expect(try reader?.chunk(at: first.bytes) == nil)
+        expectEqual(store.snapshots.map(\.position.index), [10, 13, 14])
+        try expectEqual(reader?.chunk(at: 0)?.isIntact, true)
+        try expectEqual(reader?.chunk(at: first.bytes), nil)
         reader = nil
         _ = try state.apply([Self.input(15)])
         _ = try store.take(from: state, at: now)
-        #expect(store.snapshots.map(\.position.index) == [14, 15])
-        #expect(code { _ = try store.reader(of: first.name) } == .notFound)
+        expectEqual(store.snapshots.map(\.position.index), [14, 15])
+        expectEqual(code { _ = try store.reader(of: first.name) }, .notFound)
     }
 
     @Test func `commands go on while snapshots are taken and each is the state at its index`() throws {
@@ -156,10 +157,10 @@ import Testing
             try copy.install(manifest, from: store)
             let replayed = try StateMachine(path: nil)
             _ = try replayed.apply((1...manifest.position.index).map { Self.input($0) })
-            #expect(try copy.digest() == replayed.digest())
+            try expectEqual(copy.digest(), replayed.digest())
         }
         #expect(failure.value == nil)
-        #expect(try state.read { try $0.meta().appliedIndex } == 400)
+        try expectEqual(state.read { try $0.meta().appliedIndex }, 400)
     }
 
     @Test(arguments: [false, true])
@@ -179,7 +180,7 @@ import Testing
         let isLocked = locked.wait(timeout: .now() + 60) == .success
         #expect(isLocked)
         _ = try state.apply([Self.input(6)])
-        #expect(try state.read { try $0.meta().appliedIndex } == 6)
+        try expectEqual(state.read { try $0.meta().appliedIndex }, 6)
     }
 
     // MARK: - Putting in force
@@ -193,22 +194,22 @@ import Testing
             // A member that was away, with a state and readers of its own.
             let behind = try StateMachine(path: isFile ? directory.file("behind") : nil)
             _ = try behind.apply((1...30).map { Self.input($0, mark: "other ") })
-            #expect(try behind.install(manifest, from: store) == manifest.meta)
-            #expect(try behind.read { try $0.meta().configuration.index } == 150)
+            try expectEqual(behind.install(manifest, from: store), manifest.meta)
+            try expectEqual(behind.read { try $0.meta().configuration.index }, 150)
             _ = try behind.apply((170...250).map { Self.input($0) })
-            #expect(try behind.digest() == whole.digest(), "file: \(isFile)")
+            try expectEqual(behind.digest(), whole.digest(), "file: \(isFile)")
             // Also the answers to requests and the events.
             let again = Command(request: "r9", at: now, change: .compareState)
             let result = try behind.apply([.init(index: 251, term: 3, command: again)]).results.first
-            #expect(result?.version == 9)
+            expectEqual(result?.version, 9)
             guard case .events(let events, 251) = try behind.events(after: 0, limit: 1_000) else {
                 Issue.record("events are part of the snapshot")
                 return
             }
-            #expect(events.first?.index == 1)
+            expectEqual(events.first?.index, 1)
         }
         let opened = try StateMachine(path: directory.file("behind"))
-        #expect(try opened.read { try $0.meta().appliedIndex } == 251)
+        try expectEqual(opened.read { try $0.meta().appliedIndex }, 251)
     }
 
     @Test func `a closed state cannot reach the file that replaces it`() throws {
@@ -218,7 +219,7 @@ import Testing
         for suffix in ["", "-wal", "-shm"] { try? FileManager.default.removeItem(atPath: directory.file("s" + suffix)) }
         let new = try state("s", through: 5)
         #expect(throws: StateMachine.Failure.self) { try old.read { try $0.meta() } }
-        #expect(try new.read { try $0.meta().appliedIndex } == 5)
+        try expectEqual(new.read { try $0.meta().appliedIndex }, 5)
     }
 
     @Test func `readers see the old state or the new one and never a mixture`() throws {
@@ -262,7 +263,7 @@ import Testing
         while reads.value < 50, Date() < deadline { try a.install(snapshots[1], from: store) }
         stop.set(true)
         group.wait()
-        #expect(failures.value == [])
+        expectEqual(failures.value, [])
         #expect(reads.value >= 50)
     }
 
@@ -288,7 +289,7 @@ import Testing
             try base.write(to: URL(fileURLWithPath: path))
             try wal.prefix(length).write(to: URL(fileURLWithPath: path + "-wal"))
             let digest = try StateMachine(path: path).digest()
-            #expect(digest == (length == wal.count ? newDigest : oldDigest), "cut at \(length) of \(wal.count)")
+            expectEqual(digest, (length == wal.count ? newDigest : oldDigest), "cut at \(length) of \(wal.count)")
         }
     }
 
@@ -322,16 +323,16 @@ import Testing
             let store = try SnapshotStore(path: "\(path)/snapshots")
             let state = try StateMachine(path: "\(path)/state")
             let pending = try store.pendingInstall()
-            #expect((pending != nil) == ["marked", "state replaced", "checkpointed"].contains(step), "\(step)")
+            expectEqual((pending != nil), ["marked", "state replaced", "checkpointed"].contains(step), "\(step)")
             if let pending {
-                #expect(pending == manifest)
+                expectEqual(pending, manifest)
                 try state.install(pending, from: store)
                 try state.install(pending, from: store)
                 try store.endInstall()
-                #expect(try store.pendingInstall() == nil)
+                try expectEqual(store.pendingInstall(), nil)
             }
             let index = try state.read { try $0.meta().appliedIndex }
-            #expect(index == (step == "before" ? 20 : 200), "\(step)")
+            expectEqual(index, (step == "before" ? 20 : 200), "\(step)")
         }
     }
 
@@ -346,12 +347,12 @@ import Testing
             _ = try state.apply([Self.input(index)])
             _ = try store.take(from: state, at: now)
         }
-        #expect(store.snapshots.map(\.position.index) == [10, 13, 14])
-        #expect(try SnapshotStore(path: path).pendingInstall() == marked)
+        expectEqual(store.snapshots.map(\.position.index), [10, 13, 14])
+        try expectEqual(SnapshotStore(path: path).pendingInstall(), marked)
         try FileManager.default.removeItem(atPath: store.file(of: marked))
-        #expect(code { _ = try SnapshotStore(path: path).pendingInstall() } == .damaged)
+        expectEqual(code { _ = try SnapshotStore(path: path).pendingInstall() }, .damaged)
         try store.endInstall()
-        #expect(try SnapshotStore(path: path).snapshots.map(\.position.index) == [13, 14])
+        try expectEqual(SnapshotStore(path: path).snapshots.map(\.position.index), [13, 14])
     }
 
     // MARK: - In memory
@@ -367,12 +368,12 @@ import Testing
         for index: UInt64 in 1...120 { _ = try early.apply([Self.input(index)]) }
         try crooked.install(serialized: early.serialized())
         _ = try crooked.apply((100...200).map { Self.input($0) })
-        #expect(try crooked.digest() == straight.digest())
-        #expect(try crooked.serialized() == bytes)
+        try expectEqual(crooked.digest(), straight.digest())
+        try expectEqual(crooked.serialized(), bytes)
         let file = try state("file", through: 200)
-        #expect(try file.serialized() == bytes)
+        try expectEqual(file.serialized(), bytes)
         #expect(throws: (any Error).self) { try crooked.install(serialized: [1, 2, 3]) }
-        #expect(try crooked.serialized() == bytes, "what cannot be read changes nothing")
+        try expectEqual(crooked.serialized(), bytes, "what cannot be read changes nothing")
     }
 
     // MARK: - Recovery
@@ -383,9 +384,9 @@ import Testing
         try state.beginCluster(id: "cluster-2")
         try state.beginCluster(id: "cluster-2")
         let meta = try state.read { try $0.meta() }
-        #expect(meta.clusterID == "cluster-2")
-        #expect(meta.previousClusterID == "cluster-1")
-        #expect(meta.appliedIndex == 60)
+        expectEqual(meta.clusterID, "cluster-2")
+        expectEqual(meta.previousClusterID, "cluster-1")
+        expectEqual(meta.appliedIndex, 60)
     }
 
     @Test func `a restored state begins far above what anybody watched`() throws {
@@ -397,21 +398,21 @@ import Testing
             try state.restore(clusterID: "cluster-2", membership: Membership(voters: [9]), at: position)
         }
         let meta = try state.read { try $0.meta() }
-        #expect(meta.snapshotPosition == position)
-        #expect(meta.configuration == ConfigurationPoint(index: 1_000_060, membership: Membership(voters: [9])))
-        #expect(meta.previousClusterID == "cluster-1")
-        #expect(
-            try state.events(after: 60, limit: 5) == .compacted(oldest: 1_000_061, applied: 1_000_060))
+        expectEqual(meta.snapshotPosition, position)
+        expectEqual(meta.configuration, ConfigurationPoint(index: 1_000_060, membership: Membership(voters: [9])))
+        expectEqual(meta.previousClusterID, "cluster-1")
+        try expectEqual(
+            state.events(after: 60, limit: 5), .compacted(oldest: 1_000_061, applied: 1_000_060))
         let put = PutConfig(config: ObjectKey(name: "new"), data: "", condition: .none)
         _ = try state.apply([
             .init(index: 1_000_061, term: 1_002, command: Command(at: now, change: .putConfig(put)))
         ])
-        #expect(try state.read { try $0.configs().count } == configs + 1)
+        try expectEqual(state.read { try $0.configs().count }, configs + 1)
         guard case .events(let events, 1_000_061) = try state.events(after: 1_000_060, limit: 5) else {
             Issue.record("new events are told")
             return
         }
-        #expect(events.count == 1)
+        expectEqual(events.count, 1)
     }
 }
 

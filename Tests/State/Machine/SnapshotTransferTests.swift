@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import GRDB
 import Model
@@ -17,28 +18,28 @@ extension SnapshotTests {
         #expect(manifest.bytes > 3 * UInt64(SnapshotChunk.bytesMax))
         let path = directory.file("target")
         let first = try transfer(manifest, from: source, to: try SnapshotStore(path: path), chunks: 2)
-        #expect(first.offset == 2 * UInt64(SnapshotChunk.bytesMax))
-        #expect(code { _ = try first.finish() } == .outOfOrder)
+        expectEqual(first.offset, 2 * UInt64(SnapshotChunk.bytesMax))
+        expectEqual(code { _ = try first.finish() }, .outOfOrder)
         let reader = try source.reader(of: manifest.name)
         let early = try #require(try reader.chunk(at: 0))
-        #expect(code { try first.write(early) } == .outOfOrder)
+        expectEqual(code { try first.write(early) }, .outOfOrder)
         var flipped = try #require(try reader.chunk(at: first.offset))
         flipped.bytes[77] ^= 1
-        #expect(code { try first.write(flipped) } == .damaged)
-        #expect(SnapshotChunk(decoding: flipped.encoded()) == nil)
+        expectEqual(code { try first.write(flipped) }, .damaged)
+        expectEqual(SnapshotChunk(decoding: flipped.encoded()), nil)
 
         let target = try SnapshotStore(path: path)
         #expect(target.snapshots.isEmpty, "what is incomplete is not a snapshot")
         let second = try transfer(manifest, from: source, to: target, chunks: 0)
-        #expect(second.offset == 2 * UInt64(SnapshotChunk.bytesMax))
+        expectEqual(second.offset, 2 * UInt64(SnapshotChunk.bytesMax))
         let third = try transfer(manifest, from: source, to: target)
         #expect(third.isComplete)
-        #expect(try third.finish() == manifest)
-        #expect(target.snapshots == [manifest])
-        #expect(try SnapshotStore(path: path).snapshots == [manifest])
+        try expectEqual(third.finish(), manifest)
+        expectEqual(target.snapshots, [manifest])
+        try expectEqual(SnapshotStore(path: path).snapshots, [manifest])
         let copy = try StateMachine(path: directory.file("copy"))
         try copy.install(manifest, from: target)
-        #expect(try copy.digest() == state.digest())
+        try expectEqual(copy.digest(), state.digest())
     }
 
     @Test func `another snapshot begins a transfer anew`() throws {
@@ -51,18 +52,18 @@ extension SnapshotTests {
         _ = try state.apply([Self.input(41)])
         let second = try source.take(from: state, at: now)
         let late = try SnapshotReceiver(first, into: target, clusterID: nil)
-        #expect(try transfer(second, from: source, to: target, chunks: 0).offset == 0)
+        try expectEqual(transfer(second, from: source, to: target, chunks: 0).offset, 0)
         // The one before goes on, to no avail.
         let reader = try source.reader(of: first.name)
         while let chunk = try reader.chunk(at: late.offset) { try late.write(chunk) }
-        #expect(code { _ = try late.finish() } == .outOfOrder)
+        expectEqual(code { _ = try late.finish() }, .outOfOrder)
         let receiver = try transfer(second, from: source, to: target)
-        #expect(try receiver.finish() == second)
+        try expectEqual(receiver.finish(), second)
         // The answer was lost: it is asked for once more.
         let again = try SnapshotReceiver(second, into: target, clusterID: nil)
         #expect(again.isComplete)
-        #expect(try again.finish() == second)
-        #expect(target.snapshots == [second])
+        try expectEqual(again.finish(), second)
+        expectEqual(target.snapshots, [second])
     }
 
     @Test func `every kind of damage is refused by name and leaves nothing behind`() throws {
@@ -80,8 +81,8 @@ extension SnapshotTests {
             try bytes.write(to: URL(fileURLWithPath: part))
             // Opened anew: the first one still has the file that was replaced.
             let again = try SnapshotReceiver(manifest, into: target, clusterID: "cluster-1")
-            #expect(again.offset == receiver.offset)
-            #expect(code { _ = try again.finish() } == .damaged, "byte \(place)")
+            expectEqual(again.offset, receiver.offset)
+            expectEqual(code { _ = try again.finish() }, .damaged, "byte \(place)")
             #expect(!FileManager.default.fileExists(atPath: part))
             #expect(target.snapshots.isEmpty)
         }
@@ -96,7 +97,7 @@ extension SnapshotTests {
         let receiver = try SnapshotReceiver(wrong, into: target, clusterID: nil)
         let reader = try source.reader(of: manifest.name)
         while let chunk = try reader.chunk(at: receiver.offset) { try receiver.write(chunk) }
-        #expect(code { _ = try receiver.finish() } == .damaged)
+        expectEqual(code { _ = try receiver.finish() }, .damaged)
     }
 
     private func expectDamage(in bytes: Data, _ manifest: SnapshotManifest) throws {
@@ -110,7 +111,7 @@ extension SnapshotTests {
             let piece = bytes[from..<min(bytes.count, from + SnapshotChunk.bytesMax)]
             try receiver.write(SnapshotChunk(offset: receiver.offset, bytes: Array(piece)))
         }
-        #expect(code { _ = try receiver.finish() } == .damaged)
+        expectEqual(code { _ = try receiver.finish() }, .damaged)
     }
 
     private func sha256(_ bytes: Data) throws -> [UInt8] {
@@ -135,19 +136,19 @@ extension SnapshotTests {
         let source = try SnapshotStore(path: directory.file("source"))
         let target = try SnapshotStore(path: directory.file("target"))
         let manifest = try source.take(from: try state("s", through: 30), at: now)
-        #expect(code { _ = try SnapshotReceiver(manifest, into: target, clusterID: "cluster-2") } == .foreign)
+        expectEqual(code { _ = try SnapshotReceiver(manifest, into: target, clusterID: "cluster-2") }, .foreign)
         var newer = manifest
         newer.schemaVersion = FeatureLevel.newest.rawValue + 1
-        #expect(code { _ = try SnapshotReceiver(newer, into: target, clusterID: nil) } == .newer)
-        #expect(
-            code { _ = try SnapshotReceiver(manifest, into: target, clusterID: nil, bytesMax: manifest.bytes - 1) }
-                == .tooLarge)
+        expectEqual(code { _ = try SnapshotReceiver(newer, into: target, clusterID: nil) }, .newer)
+        expectEqual(
+            code { _ = try SnapshotReceiver(manifest, into: target, clusterID: nil, bytesMax: manifest.bytes - 1) },
+            .tooLarge)
         var huge = manifest
         huge.bytes = .max
-        #expect(code { _ = try SnapshotReceiver(huge, into: target, clusterID: nil) } == .tooLarge)
+        expectEqual(code { _ = try SnapshotReceiver(huge, into: target, clusterID: nil) }, .tooLarge)
         let free = manifest.bytes * 2
-        #expect(
-            code { _ = try SnapshotReceiver(manifest, into: target, clusterID: nil, freeBytes: free) } == .noSpace)
+        expectEqual(
+            code { _ = try SnapshotReceiver(manifest, into: target, clusterID: nil, freeBytes: free) }, .noSpace)
         _ = try SnapshotReceiver(manifest, into: target, clusterID: nil, freeBytes: manifest.bytes * 11 / 5)
         #expect(target.snapshots.isEmpty)
     }
@@ -159,12 +160,13 @@ extension SnapshotTests {
         for place in bytes.indices {
             var flipped = bytes
             flipped[place] ^= 0x20
-            #expect(code { _ = try SnapshotManifest(decoding: flipped) } == .damaged, "byte \(place)")
-            #expect(code { _ = try SnapshotManifest(decoding: Array(bytes[..<place])) } == .damaged, "cut at \(place)")
+            expectEqual(code { _ = try SnapshotManifest(decoding: flipped) }, .damaged, "byte \(place)")
+            expectEqual(
+                code { _ = try SnapshotManifest(decoding: Array(bytes[..<place])) }, .damaged, "cut at \(place)")
         }
-        #expect(code { _ = try SnapshotManifest(decoding: bytes + [0]) } == .damaged)
+        expectEqual(code { _ = try SnapshotManifest(decoding: bytes + [0]) }, .damaged)
         let huge = [UInt8](repeating: 48, count: SnapshotManifest.encodedBytesMax + 1)
-        #expect(code { _ = try SnapshotManifest(decoding: huge) } == .damaged)
+        expectEqual(code { _ = try SnapshotManifest(decoding: huge) }, .damaged)
     }
 
     @Test func `a file damaged on this disk is found before it is put in force`() throws {
@@ -174,11 +176,11 @@ extension SnapshotTests {
         var bytes = try Data(contentsOf: URL(fileURLWithPath: store.file(of: manifest)))
         bytes[bytes.count - 100] ^= 1
         try bytes.write(to: URL(fileURLWithPath: store.file(of: manifest)))
-        #expect(code { try store.verify(manifest) } == .damaged)
+        expectEqual(code { try store.verify(manifest) }, .damaged)
         let state = try state("other", through: 10)
         let before = try state.digest()
-        #expect(code { try state.install(manifest, from: store) } == .damaged)
-        #expect(try state.digest() == before)
+        expectEqual(code { try state.install(manifest, from: store) }, .damaged)
+        try expectEqual(state.digest(), before)
         // Cut short it is not a snapshot any more once the store is opened anew.
         try bytes.dropLast().write(to: URL(fileURLWithPath: store.file(of: manifest)))
         #expect(try SnapshotStore(path: directory.file("snapshots")).snapshots.isEmpty)
@@ -196,9 +198,10 @@ extension SnapshotTests {
         try directory.write("{\"format\":2}\n\(checksum(newer))\n", to: "snapshots/later.manifest")
         try directory.write("x", to: "snapshots/later.sqlite")
         let store = try SnapshotStore(path: path)
-        #expect(store.snapshots == [manifest])
-        #expect(
-            try FileManager.default.contentsOfDirectory(atPath: path).sorted() == [
+        expectEqual(store.snapshots, [manifest])
+        try expectEqual(
+            FileManager.default.contentsOfDirectory(atPath: path).sorted(),
+            [
                 "\(manifest.name).manifest", "\(manifest.name).sqlite", "later.manifest", "later.sqlite",
             ])
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Foundation
 import Model
 import Store
@@ -32,6 +33,6 @@ import Testing
         }
         var named: [String] = []
         for name in listed.keys.sorted() { named += listed[name, default: []] }
-        #expect(named == expected)
+        expectEqual(named, expected)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import GRDB
 import Model
 import TestSupport
@@ -34,8 +35,8 @@ import Testing
         // The first two would fit.
         let batch = [Self.put(11, bytes: 100), Self.put(12, bytes: 100), Self.put(13, bytes: 500_000)]
         for _ in 0..<3 { #expect(throws: StateMachine.NoSpace.self) { try state.apply(batch) } }
-        #expect(try state.digest() == before)
-        #expect(try state.read { try $0.configs(namespace: nil, prefix: "c").count } == 10)
+        try expectEqual(state.digest(), before)
+        try expectEqual(state.read { try $0.configs(namespace: nil, prefix: "c").count }, 10)
         // What needs no room is still taken.
         #expect(try state.apply([.init(index: 11, term: 1, content: .none)]).results.isEmpty)
         #expect(throws: StateMachine.NoSpace.self) { try state.apply([Self.put(12, bytes: 500_000)]) }
@@ -47,6 +48,6 @@ import Testing
         _ = try other.apply(
             (1...10).map { Self.put($0, bytes: 100) } + [.init(index: 11, term: 1, content: .none)]
                 + [Self.put(12, bytes: 500_000), Self.put(13, bytes: 100)])
-        #expect(try state.digest() == other.digest())
+        try expectEqual(state.digest(), other.digest())
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -25,7 +26,7 @@ import Testing
         for result in try batched.apply(fixture.log).results {
             if case .refused(let problem) = result.outcome { hints.append(problem.hint) }
         }
-        #expect(hints == [Self.released, Self.current])
-        #expect(try batched.digest() == fixture.state.digest())
+        expectEqual(hints, [Self.released, Self.current])
+        try expectEqual(batched.digest(), fixture.state.digest())
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Raft
 internal import TestSupport
 internal import Testing
@@ -58,7 +59,7 @@ private struct CrashRun {
                     let from = UInt64.random(in: first...log.extent.last.index, using: &random)
                     let found = try log.entries(from..<log.extent.last.index + 1, bytesMax: 600)
                     #expect(!found.isEmpty)
-                    #expect(found == Array(durable.entries[Int(from) - 1..<Int(from) - 1 + found.count]))
+                    expectEqual(found, Array(durable.entries[Int(from) - 1..<Int(from) - 1 + found.count]))
                 }
             default: break
             }

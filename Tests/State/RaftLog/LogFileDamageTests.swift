@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Raft
 internal import TestSupport
 internal import Testing
@@ -44,7 +45,7 @@ private struct SmallLog {
         do throws(LogError) {
             let log = try open(minimum: minimum)
             let found = try log.entries(1..<log.extent.last.index + 1, bytesMax: .max)
-            #expect(found == Array(entries.prefix(found.count)))
+            expectEqual(found, Array(entries.prefix(found.count)))
             return found.count
         } catch {
             // A log that begins later may be whole, and the state an old one.
@@ -78,7 +79,7 @@ private struct SmallLog {
             let content = try #require(small.disk.content(name))
             for length in content.indices {
                 let found = try small.entriesFound(name, replacedBy: Array(content.prefix(length)), minimum: 1)
-                #expect(found == nil, "\(name) cut to \(length)")
+                expectEqual(found, nil, "\(name) cut to \(length)")
             }
         }
     }
@@ -101,7 +102,7 @@ private struct SmallLog {
         let names = small.disk.fileNames
         try #require(names.count >= 3)
         for name in names.dropLast() {
-            #expect(try small.entriesFound(name, replacedBy: nil, minimum: 1) == nil, "without \(name)")
+            try expectEqual(small.entriesFound(name, replacedBy: nil, minimum: 1), nil, "without \(name)")
         }
         let empty = SimulatedLogDirectory(SimulatedDisk(seed: 2))
         #expect(throws: LogError.self) { try LogFile(directory: empty, minimumIndex: 5) }
@@ -120,9 +121,9 @@ private struct SmallLog {
 
         let again = try small.open()
         #expect(again.recovered.cutTornTail)
-        #expect(again.extent.last.index == UInt64(small.entries.count))
+        expectEqual(again.extent.last.index, UInt64(small.entries.count))
         try again.append(Write(entries: added))
         try again.sync()
-        #expect(try allEntries(try small.open(minimum: 2)) == small.entries + added)
+        try expectEqual(allEntries(try small.open(minimum: 2)), small.entries + added)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Raft
 internal import TestSupport
 internal import Testing
@@ -143,7 +144,7 @@ struct PastLog {
             for length in content.indices {
                 let outcome = past.outcome(name, Array(content.prefix(length)))
                 let expected: PastLog.Outcome = isSpare || isVoid ? .same : .damaged
-                #expect(outcome == expected, "\(name) cut to \(length): \(outcome)")
+                expectEqual(outcome, expected, "\(name) cut to \(length): \(outcome)")
             }
             let removed = past.outcome(name, nil)
             switch place {
@@ -170,7 +171,7 @@ struct PastLog {
                 case .same, .damaged: break
                 case .shorter(let last):
                     #expect(last >= past.minimum, "\(name) sector \(sector)")
-                    #expect(past.outcome(name, lost, minimum: past.recovered.extent.last.index) == .damaged)
+                    expectEqual(past.outcome(name, lost, minimum: past.recovered.extent.last.index), .damaged)
                 case .different(let text): Issue.record("\(name) sector \(sector): \(text)")
                 }
             }

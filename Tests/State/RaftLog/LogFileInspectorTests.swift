@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Raft
 internal import TestSupport
 internal import Testing
@@ -18,29 +19,32 @@ internal import Testing
         let past = try PastLog(.segments)
         let before = files(past.disk)
         let found = try LogInspector.inspect(SimulatedLogDirectory(past.disk), records: 1_000)
-        #expect(files(past.disk) == before)
-        #expect(found.verdict == .clean && found.recovered == past.recovered)
-        #expect(found.segments.map(\.file) == past.disk.fileNames)
+        expectEqual(files(past.disk), before)
+        expectEqual(found.verdict, .clean)
+        expectEqual(found.recovered, past.recovered)
+        expectEqual(found.segments.map(\.file), past.disk.fileNames)
         #expect(found.segments.map(\.state).dropLast(2).allSatisfy { $0 == .sealed })
-        #expect(found.segments.map(\.state).suffix(2) == [.open, .spare])
-        #expect(found.segments.map(\.entries).reduce(0, +) == 15)
-        #expect(found.segments.first?.indexes == 1...7 && found.segments.first?.terms == 1...1)
-        #expect(
-            found.records.count == found.recordsFound
-                && found.recordsFound == found.segments.map(\.records).reduce(0, +))
-        #expect(found.records.filter { $0.kind == .batch }.map(\.entries).reduce(0, +) == 15)
-        #expect(found.records.compactMap(\.truncateFrom) == [6])
-        #expect(found.records.last?.hardState == HardState(term: 3, vote: nil, commit: 9))
+        expectEqual(found.segments.map(\.state).suffix(2), [.open, .spare])
+        expectEqual(found.segments.map(\.entries).reduce(0, +), 15)
+        expectEqual(found.segments.first?.indexes, 1...7)
+        expectEqual(found.segments.first?.terms, 1...1)
+        expectEqual(found.records.count, found.recordsFound)
+        expectEqual(found.recordsFound, found.segments.map(\.records).reduce(0, +))
+        expectEqual(found.records.filter { $0.kind == .batch }.map(\.entries).reduce(0, +), 15)
+        expectEqual(found.records.compactMap(\.truncateFrom), [6])
+        expectEqual(found.records.last?.hardState, HardState(term: 3, vote: nil, commit: 9))
         let newest = try LogInspector.inspect(SimulatedLogDirectory(past.disk), records: 3)
-        #expect(newest.records == Array(found.records.suffix(3)))
+        expectEqual(newest.records, Array(found.records.suffix(3)))
     }
 
     @Test func `a reset and the segments it voids are named`() throws {
         let past = try PastLog(.resetHalfWay)
         let found = try LogInspector.inspect(SimulatedLogDirectory(past.disk))
-        #expect(found.verdict == .clean && found.recovered == past.recovered && found.records.isEmpty)
-        #expect(found.segments.first?.state == .void)
-        #expect(found.segments.first { $0.state == .open }?.isReset == true)
+        expectEqual(found.verdict, .clean)
+        expectEqual(found.recovered, past.recovered)
+        #expect(found.records.isEmpty)
+        expectEqual(found.segments.first?.state, .void)
+        expectEqual(found.segments.first { $0.state == .open }?.isReset, true)
     }
 
     @Test func `damage is named by segment and byte, and what comes before it is shown`() throws {
@@ -52,10 +56,10 @@ internal import Testing
         bytes[record.offset + 60] ^= 4
         past.disk.replace(name, with: bytes)
         let found = try LogInspector.inspect(SimulatedLogDirectory(past.disk), records: 1_000)
-        #expect(found.verdict == .damaged(LogDamage("checksum mismatch", segment: 2, offset: record.offset)))
-        #expect(found.records == Array(whole.records.prefix { $0 != record }))
-        #expect(found.segments.map(\.state).prefix(3) == [.sealed, .damaged, .unread])
-        #expect(found.recovered?.extent.last.index == record.firstIndex - 1)
+        expectEqual(found.verdict, .damaged(LogDamage("checksum mismatch", segment: 2, offset: record.offset)))
+        expectEqual(found.records, Array(whole.records.prefix { $0 != record }))
+        expectEqual(found.segments.map(\.state).prefix(3), [.sealed, .damaged, .unread])
+        expectEqual(found.recovered?.extent.last.index, record.firstIndex - 1)
     }
 
     @Test func `a torn tail is no damage`() throws {
@@ -75,8 +79,10 @@ internal import Testing
             Issue.record("\(found.verdict)")
             return
         }
-        #expect(place.segment == open.sequence && place.offset == open.usedBytes)
-        #expect(found.recovered?.cutTornTail == true && found.recovered?.extent == past.recovered.extent)
+        expectEqual(place.segment, open.sequence)
+        expectEqual(place.offset, open.usedBytes)
+        expectEqual(found.recovered?.cutTornTail, true)
+        expectEqual(found.recovered?.extent, past.recovered.extent)
     }
 
     @Test func `a directory without a log is refused`() {

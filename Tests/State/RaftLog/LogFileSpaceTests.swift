@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Glibc
 internal import Raft
 internal import Synchronization
@@ -97,12 +98,13 @@ private final class SharedDisk: LogDirectory, Sendable {
         writer.read(written + 1..<written + 2, bytesMax: .max) { result in later.withLock { $0 = result } }
         try waitUntil("a read beside the waiting write") { read.withLock { $0 != nil } }
         #expect(try read.withLock { try $0?.get() } == commands(from: 5, count: 3, bytes: 300))
-        #expect(reports.last == written && later.withLock { $0 == nil })
+        expectEqual(reports.last, written)
+        #expect(later.withLock { $0 == nil })
         try writer.compact(through: written)
         try waitUntil("the write that waited") { reports.last == written + 1 && later.withLock { $0 != nil } }
         #expect(try later.withLock { try $0?.get() } == commands(from: written + 1, count: 1, bytes: 300))
         writer.shutdown()
-        #expect(reports.errors.map(\.code) == [.noSpace])
+        expectEqual(reports.errors.map(\.code), [.noSpace])
     }
 
     @Test func `a read of what a waiting write will replace waits for it`() throws {
@@ -120,27 +122,28 @@ private final class SharedDisk: LogDirectory, Sendable {
             }
         }
         try waitUntil("the read below the truncation") { answers.withLock { $0[2] != nil } }
-        #expect(answers.withLock { $0[3] == nil } && reports.last == written)
+        #expect(answers.withLock { $0[3] == nil })
+        expectEqual(reports.last, written)
         disk.use { $0.capacityBytes = .max }
         try waitUntil("the read of the replaced entry") { answers.withLock { $0[3] == replaced } }
         writer.shutdown()
-        #expect(reports.errors.map(\.code) == [.noSpace])
+        expectEqual(reports.errors.map(\.code), [.noSpace])
     }
 
     @Test func `the ballast is given up before a write has to wait, and comes back with the room`() throws {
         disk.use { $0.capacityBytes = 16 << 10 }
         let reports = LogReports()
         let file = try log(ballastBytes: 4 << 10)
-        #expect(disk.use { $0.content(Ballast.name)?.count } == 4 << 10)
+        expectEqual(disk.use { $0.content(Ballast.name)?.count }, 4 << 10)
         let writer = try LogWriter(log: file) { reports.take($0) }
         let written = try fill(writer, reports)
         // 16 KiB hold two segments more than 12.
         #expect(written > 30 && disk.use { $0.content(Ballast.name) } == nil)
         disk.use { $0.capacityBytes = 64 << 10 }
         try waitUntil("the ballast") { disk.use { $0.content(Ballast.name)?.count } == 4 << 10 }
-        #expect(reports.last == written + 1)
+        expectEqual(reports.last, written + 1)
         writer.shutdown()
-        #expect(reports.errors.map(\.code) == [.noSpace])
+        expectEqual(reports.errors.map(\.code), [.noSpace])
     }
 
     @Test func `the ballast can be asked for`() throws {
@@ -150,7 +153,7 @@ private final class SharedDisk: LogDirectory, Sendable {
         try writer.giveUpBallast()
         try waitUntil("the ballast's room") { disk.use { $0.content(Ballast.name) } == nil }
         writer.shutdown()
-        #expect(disk.use { $0.content(Ballast.name) } == nil)
+        expectEqual(disk.use { $0.content(Ballast.name) }, nil)
     }
 
     @Test func `short space is said when it begins and when it ends, with some distance between`() throws {
@@ -174,7 +177,7 @@ private final class SharedDisk: LogDirectory, Sendable {
         // It looks at least once in this time.
         let looks = disk.use { $0.looksAtFreeBytes }
         try waitUntil("another look") { disk.use { $0.looksAtFreeBytes } > looks + 1 }
-        #expect(reports.seen.isShort == [true])
+        expectEqual(reports.seen.isShort, [true])
         // Nothing is written any more: the log looks by itself.
         disk.use { $0.capacityBytes = used + 40 << 10 }
         try waitUntil("space again") { reports.seen.isShort == [true, false] }
@@ -193,17 +196,17 @@ private final class SharedDisk: LogDirectory, Sendable {
         let after = commands(from: 51, count: 2, term: 3)
         try writer.submit(Write(sequence: 2, entries: after))
         writer.shutdown()
-        #expect(done.withLock { $0 } == [true])
-        #expect(reports.seen.receipts.last == Receipt(sequence: 2, last: after[1].position))
+        expectEqual(done.withLock { $0 }, [true])
+        expectEqual(reports.seen.receipts.last, Receipt(sequence: 2, last: after[1].position))
         let again = try LogFile(directory: disk, minimumIndex: 50, options: .segments(2 << 10))
-        #expect(again.extent == LogExtent(base: position, last: after[1].position))
-        #expect(again.hardState == HardState(term: 3, vote: 8, commit: 50))
-        #expect(try allEntries(again) == after)
+        expectEqual(again.extent, LogExtent(base: position, last: after[1].position))
+        expectEqual(again.hardState, HardState(term: 3, vote: 8, commit: 50))
+        try expectEqual(allEntries(again), after)
         let late = Mutex<LogError.Code?>(nil)
         writer.reset(to: position) { result in
             if case .failure(let error) = result { late.withLock { $0 = error.code } }
         }
-        #expect(late.withLock { $0 } == .closed)
+        expectEqual(late.withLock { $0 }, .closed)
     }
 
     @Test func `a shutdown on a full disk answers everything`() throws {
@@ -219,7 +222,8 @@ private final class SharedDisk: LogDirectory, Sendable {
             if case .failure(let error) = result { answers.withLock { $0.append(error.code) } }
         }
         writer.shutdown()
-        #expect(answers.withLock { $0 } == [.noSpace, .noSpace])
-        #expect(reports.errors.map(\.code) == [.noSpace, .noSpace] && reports.last == written)
+        expectEqual(answers.withLock { $0 }, [.noSpace, .noSpace])
+        expectEqual(reports.errors.map(\.code), [.noSpace, .noSpace])
+        expectEqual(reports.last, written)
     }
 }

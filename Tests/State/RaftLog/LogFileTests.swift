@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Raft
 internal import TestSupport
 internal import Testing
@@ -25,17 +26,17 @@ internal import Testing
     }
 
     @Test func `checksums agree with RFC 3720`() {
-        #expect(CRC32C.of([UInt8](repeating: 0, count: 32)[...]) == 0x8A91_36AA)
-        #expect(CRC32C.of([UInt8](repeating: 0xFF, count: 32)[...]) == 0x62A8_AB43)
-        #expect(CRC32C.of([UInt8](0..<32)[...]) == 0x46DD_794E)
-        #expect(CRC32C.of(Array("123456789".utf8)[...]) == 0xE306_9283)
+        expectEqual(CRC32C.of([UInt8](repeating: 0, count: 32)[...]), 0x8A91_36AA)
+        expectEqual(CRC32C.of([UInt8](repeating: 0xFF, count: 32)[...]), 0x62A8_AB43)
+        expectEqual(CRC32C.of([UInt8](0..<32)[...]), 0x46DD_794E)
+        expectEqual(CRC32C.of(Array("123456789".utf8)[...]), 0xE306_9283)
     }
 
     @Test func `an empty directory becomes an empty log`() throws {
         let log = try open()
         let nothing = LogFile.Recovered(
             hardState: HardState(), extent: LogExtent(), termStarts: [], configurations: [], cutTornTail: false)
-        #expect(log.recovered == nothing)
+        expectEqual(log.recovered, nothing)
         #expect(try log.entries(1..<1, bytesMax: 100).isEmpty)
         #expect(throws: LogError.self) { try log.entries(1..<2, bytesMax: 100) }
     }
@@ -48,13 +49,13 @@ internal import Testing
         #expect(disk.fileNames.count > 10)
 
         let again = try open(minimum: 100)
-        #expect(again.recovered.hardState == HardState(term: 1, vote: 3))
-        #expect(again.extent == LogExtent(last: LogPosition(index: 100, term: 1)))
+        expectEqual(again.recovered.hardState, HardState(term: 1, vote: 3))
+        expectEqual(again.extent, LogExtent(last: LogPosition(index: 100, term: 1)))
         for first in 1...100 {
-            #expect(try again.entries(UInt64(first)..<101, bytesMax: .max) == Array(entries[(first - 1)...]))
+            try expectEqual(again.entries(UInt64(first)..<101, bytesMax: .max), Array(entries[(first - 1)...]))
         }
-        #expect(try again.entries(1..<101, bytesMax: 2 * (90 + 64)) == Array(entries.prefix(2)))
-        #expect(try again.entries(1..<101, bytesMax: 0) == Array(entries.prefix(1)))
+        try expectEqual(again.entries(1..<101, bytesMax: 2 * (90 + 64)), Array(entries.prefix(2)))
+        try expectEqual(again.entries(1..<101, bytesMax: 0), Array(entries.prefix(1)))
     }
 
     @Test func `compaction removes whole segments only and keeps the hard state`() throws {
@@ -68,9 +69,9 @@ internal import Testing
         #expect(throws: LogError.self) { try log.entries(first - 1..<first, bytesMax: 1) }
 
         let again = try open(minimum: 40)
-        #expect(again.recovered.extent == log.extent)
-        #expect(again.recovered.hardState == HardState(term: 1, vote: 3))
-        #expect(try allEntries(again) == Array(entries[(Int(first) - 1)...]))
+        expectEqual(again.recovered.extent, log.extent)
+        expectEqual(again.recovered.hardState, HardState(term: 1, vote: 3))
+        try expectEqual(allEntries(again), Array(entries[(Int(first) - 1)...]))
         #expect(throws: LogError.self) { try open(minimum: first - 2) }
     }
 
@@ -82,17 +83,17 @@ internal import Testing
         let new = commands(from: 8, count: 20, term: 2, bytes: 90)
         try log.append(Write(hardState: HardState(term: 2), truncateFrom: 8, entries: [new[0]]))
         for entry in new.dropFirst() { try write(log, [entry]) }
-        #expect(try allEntries(log) == Array(old.prefix(7)) + new)
-        #expect(try allEntries(try open()) == Array(old.prefix(7)) + new)
+        try expectEqual(allEntries(log), Array(old.prefix(7)) + new)
+        try expectEqual(allEntries(try open()), Array(old.prefix(7)) + new)
 
         let again = try open()
         try again.compact(through: 10)
         let first = again.extent.firstIndex
-        #expect(first == 8)
+        expectEqual(first, 8)
         let last = try open(minimum: 10)
-        #expect(last.extent == again.extent)
-        #expect(last.extent.base == LogPosition(index: 7, term: 1))
-        #expect(try allEntries(last) == new)
+        expectEqual(last.extent, again.extent)
+        expectEqual(last.extent.base, LogPosition(index: 7, term: 1))
+        try expectEqual(allEntries(last), new)
     }
 
     @Test func `reads pass over entries a truncation without replacement made void`() throws {
@@ -101,8 +102,8 @@ internal import Testing
         try log.append(Write(truncateFrom: 4))
         let new = commands(from: 4, count: 3, term: 1, bytes: 25)
         try write(log, new)
-        #expect(try allEntries(log) == commands(from: 1, count: 3) + new)
-        #expect(try allEntries(try open(segmentBytes: 8 << 10)) == commands(from: 1, count: 3) + new)
+        try expectEqual(allEntries(log), commands(from: 1, count: 3) + new)
+        try expectEqual(allEntries(try open(segmentBytes: 8 << 10)), commands(from: 1, count: 3) + new)
     }
 
     @Test func `a full disk refuses the append and leaves the log usable`() throws {
@@ -121,15 +122,15 @@ internal import Testing
                 }
             }
         }
-        #expect(try fill()?.code == .noSpace)
+        try expectEqual(fill()?.code, .noSpace)
         #expect(log.isShortOfSpace && entries.count >= 3)
-        #expect(try allEntries(log) == entries)
+        try expectEqual(allEntries(log), entries)
         disk.capacityBytes = 5_500
         let before = entries.count
-        #expect(try fill()?.code == .noSpace)
+        try expectEqual(fill()?.code, .noSpace)
         #expect(entries.count > before)
         disk.capacityBytes = .max
-        #expect(try allEntries(try open(minimum: UInt64(entries.count))) == entries)
+        try expectEqual(allEntries(try open(minimum: UInt64(entries.count))), entries)
     }
 
     @Test func `pieces of a record that met a full disk are gone before the next one`() throws {
@@ -141,7 +142,7 @@ internal import Testing
             #expect { try log.append(Write(entries: entries)) } throws: { ($0 as? LogError)?.code == .noSpace }
         }
         try write(log, commands(from: 2, count: 1, bytes: 10))
-        #expect(try allEntries(try open(minimum: 2, segmentBytes: 8 << 10)).count == 2)
+        try expectEqual(allEntries(try open(minimum: 2, segmentBytes: 8 << 10)).count, 2)
     }
 
     @Test func `a failed sync is final, and what memory showed after it is made durable at open`() throws {
@@ -155,10 +156,10 @@ internal import Testing
             ($0 as? LogError)?.code == .failed
         }
         // The process restarts: memory still shows entry 2, the disk does not hold it.
-        #expect(try open(minimum: 1).extent.last.index == 2)
+        try expectEqual(open(minimum: 1).extent.last.index, 2)
         // The machine restarts: what open reported must be there.
         disk.crash()
-        #expect(try open(minimum: 1).extent.last.index == 2)
+        try expectEqual(open(minimum: 1).extent.last.index, 2)
     }
 
     @Test func `a record larger than a segment is refused`() throws {
@@ -167,7 +168,7 @@ internal import Testing
             ($0 as? LogError)?.code == .tooLarge
         }
         try write(log, commands(from: 1, count: 1), hardState: HardState(term: 1))
-        #expect(log.extent.last.index == 1)
+        expectEqual(log.extent.last.index, 1)
     }
 
     @Test func `a log that holds the snapshot's end is kept when the install is finished at start`() throws {
@@ -178,18 +179,18 @@ internal import Testing
             let again = try LogFile(
                 directory: SimulatedLogDirectory(disk), minimumIndex: installing.index, installing: installing,
                 options: .segments(4 << 10))
-            #expect(try allEntries(again) == entries)
+            try expectEqual(allEntries(again), entries)
         }
         // One that holds something else there, or nothing, is not.
         let other = LogPosition(index: 15, term: 2)
         let reset = try LogFile(
             directory: SimulatedLogDirectory(disk), minimumIndex: 15, installing: other, options: .segments(4 << 10))
-        #expect(reset.recovered.extent == LogExtent(base: other, last: other))
-        #expect(reset.recovered.hardState == HardState(term: 2, vote: nil, commit: 15))
+        expectEqual(reset.recovered.extent, LogExtent(base: other, last: other))
+        expectEqual(reset.recovered.hardState, HardState(term: 2, vote: nil, commit: 15))
         try write(reset, commands(from: 16, count: 2, term: 2))
         let again = try LogFile(
             directory: SimulatedLogDirectory(disk), minimumIndex: 15, installing: other, options: .segments(4 << 10))
-        #expect(again.extent.last.index == 17)
+        expectEqual(again.extent.last.index, 17)
     }
 
     @Test func `a log that must exist is missed and not made anew`() throws {
@@ -200,7 +201,7 @@ internal import Testing
         } throws: { ($0 as? LogError)?.code == .missing }
         // What was applied is a promise, too.
         #expect { try open(minimum: 1) } throws: { ($0 as? LogError)?.code == .missing }
-        #expect(try SimulatedLogDirectory(disk).list() == [])
+        try expectEqual(SimulatedLogDirectory(disk).list(), [])
         let log = try open()
         try write(log, commands(from: 1, count: 3), hardState: HardState(term: 1))
         _ = try LogFile(directory: SimulatedLogDirectory(disk), minimumIndex: 0, options: options)
@@ -213,7 +214,7 @@ internal import Testing
         for index in [0, 5, 8] as [UInt64] {
             #expect { try open(minimum: index) } throws: { ($0 as? LogError)?.code == .stateBehind }
         }
-        #expect(try open(minimum: 9).extent.last.index == 11)
+        try expectEqual(open(minimum: 9).extent.last.index, 11)
     }
 
     @Test func `a log that ends before what the state holds is damage`() throws {

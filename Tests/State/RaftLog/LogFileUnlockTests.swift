@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import Glibc
 internal import Raft
 internal import Synchronization
@@ -78,13 +79,13 @@ private struct NumberedWrites {
         let gate = Gate()
         let writer = try LogWriter(log: log) { report in
             if case .persisted(let receipt, let unlocked) = report, let newest = unlocked.compactMap(numberOf).max() {
-                #expect(newest == receipt.sequence)
+                expectEqual(newest, receipt.sequence)
                 do {
                     let survivor = SimulatedLogDirectory(disk.durableCopy())
                     let again = try LogFile(directory: survivor, minimumIndex: 0, options: options)
                     let expected = numbered.after[Int(newest)]
                     #expect(again.extent.last.index >= expected.last, "seed \(seed) write \(newest)")
-                    #expect(again.hardState == expected.hardState, "seed \(seed) write \(newest)")
+                    expectEqual(again.hardState, expected.hardState, "seed \(seed) write \(newest)")
                 } catch {
                     Issue.record("seed \(seed) write \(newest): \(error)")
                 }
@@ -97,9 +98,9 @@ private struct NumberedWrites {
         gate.open()
         writer.shutdown()
         let seen = reports.seen
-        #expect(seen.unlocked.flatMap { $0 } == Array(1...150), "seed \(seed)")
+        expectEqual(seen.unlocked.flatMap { $0 }, Array(1...150), "seed \(seed)")
         #expect(seen.unlocked.contains { $0.count > 1 }, "no writes merged: nothing is shown")
-        #expect(seen.receipts.map(\.sequence) == seen.receipts.map(\.sequence).sorted())
+        expectEqual(seen.receipts.map(\.sequence), seen.receipts.map(\.sequence).sorted())
         #expect(seen.errors.isEmpty)
     }
 
@@ -120,9 +121,9 @@ private struct NumberedWrites {
         try writer.submit(Write(sequence: 3, unlocks: [message(numbered: 3)]))
         gate.open()
         writer.shutdown()
-        #expect(disk.operations == before)
-        #expect(reports.seen.unlocked.flatMap { $0 } == [1, 2, 3])
-        #expect(reports.seen.receipts.last == Receipt(sequence: 3))
+        expectEqual(disk.operations, before)
+        expectEqual(reports.seen.unlocked.flatMap { $0 }, [1, 2, 3])
+        expectEqual(reports.seen.receipts.last, Receipt(sequence: 3))
     }
 
     @Test func `nothing leaves after a sync failed`() throws {
@@ -134,6 +135,7 @@ private struct NumberedWrites {
         let writer = try LogWriter(log: log) { reports.take($0) }
         try writer.submit(Write(sequence: 1, hardState: HardState(term: 1), unlocks: [message(numbered: 1)]))
         writer.shutdown()
-        #expect(reports.seen.unlocked.isEmpty && reports.errors.map(\.code) == [.failed])
+        #expect(reports.seen.unlocked.isEmpty)
+        expectEqual(reports.errors.map(\.code), [.failed])
     }
 }

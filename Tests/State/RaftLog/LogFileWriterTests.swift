@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DiskSimulation
+internal import Expectations
 internal import FoundationEssentials
 internal import Glibc
 internal import Raft
@@ -109,14 +110,15 @@ private func withTemporaryLog<Value>(_ body: (POSIXLogDirectory) throws -> Value
                 read.withLock { $0 = (try? result.get()) ?? [] }
             }
             writer.shutdown()
-            #expect(reports.last == 3_000 && reports.errors.isEmpty)
+            expectEqual(reports.last, 3_000)
+            #expect(reports.errors.isEmpty)
             #expect(reports.count < 3_000, "\(reports.count) syncs for 3001 writes")
-            #expect(read.withLock { $0 } == Array(entries[9..<19]))
+            expectEqual(read.withLock { $0 }, Array(entries[9..<19]))
             #expect { try writer.submit(Write(entries: [entries[0]])) } throws: { ($0 as? LogError)?.code == .closed }
 
             let again = try LogFile(directory: directory, minimumIndex: 3_000, options: options)
-            #expect(again.recovered.hardState == HardState(term: 1, vote: 5))
-            #expect(try allEntries(again) == entries)
+            expectEqual(again.recovered.hardState, HardState(term: 1, vote: 5))
+            try expectEqual(allEntries(again), entries)
         }
     }
 
@@ -133,10 +135,11 @@ private func withTemporaryLog<Value>(_ body: (POSIXLogDirectory) throws -> Value
                 ($0 as? LogError)?.code == .tooLarge
             }
             writer.shutdown()
-            #expect(reports.last == 500 && reports.errors.isEmpty)
+            expectEqual(reports.last, 500)
+            #expect(reports.errors.isEmpty)
             let again = try LogFile(directory: directory, minimumIndex: 400, options: options)
             #expect(again.extent.base.index > 200 && again.extent.base.index <= 400)
-            #expect(try allEntries(again) == Array(entries[Int(again.extent.base.index)...]))
+            try expectEqual(allEntries(again), Array(entries[Int(again.extent.base.index)...]))
         }
     }
 
@@ -153,8 +156,8 @@ private func withTemporaryLog<Value>(_ body: (POSIXLogDirectory) throws -> Value
             }
         }
         writer.shutdown()
-        #expect(reports.errors.map(\.code) == [.failed])
-        #expect(reports.last == 0)
+        expectEqual(reports.errors.map(\.code), [.failed])
+        expectEqual(reports.last, 0)
     }
 
     @Test func `writes wait out a full disk`() throws {
@@ -167,7 +170,8 @@ private func withTemporaryLog<Value>(_ body: (POSIXLogDirectory) throws -> Value
         try writer.submit(Write(hardState: HardState(term: 1), entries: commands(from: 1, count: 1, bytes: 1_500)))
         try waitUntil("the write") { reports.last == 1 }
         writer.shutdown()
-        #expect(reports.last == 1 && reports.errors.map(\.code) == [.noSpace])
+        expectEqual(reports.last, 1)
+        expectEqual(reports.errors.map(\.code), [.noSpace])
     }
 
     @Test func `a picture shows what is on disk and how long syncs take`() throws {
@@ -175,7 +179,8 @@ private func withTemporaryLog<Value>(_ body: (POSIXLogDirectory) throws -> Value
             let reports = LogReports()
             let log = try LogFile(directory: directory, minimumIndex: 0, options: .segments(4 << 10))
             let writer = try LogWriter(log: log) { reports.take($0) }
-            #expect(writer.picture.syncLatency == nil && writer.picture.extent == LogExtent())
+            expectEqual(writer.picture.syncLatency, nil)
+            expectEqual(writer.picture.extent, LogExtent())
             for index in UInt64(1)...40 {
                 try writer.submit(
                     Write(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -24,14 +25,14 @@ import Testing
 
     @Test func `an address without a task is leaked, one that two have is doubled`() {
         let found = Self.check().findings(["n1": ["a": Self.address("10.210.1.2"), "b": Self.address("10.210.1.2")]])
-        #expect(found.map(\.kind) == [.duplicate, .leaked, .leaked])
+        expectEqual(found.map(\.kind), [.duplicate, .leaked, .leaked])
         #expect(found.allSatisfy { $0.address == Self.address("10.210.1.2") })
-        #expect(found.last?.node == "alpha")
+        expectEqual(found.last?.node, "alpha")
     }
 
     @Test func `services share no address and stay in their range`() {
         let found = Self.check(vips: ["10.211.0.1", "10.211.0.1", "10.9.0.1"]).findings(["n1": [:]])
-        #expect(found.map(\.kind) == [.outside, .duplicate])
+        expectEqual(found.map(\.kind), [.outside, .duplicate])
     }
 
     @Test func `a node that was not asked says nothing`() {

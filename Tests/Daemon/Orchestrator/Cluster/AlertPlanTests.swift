@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -31,7 +32,7 @@ import Testing
                 hint: "take it")
             let known = try ground.state.read { try $0.alerts() }
             let change = plan.next([alert], known: known, nodes: [], now: ground.now + Int64(minute) * 60_000)
-            #expect(change?.present.map(\.message) == [message])
+            expectEqual(change?.present.map(\.message), [message])
             try ground.apply(.changeAlerts(try #require(change)))
         }
     }
@@ -45,21 +46,21 @@ import Testing
         _ = try ground.settle(Self.key)
         #expect(try found(ground).isEmpty)
         try report(&ground, ready: false)
-        #expect(try found(ground) == ["app_short/default/web"])
+        try expectEqual(found(ground), ["app_short/default/web"])
         for second in 1...2 {
             let at = ground.now + Int64(second) * 1000
             try report(&ground, TaskIncident(at: at, exitCode: 1, reason: Reason(.exited, "exit code 1")), ready: true)
         }
-        #expect(try found(ground) == ["crash_loop/default/web"])
+        try expectEqual(found(ground), ["crash_loop/default/web"])
         let killed = TaskIncident(at: ground.now, exitCode: 137, reason: Reason(.outOfMemory, "killed"))
         try report(&ground, killed, ready: true)
-        #expect(try found(ground) == ["out_of_memory/default/web"])
+        try expectEqual(found(ground), ["out_of_memory/default/web"])
         ground.now = ground.now + 600_000 + 3_000
         #expect(try found(ground).isEmpty)
         try ground.apply(.stopApp(AppChange(app: Self.key)))
         #expect(try found(ground).isEmpty)
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n2", liveness: .down)])))
-        #expect(try found(ground) == ["node_down/node-2"])
+        try expectEqual(found(ground), ["node_down/node-2"])
     }
 
     @Test func `the memory of troubled apps follows both writes and time`() throws {
@@ -74,10 +75,10 @@ import Testing
         #expect(try rules(after: 0).isEmpty)
         let killed = TaskIncident(at: ground.now, exitCode: 137, reason: Reason(.outOfMemory, "killed"))
         try report(&ground, killed, ready: true)
-        #expect(try rules(after: 300_000) == ["out_of_memory"])
+        try expectEqual(rules(after: 300_000), ["out_of_memory"])
         let index = try ground.state.read { try $0.meta().appliedIndex }
         #expect(troubled.isComplete(at: index, now: ground.now + 700_000))
-        #expect(try rules(after: 305_000) == ["out_of_memory"])
+        try expectEqual(rules(after: 305_000), ["out_of_memory"])
         #expect(try rules(after: 700_000).isEmpty)
     }
 
@@ -105,15 +106,16 @@ import Testing
                 #expect(try found(ground).isEmpty)
                 try fire()
             }
-            #expect(try found(ground) == ["schedule_held/default/nightly"])
+            try expectEqual(found(ground), ["schedule_held/default/nightly"])
             try ground.apply(.setCron(SetCron(cron: key, paused: true, nextAt: nil)))
             #expect(try found(ground).isEmpty, "a schedule that is paused leaves nothing out")
             try ground.apply(.setCron(SetCron(cron: key, paused: false, nextAt: due)))
-            #expect(try found(ground) == ["schedule_held/default/nightly"])
+            try expectEqual(found(ground), ["schedule_held/default/nightly"])
             for row in try ground.state.read({ try $0.jobs(state: .cancelled) }) {
                 try ground.apply(.removeJob(JobChange(job: row.key)))
             }
-            #expect(try found(ground).isEmpty == (omissions > 1), "after a day nobody need remember what was left out")
+            try expectEqual(
+                found(ground).isEmpty, (omissions > 1), "after a day nobody need remember what was left out")
             try ground.apply(.endJob(EndJob(job: job, state: .completed, exitCode: 0)))
             #expect(try found(ground).isEmpty)
         }
@@ -131,17 +133,18 @@ import Testing
             if let change { try ground.apply(.changeAlerts(change)) }
             return change
         }
-        #expect(try look([short, down], after: 0)?.present == [down])
-        #expect(try look([short], after: 10_000) == nil)
-        #expect(try look([], after: 5_000) == nil)
+        try expectEqual(look([short, down], after: 0)?.present, [down])
+        try expectEqual(look([short], after: 10_000), nil)
+        try expectEqual(look([], after: 5_000), nil)
         // Its time begins anew.
-        #expect(try look([short, down], after: 5_000) == nil)
+        try expectEqual(look([short, down], after: 5_000), nil)
         let change = try look([short], after: 30_000)
-        #expect(change?.present == [short] && change?.over == [down.id])
+        expectEqual(change?.present, [short])
+        expectEqual(change?.over, [down.id])
         // Of a node that is gone nobody else will say that it is over.
         let disk = Alert(rule: "disk_filling", kind: "node", name: "node-9", message: "full")
         try ground.apply(.changeAlerts(ChangeAlerts(present: [disk])))
-        #expect(try look([short], after: 5_000)?.over == [disk.id])
+        try expectEqual(look([short], after: 5_000)?.over, [disk.id])
     }
 
     @Test func `a run that finds no node is found within minutes, and the newest run says whether it failed`() throws {
@@ -164,9 +167,9 @@ import Testing
         let first = try trigger()
         #expect(try found(ground).isEmpty)
         ground.now = ground.now + AlertPlan.unplacedMilliseconds
-        #expect(try found(ground) == ["schedule_held/default/nightly"])
+        try expectEqual(found(ground), ["schedule_held/default/nightly"])
         try ground.apply(.endJob(EndJob(job: first, state: .failed, exitCode: 1)))
-        #expect(try found(ground) == ["schedule_failed/default/nightly"])
+        try expectEqual(found(ground), ["schedule_failed/default/nightly"])
         let second = try trigger()
         try ground.apply(.endJob(EndJob(job: second, state: .completed, exitCode: 0)))
         #expect(try found(ground).isEmpty)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -16,13 +17,13 @@ import Testing
         let inventory = Inventory(token: 0, containers: [], attached: [], logged: [])
         _ = try core.step(.observed(.inventory(inventory)), now: now)
         let interval = NodeReconciler.inventoryIntervalMilliseconds
-        #expect(core.wakeAt == now + interval)
+        expectEqual(core.wakeAt, now + interval)
         #expect(!core.isDue(at: now) && core.isDue(at: now + interval))
 
         let earlier = now + -Self.hour
         #expect(core.isDue(at: earlier), "nobody knows any more when it is time")
         _ = try core.step(.tick, now: earlier)
-        #expect(core.wakeAt == earlier + interval)
+        expectEqual(core.wakeAt, earlier + interval)
         #expect(!core.isDue(at: earlier))
     }
 
@@ -87,10 +88,10 @@ import Testing
         var picture = try picture()
         let task = picture.tasks[0].id
         picture.health[task] = TaskHealthRow(state: .none, since: now + Self.hour)
-        #expect(end(Rollout.next(picture, now: now + 5000)) == nil, "not before its time")
-        #expect(end(Rollout.next(picture, now: now + 11_000)) == .succeeded)
+        expectEqual(end(Rollout.next(picture, now: now + 5000)), nil, "not before its time")
+        expectEqual(end(Rollout.next(picture, now: now + 11_000)), .succeeded)
         picture.tasks[0].status.startedAt = now + Self.hour
-        #expect(end(Rollout.next(picture, now: now + 11_000)) == .succeeded)
+        expectEqual(end(Rollout.next(picture, now: now + 11_000)), .succeeded)
     }
 
     @Test func `a task on a node whose clock is behind has its time to get well`() throws {
@@ -98,7 +99,7 @@ import Testing
         picture.tasks[0].status.ready = false
         picture.tasks[0].status.startedAt = now + -Self.hour
         picture.health[picture.tasks[0].id] = TaskHealthRow(state: .starting, since: now)
-        #expect(end(Rollout.next(picture, now: now + 5000)) == nil)
+        expectEqual(end(Rollout.next(picture, now: now + 5000)), nil)
         guard case .failed = end(Rollout.next(picture, now: now + 200_000)) else {
             Issue.record("it has no end")
             return

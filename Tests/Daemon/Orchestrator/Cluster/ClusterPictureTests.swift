@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -146,7 +147,7 @@ import Testing
             guard ground.number(0...3) > 0 else { continue }
             try ground.state.read { state in
                 try kept.refresh(state)
-                #expect(kept == (try ClusterPicture(state)), "seed \(seed), step \(step), after \(changes)")
+                expectEqual(kept, (try ClusterPicture(state)), "seed \(seed), step \(step), after \(changes)")
                 seen.tasks += try state.taskCounts().map(\.living).reduce(0, +)
                 seen.volumes += try state.volumeHomes().count
                 seen.devices += try state.heldDevices().count

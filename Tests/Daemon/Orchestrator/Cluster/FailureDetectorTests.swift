@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -29,30 +30,34 @@ private let silences: [(now: Int64, changes: [String])] = [
 
 @Test(arguments: silences)
 func `a silent node is suspect after two seconds and down after five`(now: Int64, expected: [String]) {
-    #expect(judged(nodes(5), silent: [2], at: now) == expected)
+    expectEqual(judged(nodes(5), silent: [2], at: now), expected)
 }
 
 @Test func `how long a node is waited for is what people say, how long traffic goes there is not`() {
     let long = FailureDetector.Limits(downMilliseconds: 60_000)
-    #expect(long.suspectMilliseconds == 2_000 && long.downMilliseconds == 60_000 && long.massMilliseconds == 60_000)
+    expectEqual(long.suspectMilliseconds, 2_000)
+    expectEqual(long.downMilliseconds, 60_000)
+    expectEqual(long.massMilliseconds, 60_000)
     let short = FailureDetector.Limits(downMilliseconds: 3_000)
-    #expect(short.suspectMilliseconds == 1_200 && short.downMilliseconds == 3_000 && short.massMilliseconds == 30_000)
-    #expect(FailureDetector.Limits(downMilliseconds: 5_000) == FailureDetector.Limits())
+    expectEqual(short.suspectMilliseconds, 1_200)
+    expectEqual(short.downMilliseconds, 3_000)
+    expectEqual(short.massMilliseconds, 30_000)
+    expectEqual(FailureDetector.Limits(downMilliseconds: 5_000), FailureDetector.Limits())
 }
 
 @Test func `when many vanish together nobody is down for half a minute`() {
-    #expect(judged(nodes(6), silent: [1, 2], at: 30_999) == ["n1 suspect", "n2 suspect"])
-    #expect(judged(nodes(6), silent: [1, 2], at: 31_000) == ["n1 down", "n2 down"])
+    expectEqual(judged(nodes(6), silent: [1, 2], at: 30_999), ["n1 suspect", "n2 suspect"])
+    expectEqual(judged(nodes(6), silent: [1, 2], at: 31_000), ["n1 down", "n2 down"])
     // One of three is a third and still only a lost node.
-    #expect(judged(nodes(3), silent: [3], at: 6_000) == ["n3 down"])
+    expectEqual(judged(nodes(3), silent: [3], at: 6_000), ["n3 down"])
 }
 
 @Test func `nodes of a cluster that took another's place are waited for as long`() {
     var detector = FailureDetector(since: 0)
     let rows = nodes(2, .suspect)
     detector.heard(of: rows[0].id, at: 30_000)
-    #expect(detector.judge(rows, isYoung: true, at: 30_000).map { "\($0.node.raw) \($0.liveness)" } == ["n1 ready"])
-    #expect(detector.judge([rows[1]], isYoung: false, at: 30_000).map(\.liveness) == [.down])
+    expectEqual(detector.judge(rows, isYoung: true, at: 30_000).map { "\($0.node.raw) \($0.liveness)" }, ["n1 ready"])
+    expectEqual(detector.judge([rows[1]], isYoung: false, at: 30_000).map(\.liveness), [.down])
 }
 
 @Test func `who was stopped itself does not judge by what it did not hear meanwhile`() {
@@ -66,11 +71,11 @@ func `a silent node is suspect after two seconds and down after five`(now: Int64
     }
     // It leads still, and one does not answer.
     for row in rows.dropLast() { detector.heard(of: row.id, at: 65_000) }
-    #expect(detector.judge(rows, at: 65_250).map { "\($0.node.raw) \($0.liveness.rawValue)" } == ["n5 suspect"])
+    expectEqual(detector.judge(rows, at: 65_250).map { "\($0.node.raw) \($0.liveness.rawValue)" }, ["n5 suspect"])
 }
 
 @Test func `a report makes a node ready at once`() {
-    #expect(judged(nodes(2, .down), silent: [2], at: 90_000) == ["n1 ready"])
+    expectEqual(judged(nodes(2, .down), silent: [2], at: 90_000), ["n1 ready"])
 }
 
 @Test func `a new leader gives nodes it has not heard of yet more time`() {
@@ -78,9 +83,9 @@ func `a silent node is suspect after two seconds and down after five`(now: Int64
     let rows = nodes(5)
     for row in rows.dropLast() { detector.heard(of: row.id, at: 16_900) }
     #expect(detector.judge(rows, at: 13_999).isEmpty)
-    #expect(detector.judge(rows, at: 14_000).map(\.liveness) == [.suspect])
-    #expect(detector.judge(rows, at: 16_999).map(\.liveness) == [.suspect])
-    #expect(detector.judge(rows, at: 17_000).map(\.liveness) == [.down])
+    expectEqual(detector.judge(rows, at: 14_000).map(\.liveness), [.suspect])
+    expectEqual(detector.judge(rows, at: 16_999).map(\.liveness), [.suspect])
+    expectEqual(detector.judge(rows, at: 17_000).map(\.liveness), [.down])
 }
 
 @Test func `what the leader before made of a silent node stays`() {
@@ -105,9 +110,9 @@ private func downTime(of count: Int, first: Range<Int64>, start: Int64) -> Int64
 }
 
 @Test func `failures in quick succession count together in a large cluster`() {
-    #expect(downTime(of: 100, first: 1..<100_000, start: 6_000) == 35_000)
-    #expect(downTime(of: 100, first: 1..<4_000, start: 6_000) == 33_500, "also nodes that came back")
-    #expect(downTime(of: 100, first: 1..<100_000, start: 40_000) == 45_000, "but not old failures")
-    #expect(downTime(of: 100, first: 0..<100_000, start: 8_000) == 37_000, "nodes that failed with the last leader")
-    #expect(downTime(of: 10, first: 1..<100_000, start: 6_000) == 11_000)
+    expectEqual(downTime(of: 100, first: 1..<100_000, start: 6_000), 35_000)
+    expectEqual(downTime(of: 100, first: 1..<4_000, start: 6_000), 33_500, "also nodes that came back")
+    expectEqual(downTime(of: 100, first: 1..<100_000, start: 40_000), 45_000, "but not old failures")
+    expectEqual(downTime(of: 100, first: 0..<100_000, start: 8_000), 37_000, "nodes that failed with the last leader")
+    expectEqual(downTime(of: 10, first: 1..<100_000, start: 6_000), 11_000)
 }

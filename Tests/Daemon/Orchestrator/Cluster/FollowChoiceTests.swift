@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -17,7 +18,7 @@ import Testing
             var again = FollowChoice(node: NodeID("node\(number)"))
             let chosen = choice.next(members, at: 0)
             let same = again.next(members.reversed(), at: 5)
-            #expect(chosen == same)
+            expectEqual(chosen, same)
             if let chosen { counts[chosen, default: 0] += 1 }
         }
         #expect(counts.count == 7 && counts.values.allSatisfy { (60...140).contains($0) }, "\(counts)")
@@ -28,18 +29,18 @@ import Testing
         let first = choice.next([1, 2], at: 0) ?? 0
         choice.failed(first, at: 0)
         let second = choice.next([1, 2], at: 1) ?? 0
-        #expect(Set([first, second]) == [1, 2])
+        expectEqual(Set([first, second]), [1, 2])
         choice.failed(second, at: 1)
-        #expect(next(&choice, [1, 2], at: 2) == nil, "each was tried just now")
-        #expect(next(&choice, [1, 2], at: FollowChoice.pauseFirst) == first)
+        expectEqual(next(&choice, [1, 2], at: 2), nil, "each was tried just now")
+        expectEqual(next(&choice, [1, 2], at: FollowChoice.pauseFirst), first)
         choice.failed(first, at: 1_000)
-        #expect(next(&choice, [first], at: 1_000 + FollowChoice.pauseFirst) == nil)
-        #expect(next(&choice, [first], at: 1_000 + 2 * FollowChoice.pauseFirst) == first)
+        expectEqual(next(&choice, [first], at: 1_000 + FollowChoice.pauseFirst), nil)
+        expectEqual(next(&choice, [first], at: 1_000 + 2 * FollowChoice.pauseFirst), first)
         for _ in 0..<80 { choice.failed(first, at: 2_000) }
-        #expect(next(&choice, [first], at: 2_000 + FollowChoice.pauseLast) == first)
+        expectEqual(next(&choice, [first], at: 2_000 + FollowChoice.pauseLast), first)
         choice.failed(first, at: 20_000)
         choice.answered(first)
-        #expect(next(&choice, [1, 2], at: 20_000) == first)
+        expectEqual(next(&choice, [1, 2], at: 20_000), first)
     }
 
     @Test func `the leader serves observers only when few other members can`() {
@@ -60,8 +61,8 @@ import Testing
         let first = choice.next([1, 2, 3], at: 0) ?? 0
         let second = choice.next([1, 2, 3], down: [first], at: 0)
         #expect(second != first && second != nil)
-        #expect(next(&choice, [first], down: [first], at: 0) == first)
-        #expect(next(&choice, [], at: 0) == nil)
+        expectEqual(next(&choice, [first], down: [first], at: 0), first)
+        expectEqual(next(&choice, [], at: 0), nil)
     }
 
     @Test(arguments: [2_000, 9_000])
@@ -74,7 +75,7 @@ import Testing
                 now += timeout
                 choice.failed(member, at: now)
             }
-            #expect(Set(asked).count == asked.count, "\(asked)")
+            expectEqual(Set(asked).count, asked.count, "\(asked)")
         }
     }
 }

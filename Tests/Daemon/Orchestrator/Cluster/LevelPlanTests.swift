@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -24,29 +25,30 @@ import Testing
     @Test func `it rises once every node knows the next level and answers`() throws {
         let meta = try Self.meta([1, 2])
         let all = [Self.node(1, "0.2.0"), Self.node(2, "0.2.0"), Self.node(3, "0.3.0")]
-        #expect(LevelPlan.next(meta, all) == .level5)
-        #expect(LevelPlan.next(try Self.meta([1], .level5), all) == nil, "0.2.0 does not know level 6")
+        expectEqual(LevelPlan.next(meta, all), .level5)
+        expectEqual(LevelPlan.next(try Self.meta([1], .level5), all), nil, "0.2.0 does not know level 6")
         let upgraded = [Self.node(1, "0.3.0"), Self.node(2, "0.3.0")]
-        #expect(LevelPlan.next(meta, upgraded) == .level6)
-        #expect(LevelPlan.next(try Self.meta([1], .level5), upgraded) == .level6)
-        #expect(LevelPlan.next(try Self.meta([1], .newest), all) == nil, "it has")
-        #expect(LevelPlan.next(meta, Array(all.dropFirst())) == nil, "a member nobody knows")
-        #expect(LevelPlan.next(meta, all, silent: [2]) == nil, "it may come back with another program")
-        #expect(LevelPlan.next(meta, all + [Self.node(4, "0.1.0")]) == nil)
-        #expect(LevelPlan.next(meta, all + [Self.node(4, "0.2.0", .down)]) == nil)
+        expectEqual(LevelPlan.next(meta, upgraded), .level6)
+        expectEqual(LevelPlan.next(try Self.meta([1], .level5), upgraded), .level6)
+        expectEqual(LevelPlan.next(try Self.meta([1], .newest), all), nil, "it has")
+        expectEqual(LevelPlan.next(meta, Array(all.dropFirst())), nil, "a member nobody knows")
+        expectEqual(LevelPlan.next(meta, all, silent: [2]), nil, "it may come back with another program")
+        expectEqual(LevelPlan.next(meta, all + [Self.node(4, "0.1.0")]), nil)
+        expectEqual(LevelPlan.next(meta, all + [Self.node(4, "0.2.0", .down)]), nil)
     }
 
     @Test func `who is in the way is named with what to do`() throws {
         let meta = try Self.meta([1])
         let nodes = [Self.node(1, "0.2.0"), Self.node(2, "0.1.0"), Self.node(3, "0.2.0", .down)]
         let both = LevelPlan.gap(to: .level5, meta, nodes).problem
-        #expect(both.code == .conflict)
+        expectEqual(both.code, .conflict)
         #expect(both.detail.hasSuffix("`node2` runs 0.1.0, `node3` is not responding"))
-        #expect(both.hint?.contains("upgrade those nodes to 0.2.0") == true)
+        expectEqual(both.hint?.contains("upgrade those nodes to 0.2.0"), true)
         let away = LevelPlan.gap(to: .level5, meta, [nodes[0], nodes[2]]).problem
-        #expect(away.hint?.contains("hivemind node rm node3") == true)
+        expectEqual(away.hint?.contains("hivemind node rm node3"), true)
         let gap = LevelPlan.gap(to: .level5, meta, [nodes[0]])
-        #expect(gap.isClosing && gap.problem.code == .busy)
+        #expect(gap.isClosing)
+        expectEqual(gap.problem.code, .busy)
     }
 
     /// Whatever order nodes come, go, are upgraded and set back in, no program is left with a level it does not know.
@@ -73,7 +75,7 @@ import Testing
             case 2, 3:
                 guard let next = LevelPlan.next(meta, nodes) else { continue }
                 try apply(.raiseLevel(RaiseLevel(level: next)))
-                #expect(try state.read { try $0.meta() }.level == next)
+                try expectEqual(state.read { try $0.meta() }.level, next)
             default: try apply(.putNode(Self.node(number, version)))
             }
             let now = try state.read { (try $0.meta(), try $0.nodes()) }

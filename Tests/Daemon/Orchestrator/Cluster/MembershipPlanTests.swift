@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -38,15 +39,16 @@ import Testing
     func `a cluster that grows has 1, 3 or 5 voters`(count: Int, voters: Int) throws {
         let nodes = (1...UInt64(count)).map { Self.node($0) }
         let (end, steps) = try settle(nodes, Membership(voters: [1]))
-        #expect(end.voters.count == voters && end.members.count == min(count, voters + 2))
+        expectEqual(end.voters.count, voters)
+        expectEqual(end.members.count, min(count, voters + 2))
         #expect(steps.allSatisfy { if case .remove = $0 { false } else { true } })
     }
 
     @Test func `a voter that is down gives its vote to one that is up, and only then loses it`() throws {
         let nodes = [Self.node(1), Self.node(2, liveness: .down), Self.node(3), Self.node(4)]
         let (end, steps) = try settle(nodes, Membership(voters: [1, 2, 3], learners: [4]), silent: [2])
-        #expect(steps == [.promote(4), .demote(2)])
-        #expect(end.voters == [1, 3, 4])
+        expectEqual(steps, [.promote(4), .demote(2)])
+        expectEqual(end.voters, [1, 3, 4])
     }
 
     @Test func `a voter that is silent for a moment keeps its vote`() throws {
@@ -61,22 +63,25 @@ import Testing
 
     @Test func `pins count, and an observer never votes`() throws {
         let nodes = [Self.node(1), Self.node(2, pin: .observer), Self.node(3, pin: .observer), Self.node(4)]
-        #expect(try settle(nodes, Membership(voters: [1])).end.voters == [1], "two may vote, so one does")
+        try expectEqual(settle(nodes, Membership(voters: [1])).end.voters, [1], "two may vote, so one does")
         let demoted = try settle(nodes + [Self.node(5)], Membership(voters: [1, 2, 4], learners: [3, 5]))
-        #expect(demoted.end.voters == [1, 4, 5])
+        expectEqual(demoted.end.voters, [1, 4, 5])
         let pinned = [Self.node(1), Self.node(2), Self.node(3), Self.node(4, pin: .voter)]
-        #expect(try settle(pinned, Membership(voters: [1, 2, 3], learners: [4])).end.voters.count == 3)
+        try expectEqual(settle(pinned, Membership(voters: [1, 2, 3], learners: [4])).end.voters.count, 3)
     }
 
     @Test func `a hundred nodes have seven members, and one that is down is stood in for by an observer`() throws {
         var nodes = (1...100).map { Self.node($0) }
         let (end, _) = try settle(nodes, Membership(voters: [1]))
-        #expect(end.voters.count == 5 && end.learners.count == 2)
+        expectEqual(end.voters.count, 5)
+        expectEqual(end.learners.count, 2)
         nodes[1].liveness = .down
         let (after, steps) = try settle(nodes, end, silent: [2])
-        #expect(!after.isVoter(2) && after.voters.count == 5)
-        #expect(after.members.count { $0 != 2 } == 7, "five that vote and two that stand by are up")
-        #expect(steps.count == 3 && steps.first == .addLearner(8))
+        #expect(!after.isVoter(2))
+        expectEqual(after.voters.count, 5)
+        expectEqual(after.members.count { $0 != 2 }, 7, "five that vote and two that stand by are up")
+        expectEqual(steps.count, 3)
+        expectEqual(steps.first, .addLearner(8))
         // It comes back and is one too many, which costs nothing: its id is not thrown away.
         nodes[1].liveness = .ready
         #expect(try settle(nodes, after).steps.isEmpty)
@@ -92,14 +97,14 @@ import Testing
             #expect(membership.voters.count <= 5 && membership.members.count <= MembershipPlan.membersMax)
             nodes[Int(lost) - 1].liveness = .ready
             membership = try settle(nodes, membership).end
-            #expect(membership.voters.count == 5)
+            expectEqual(membership.voters.count, 5)
         }
     }
 
     @Test func `an observer that is silent, pinned or removed is not made a member, one pinned as voter is`() throws {
         let nodes = [Self.node(1), Self.node(2), Self.node(3), Self.node(4, pin: .observer)]
         let (end, _) = try settle(nodes, Membership(voters: [1]), silent: [3])
-        #expect(end == Membership(voters: [1], learners: [2]))
+        expectEqual(end, Membership(voters: [1], learners: [2]))
         var many = (1...9).map { Self.node($0) }
         many[8].pin = .voter
         #expect(try settle(many, Membership(voters: [1, 2, 3, 4, 5], learners: [6, 7])).end.members.contains(9))
@@ -109,7 +114,7 @@ import Testing
         let nodes = [
             Self.node(1, zone: "a"), Self.node(2, zone: "a"), Self.node(3, zone: "b"), Self.node(4, zone: "c"),
         ]
-        #expect(try settle(nodes, Membership(voters: [1])).end.voters == [1, 3, 4])
+        try expectEqual(settle(nodes, Membership(voters: [1])).end.voters, [1, 3, 4])
     }
 
     @Test func `zones that are named later move votes, one at a time, and then nothing`() throws {
@@ -117,8 +122,8 @@ import Testing
             names.enumerated().map { Self.node(UInt64($0.offset + 1), zone: $0.element) }
         }
         let three = Membership(voters: [1, 2, 3], learners: [4])
-        #expect(try settle(zones(["a", "a", "a", "b"]), three).steps == [.promote(4), .demote(3)])
-        #expect(try settle(zones(["a", "a", "a", "b"]), three, leader: 3).end.voters == [1, 3, 4])
+        try expectEqual(settle(zones(["a", "a", "a", "b"]), three).steps, [.promote(4), .demote(3)])
+        try expectEqual(settle(zones(["a", "a", "a", "b"]), three, leader: 3).end.voters, [1, 3, 4])
         for names in [["a", "a", "b", "b"], ["a", "a", "a", nil], ["a", nil, nil, "b"], ["a", "b", "c", "d"]] {
             #expect(try settle(zones(names), three).steps.isEmpty, "\(names)")
         }
@@ -128,9 +133,9 @@ import Testing
         // Observers of other zones are made members, as many as that takes.
         let many = zones(["a", "a", "a", "a", "a", "a", "a", "b", "c", "b", "c"])
         let (end, _) = try settle(many, Membership(voters: [1, 2, 3, 4, 5], learners: [6, 7]))
-        #expect(
+        expectEqual(
             Dictionary(grouping: end.voters) { many[Int($0) - 1].labels["zone"] ?? "" }.mapValues(\.count).values
-                .sorted() == [1, 2, 2])
+                .sorted(), [1, 2, 2])
         #expect(end.members.count <= MembershipPlan.membersMax)
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -77,9 +78,9 @@ import Testing
         #expect(try next(ground).isEmpty)
         try ground.apply(liveness(.down))
         let step = try next(ground)
-        #expect(stops(step).map(\.tasks) == [["t2"]])
-        #expect(stops(step).map(\.reason.code) == [.nodeDown])
-        #expect(step.create.map(\.count) == [1])
+        expectEqual(stops(step).map(\.tasks), [["t2"]])
+        expectEqual(stops(step).map(\.reason.code), [.nodeDown])
+        expectEqual(step.create.map(\.count), [1])
         // Told once; its own report does not bring it back.
         for change in step.changes { try ground.apply(change) }
         try ground.apply(.assignTasks(AssignTasks(tasks: [task(3, on: 1)])))
@@ -94,8 +95,9 @@ import Testing
         if known != .ready { try ground.apply(liveness(known)) }
         try ground.apply(.removeNode(NodeChange(node: "n2")))
         let lost = try #require(try ground.state.read { try $0.task("t2") })
-        #expect(lost.status.state == .failed && lost.status.reason?.code == .nodeLost)
-        #expect(try next(ground).create.map(\.count) == [1])
+        expectEqual(lost.status.state, .failed)
+        expectEqual(lost.status.reason?.code, .nodeLost)
+        try expectEqual(next(ground).create.map(\.count), [1])
         try ground.apply(.assignTasks(AssignTasks(tasks: [task(3, on: 1)])))
         try ground.apply(running(["t3"]))
         #expect(try next(ground).isEmpty)
@@ -111,7 +113,7 @@ import Testing
             #expect(try ground.state.read { try $0.volume(volume) } != nil)
             try ground.apply(change)
         }
-        #expect(try ground.state.read { try $0.volume(volume) } == nil)
+        try expectEqual(ground.state.read { try $0.volume(volume) }, nil)
     }
 
     @Test func `what writes a volume waits for its node`() throws {
@@ -125,13 +127,13 @@ import Testing
         try ground.apply(.setNode(SetNode(node: "n2", availability: .drained)))
         let first = try next(ground)
         #expect(stops(first).isEmpty)
-        #expect(first.create.map(\.count) == [1])
+        expectEqual(first.create.map(\.count), [1])
         try ground.apply(.assignTasks(AssignTasks(tasks: [task(3, on: 1)])))
         #expect(try next(ground).isEmpty)
         try ground.apply(running(["t3"]))
         let second = try next(ground)
-        #expect(stops(second).map(\.tasks) == [["t2"]])
-        #expect(stops(second).map(\.reason.code) == [.nodeDrained])
+        expectEqual(stops(second).map(\.tasks), [["t2"]])
+        expectEqual(stops(second).map(\.reason.code), [.nodeDrained])
         #expect(second.create.isEmpty)
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -59,32 +60,32 @@ import Testing
         for callee in Self.all {
             #expect(reachability.callers(of: callee) == nil && reachability.clients(of: callee) == nil)
         }
-        #expect(reachability.guards() == nil)
+        expectEqual(reachability.guards(), nil)
     }
 
     @Test func `a policy for an app lets in whom it names and the app itself`() throws {
         let rules = try Self.rules([("shop", ["front"])])
-        #expect(Self.callers(of: "shop/db", rules) == ["front/front", "shop/db", "shop/web"])
-        #expect(Self.callers(of: "front/front", rules) == nil)
+        expectEqual(Self.callers(of: "shop/db", rules), ["front/front", "shop/db", "shop/web"])
+        expectEqual(Self.callers(of: "front/front", rules), nil)
     }
 
     @Test func `a policy for all namespaces admits every app`() throws {
         let rules = try Self.limits(
             [("tool", ["namespace:*:443"])], Self.rules([("shop", ["namespace:*"])], closed: ["default"]))
-        #expect(Self.callers(of: "shop/db", rules)?.count == Self.all.count)
+        expectEqual(Self.callers(of: "shop/db", rules)?.count, Self.all.count)
         let reachability = Reachability(Self.all, rules)
         let passage = reachability.passage(from: Self.member("tool/tool"), to: Self.member("ops/agent/agent"))
-        #expect(passage == .ports([HostPort(443, protocol: .tcp)]))
+        expectEqual(passage, .ports([HostPort(443, protocol: .tcp)]))
     }
 
     @Test func `a policy for a service keeps out the others of its app`() throws {
-        #expect(Self.callers(of: "shop/db", try Self.rules([("shop/db", ["front"])])) == ["front/front", "shop/db"])
-        #expect(Self.callers(of: "shop/web", try Self.rules([("shop/db", ["front"])])) == nil)
+        expectEqual(Self.callers(of: "shop/db", try Self.rules([("shop/db", ["front"])])), ["front/front", "shop/db"])
+        expectEqual(Self.callers(of: "shop/web", try Self.rules([("shop/db", ["front"])])), nil)
     }
 
     @Test func `several policies add up, and namespaces are callers`() throws {
         let rules = try Self.rules([("shop/db", ["tool"]), ("shop/db", ["shop/web"]), ("shop", ["namespace:ops"])])
-        #expect(Self.callers(of: "shop/db", rules) == ["ops/agent/agent", "shop/db", "shop/web", "tool/tool"])
+        expectEqual(Self.callers(of: "shop/db", rules), ["ops/agent/agent", "shop/db", "shop/web", "tool/tool"])
     }
 
     @Test func `a job is named without the number of its run`() throws {
@@ -93,12 +94,12 @@ import Testing
         rules.jobs = [run.app: "night"]
         let reachability = Reachability(Self.all + [run, Self.member("night-8/job")], rules)
         let callers = reachability.callers(of: Self.member("shop/db"))?.map(\.caller.app.name)
-        #expect(callers == ["night-7", "shop"])
+        expectEqual(callers, ["night-7", "shop"])
     }
 
     @Test func `a policy means apps of its own namespace`() throws {
         let rules = try Self.rules([("shop", ["front"])], in: "ops")
-        #expect(Self.callers(of: "shop/db", rules) == nil)
+        expectEqual(Self.callers(of: "shop/db", rules), nil)
     }
 
     @Test func `a port is the only one its callers reach, unless another policy lets them in`() throws {
@@ -107,20 +108,20 @@ import Testing
             Reachability(Self.all, try Self.rules(policies)).passage(from: caller, to: callee)
         }
         let (data, names) = (HostPort(5432, protocol: .tcp), HostPort(53, protocol: .udp))
-        #expect(try passage([("shop/db:5432", ["front"])]) == .ports([data]))
-        #expect(try passage([("shop:53/udp", ["front"]), ("shop/db:5432", ["front"])]) == .ports([names, data]))
-        #expect(try passage([("shop", ["front"]), ("shop/db:5432", ["front"])]) == .open)
-        #expect(try passage([("shop/db:5432", ["tool"])]) == .refused)
+        try expectEqual(passage([("shop/db:5432", ["front"])]), .ports([data]))
+        try expectEqual(passage([("shop:53/udp", ["front"]), ("shop/db:5432", ["front"])]), .ports([names, data]))
+        try expectEqual(passage([("shop", ["front"]), ("shop/db:5432", ["front"])]), .open)
+        try expectEqual(passage([("shop/db:5432", ["tool"])]), .refused)
     }
 
     @Test func `where a namespace denies, an app without a policy hears itself alone`() throws {
         let rules = try Self.rules([("front", ["tool"])], closed: ["default"])
-        #expect(Self.callers(of: "shop/db", rules) == ["shop/db", "shop/web"])
-        #expect(Self.callers(of: "front/front", rules) == ["front/front", "tool/tool"])
-        #expect(Self.callers(of: "ops/agent/agent", rules) == nil)
+        expectEqual(Self.callers(of: "shop/db", rules), ["shop/db", "shop/web"])
+        expectEqual(Self.callers(of: "front/front", rules), ["front/front", "tool/tool"])
+        expectEqual(Self.callers(of: "ops/agent/agent", rules), nil)
         let reachability = Reachability(Self.all, rules)
-        #expect(reachability.clients(of: Self.member("shop/db")) == [])
-        #expect(reachability.refusals(of: Self.member("shop/db")) == ["the default policy of namespace `default`"])
+        expectEqual(reachability.clients(of: Self.member("shop/db")), [])
+        expectEqual(reachability.refusals(of: Self.member("shop/db")), ["the default policy of namespace `default`"])
     }
 
     @Test func `services hear each other on a network they share, of one namespace`() {
@@ -132,11 +133,11 @@ import Testing
         func hears(_ callee: Member) -> [Member] {
             all.filter { reachability.passage(from: $0, to: callee) == .open }
         }
-        #expect(hears(web) == [web, db, proxy])
-        #expect(hears(db) == [web, db])
-        #expect(hears(proxy) == [web, proxy])
-        #expect(hears(open) == all)
-        #expect(reachability.clients(of: db) == nil, "published ports stay open")
+        expectEqual(hears(web), [web, db, proxy])
+        expectEqual(hears(db), [web, db])
+        expectEqual(hears(proxy), [web, proxy])
+        expectEqual(hears(open), all)
+        expectEqual(reachability.clients(of: db), nil, "published ports stay open")
     }
 
     @Test func `a caller needs the network and the policy`() throws {
@@ -144,9 +145,9 @@ import Testing
         let front = Self.member("front/front", ["front"])
         let rules = try Self.rules([("data", ["front"])])
         let reachability = Reachability([web, db, front], rules)
-        #expect(reachability.passage(from: web, to: db) == .refused)
-        #expect(reachability.passage(from: front, to: db) == .refused)
-        #expect(reachability.refusals(of: db) == ["policy `p0`", "network `back`"])
+        expectEqual(reachability.passage(from: web, to: db), .refused)
+        expectEqual(reachability.passage(from: front, to: db), .refused)
+        expectEqual(reachability.refusals(of: db), ["policy `p0`", "network `back`"])
     }
 
     @Test func `ranges of clients that lie in others are left out, port by port`() throws {
@@ -154,9 +155,9 @@ import Testing
             ("shop/db", ["10.1.0.0/16", "10.0.0.0/8", "192.0.2.1", "web"]), ("shop:80", ["10.1.0.0/16"]),
         ])
         let clients = Reachability(Self.all, rules).clients(of: Self.member("shop/db"))
-        #expect(
-            clients?.map { "\($0.range) \($0.port?.description ?? "")" }
-                == ["10.0.0.0/8 ", "10.1.0.0/16 80/tcp", "192.0.2.1/32 "])
+        expectEqual(
+            clients?.map { "\($0.range) \($0.port?.description ?? "")" },
+            ["10.0.0.0/8 ", "10.1.0.0/16 80/tcp", "192.0.2.1/32 "])
     }
 
     // MARK: - Whom apps may call
@@ -167,16 +168,16 @@ import Testing
 
     @Test func `a policy for the calls of an app leaves it itself and whom it names`() throws {
         let rules = try Self.limits([("shop", ["front:80"]), ("shop/web", ["namespace:ops"])])
-        #expect(Self.goals(of: "shop/db", rules) == ["front/front", "shop/db", "shop/web"])
+        expectEqual(Self.goals(of: "shop/db", rules), ["front/front", "shop/db", "shop/web"])
         // It is named itself.
-        #expect(Self.goals(of: "shop/web", rules) == ["front/front", "ops/agent/agent", "shop/web"])
-        #expect(Self.goals(of: "front/front", rules) == nil)
+        expectEqual(Self.goals(of: "shop/web", rules), ["front/front", "ops/agent/agent", "shop/web"])
+        expectEqual(Self.goals(of: "front/front", rules), nil)
         let reachability = Reachability(Self.all, rules)
         let (web, front) = (Self.member("shop/web"), Self.member("front/front"))
-        #expect(reachability.passage(from: web, to: front) == .ports([HostPort(80, protocol: .tcp)]))
-        #expect(reachability.passage(from: web, to: Self.member("tool/tool")) == .refused)
-        #expect(reachability.passage(from: front, to: web) == .open)
-        #expect(reachability.egressRefusals(of: web) == ["policy `out0`", "policy `out1`"])
+        expectEqual(reachability.passage(from: web, to: front), .ports([HostPort(80, protocol: .tcp)]))
+        expectEqual(reachability.passage(from: web, to: Self.member("tool/tool")), .refused)
+        expectEqual(reachability.passage(from: front, to: web), .open)
+        expectEqual(reachability.egressRefusals(of: web), ["policy `out0`", "policy `out1`"])
     }
 
     @Test func `both ends must agree, port by port`() throws {
@@ -187,19 +188,20 @@ import Testing
             ("front", "tool", .refused),
         ] as [(String, String, Reachability.Passage)] {
             let rules = try Self.limits([("shop", [own])], try Self.rules([(other, ["shop"])]))
-            #expect(Reachability(Self.all, rules).passage(from: web, to: db) == passage, "\(own) \(other)")
+            expectEqual(Reachability(Self.all, rules).passage(from: web, to: db), passage, "\(own) \(other)")
         }
     }
 
     @Test func `where a namespace denies calls, an app without a policy calls itself alone`() throws {
         let rules = try Self.limits([("front", ["tool"])], closed: ["default"])
-        #expect(Self.goals(of: "shop/db", rules) == ["shop/db", "shop/web"])
-        #expect(Self.goals(of: "front/front", rules) == ["front/front", "tool/tool"])
-        #expect(Self.goals(of: "ops/agent/agent", rules) == nil)
+        expectEqual(Self.goals(of: "shop/db", rules), ["shop/db", "shop/web"])
+        expectEqual(Self.goals(of: "front/front", rules), ["front/front", "tool/tool"])
+        expectEqual(Self.goals(of: "ops/agent/agent", rules), nil)
         let reachability = Reachability(Self.all, rules)
-        #expect(reachability.ranges(of: Self.member("shop/db")) == [])
-        #expect(
-            reachability.egressRefusals(of: Self.member("shop/db")) == [
+        expectEqual(reachability.ranges(of: Self.member("shop/db")), [])
+        expectEqual(
+            reachability.egressRefusals(of: Self.member("shop/db")),
+            [
                 "the default egress policy of namespace `default`"
             ])
     }
@@ -209,10 +211,10 @@ import Testing
         var rules = try Self.limits([("shop", places)])
         rules.externals[ObjectKey(name: "pay")] = IPAddress("198.51.100.7")
         let ranges = Reachability(Self.all, rules).ranges(of: Self.member("shop/db"))
-        #expect(
-            ranges?.map { "\($0.range) \($0.port?.description ?? "")" }
-                == ["192.0.2.0/24 443/tcp", "198.51.100.7/32 80/tcp", "2001:db8::/32 "])
-        #expect(Reachability(Self.all, rules).ranges(of: Self.member("front/front")) == nil)
+        expectEqual(
+            ranges?.map { "\($0.range) \($0.port?.description ?? "")" },
+            ["192.0.2.0/24 443/tcp", "198.51.100.7/32 80/tcp", "2001:db8::/32 "])
+        expectEqual(Reachability(Self.all, rules).ranges(of: Self.member("front/front")), nil)
     }
 
     @Test func `the run of a job calls whom the policy for its job names`() throws {
@@ -220,7 +222,7 @@ import Testing
         let run = Self.member("night-7/job")
         rules.jobs = [run.app: "night"]
         let reachability = Reachability(Self.all + [run], rules)
-        #expect(reachability.goals(of: run)?.map(\.callee.app.name) == ["night-7", "tool"])
+        expectEqual(reachability.goals(of: run)?.map(\.callee.app.name), ["night-7", "tool"])
     }
 
     @Test(arguments: UInt64(1)...30)
@@ -247,7 +249,7 @@ import Testing
             try Self.limits(limits, closed: Bool.random(using: &random) ? ["default"] : [], rules))
         let made = reachability.guards()
         let guards = made?.guards ?? []
-        #expect(Set(guards.map(\.number)).count == guards.count)
+        expectEqual(Set(guards.map(\.number)).count, guards.count)
         /// What one side lets through, by the containers that it names.
         func opening(_ address: IPv4Address, _ whole: [IPv4Address]?, _ ports: [PortPeers]) -> Set<HostPort>? {
             guard let whole, !whole.contains(address) else { return nil }
@@ -264,7 +266,8 @@ import Testing
                 let ports = ends.dropFirst().reduce(ends.first ?? []) { $0.intersection($1) }.sorted()
                 let passage: Reachability.Passage =
                     ends.isEmpty ? .open : ports.isEmpty ? .refused : .ports(ports)
-                #expect(passage == reachability.passage(from: caller, to: callee), "seed \(seed): \(caller) \(callee)")
+                expectEqual(
+                    passage, reachability.passage(from: caller, to: callee), "seed \(seed): \(caller) \(callee)")
             }
         }
     }
@@ -282,23 +285,25 @@ import Testing
         func guards() throws -> NetworkGuards? {
             try ground.state.read { try Tables.make($0, index: 1, node: "n1") }.balancing.guards
         }
-        #expect(try guards() == nil)
+        try expectEqual(guards(), nil)
         let policy = ObjectKey(name: "db")
         try ground.apply(
             .putNetworkPolicy(PutNetworkPolicy(policy: policy, spec: try NetworkPolicySpec(to: "db", from: ["web"]))))
         let addresses = try ground.state.read { try $0.tasks() }.map(\.address).sorted()
         let found = try #require(try guards()?.guards.first)
-        #expect(found.addresses.count == 1 && found.callers == addresses && found.clients.isEmpty)
+        expectEqual(found.addresses.count, 1)
+        expectEqual(found.callers, addresses)
+        #expect(found.clients.isEmpty)
         try ground.apply(.removeNetworkPolicy(NetworkPolicyChange(policy: policy)))
-        #expect(try guards() == nil)
+        try expectEqual(guards(), nil)
 
         let calls = try EgressPolicySpec(from: "web", to: ["pay:443"])
         try ground.apply(.changeEgress(.put(policy: ObjectKey(name: "out"), spec: calls)))
-        #expect(try guards()?.limits.first?.ranges == [])
+        try expectEqual(guards()?.limits.first?.ranges, [])
         let place = try ExternalPlace("192.0.2.7:443")
         try ground.apply(.putExternalService(PutExternalService(service: ObjectKey(name: "pay"), place: place)))
-        #expect(try guards()?.limits.first?.ranges.map(\.range.description) == ["192.0.2.7/32"])
+        try expectEqual(guards()?.limits.first?.ranges.map(\.range.description), ["192.0.2.7/32"])
         let names = try ground.state.read { try Tables.make($0, index: 1) }.names
-        #expect(names.externals == [ExternalName(key: ObjectKey(name: "pay"), place: place)])
+        expectEqual(names.externals, [ExternalName(key: ObjectKey(name: "pay"), place: place)])
     }
 }

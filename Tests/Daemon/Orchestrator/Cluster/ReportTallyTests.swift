@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Testing
@@ -21,20 +22,20 @@ import Testing
         var tally = ReportTally()
         tally.heard(of: "a", inForce: 1, hasIPv6: true)
         tally.setServing(["a", "b"])
-        #expect(tally.isIPv6Shared == nil)
+        expectEqual(tally.isIPv6Shared, nil)
         tally.heard(of: "b", inForce: 1, hasIPv6: false)
-        #expect(tally.isIPv6Shared == false)
+        expectEqual(tally.isIPv6Shared, false)
         tally.heard(of: "b", inForce: 1, hasIPv6: true)
         tally.heard(of: "down", inForce: 1, hasIPv6: false)
-        #expect(tally.isIPv6Shared == true)
+        expectEqual(tally.isIPv6Shared, true)
         tally.setServing(["a", "b", "down", "new"])
-        #expect(tally.isIPv6Shared == false)
+        expectEqual(tally.isIPv6Shared, false)
         tally.setServing(["a", "b", "new"])
-        #expect(tally.isIPv6Shared == nil)
+        expectEqual(tally.isIPv6Shared, nil)
     }
 
     @Test func `the rate of reports has a limit, and small clusters report at once`() {
-        #expect(ReportTally.pauseMilliseconds(nodes: 5) == 5)
+        expectEqual(ReportTally.pauseMilliseconds(nodes: 5), 5)
         for nodes in [30, 100, 200] { #expect(nodes * 1000 / ReportTally.pauseMilliseconds(nodes: nodes) < 600) }
         #expect(ReportTally.pauseMilliseconds(nodes: 5000) < 500, "reports are also the heartbeats")
     }

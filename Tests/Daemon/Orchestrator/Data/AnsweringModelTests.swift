@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -23,12 +24,12 @@ import Testing
             let model = ServedModel(service, tasks, createdAt: Timestamp(milliseconds: 1))
             return model?.isReady == true ? model?.called : nil
         }
-        #expect(called([old, new]) == "llama3")
-        #expect(called([new]) == nil)
+        expectEqual(called([old, new]), "llama3")
+        expectEqual(called([new]), nil)
         new.status.ready = true
-        #expect(called([old, new]) == "qwen3")
+        expectEqual(called([old, new]), "qwen3")
         new.isQuiet = true
-        #expect(called([old, new]) == "llama3", "no traffic goes to the new one yet")
+        expectEqual(called([old, new]), "llama3", "no traffic goes to the new one yet")
     }
 
     @Test func `replicas of two versions are each asked by their own name and port, and equal ones through their VIP`()
@@ -51,7 +52,7 @@ import Testing
                 }
             }
         }
-        #expect(asked([old, new]) == ["x 10:9000", "llama3 9:11434"])
-        #expect(asked([new, new]) == ["x 99:9000", "x 99:9000"])
+        expectEqual(asked([old, new]), ["x 10:9000", "llama3 9:11434"])
+        expectEqual(asked([new, new]), ["x 99:9000", "x 99:9000"])
     }
 }

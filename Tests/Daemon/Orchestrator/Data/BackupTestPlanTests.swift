@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -43,7 +44,7 @@ import Testing
             let at = ground.now
             let put = Change.putVolumeBackup(
                 PutVolumeBackup(volume: Self.volume, rule: rule, zoneRule: "UTC0", nextAt: at, place: place))
-            #expect(put.level == .level7)
+            expectEqual(put.level, .level7)
             try ground.apply(put)
             #expect(try !due().contains(place))
             let file = VolumeBackupFile(at: at, path: "\(place)/f", node: node.name, bytes: 1)
@@ -51,11 +52,11 @@ import Testing
             try ground.apply(
                 .recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: at, end: end, place: place)))
         }
-        #expect(try due() == ["/a", "/b"])
+        try expectEqual(due(), ["/a", "/b"])
         try record("/a", Reason(.volumeFailed, "it is missing"))
         try record("/b", nil)
         #expect(try due().isEmpty && alerts() == 1)
         try record("/a", nil)
-        #expect(try alerts() == 0)
+        try expectEqual(alerts(), 0)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -23,9 +24,9 @@ import Testing
         _ row: (text: String, model: String, renamed: String)
     ) throws {
         let body = try OpenAIBody(Array(row.text.utf8))
-        #expect(body.model == row.model)
-        #expect(String(decoding: try body.asking(for: "x"), as: UTF8.self) == row.renamed)
-        #expect(try body.asking(for: row.model) == Array(row.text.utf8))
+        expectEqual(body.model, row.model)
+        expectEqual(String(decoding: try body.asking(for: "x"), as: UTF8.self), row.renamed)
+        try expectEqual(body.asking(for: row.model), Array(row.text.utf8))
     }
 
     @Test(arguments: [
@@ -38,8 +39,8 @@ import Testing
     }
 
     @Test func `a name of a model is looked for where whoever asks is, unless it says where`() {
-        #expect(ServedModel.key(named: "chat", in: nil) == ObjectKey(name: "chat"))
-        #expect(ServedModel.key(named: "chat", in: "blue") == ObjectKey(namespace: "blue", name: "chat"))
-        #expect(ServedModel.key(named: "red/chat", in: "blue") == ObjectKey(namespace: "red", name: "chat"))
+        expectEqual(ServedModel.key(named: "chat", in: nil), ObjectKey(name: "chat"))
+        expectEqual(ServedModel.key(named: "chat", in: "blue"), ObjectKey(namespace: "blue", name: "chat"))
+        expectEqual(ServedModel.key(named: "red/chat", in: "blue"), ObjectKey(namespace: "red", name: "chat"))
     }
 }

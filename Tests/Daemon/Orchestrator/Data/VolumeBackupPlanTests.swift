@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -27,11 +28,12 @@ import Testing
     @Test func `the newest files stay, and one that is made again counts once`() {
         let files = [Self.file(3), Self.file(2), Self.file(1)]
         let (stay, go) = VolumeBackupPlan.sort(files, new: Self.file(4), keep: 3)
-        #expect(stay == [Self.file(4), Self.file(3), Self.file(2)])
-        #expect(go == [Self.file(1)])
+        expectEqual(stay, [Self.file(4), Self.file(3), Self.file(2)])
+        expectEqual(go, [Self.file(1)])
         let again = VolumeBackupPlan.sort(files, new: Self.file(3), keep: 3)
-        #expect(again.stay == files && again.go.isEmpty)
-        #expect(VolumeBackupPlan.sort(files, new: Self.file(4), keep: 1).go.count == 3)
+        expectEqual(again.stay, files)
+        #expect(again.go.isEmpty)
+        expectEqual(VolumeBackupPlan.sort(files, new: Self.file(4), keep: 1).go.count, 3)
     }
 
     @Test func `one that is asked for among regular ones has their commands, unless it names some`() {
@@ -39,26 +41,26 @@ import Testing
         func order(_ directory: String, _ before: String? = nil) -> VolumeBackupOrder {
             VolumeBackupOrder(directory: directory, before: before)
         }
-        #expect(VolumeBackupPlan.order(order("/b"), among: rule) == rule.order)
+        expectEqual(VolumeBackupPlan.order(order("/b"), among: rule), rule.order)
         for other in [order("/c"), order("/b", "flush")] {
-            #expect(VolumeBackupPlan.order(other, among: rule) == other)
+            expectEqual(VolumeBackupPlan.order(other, among: rule), other)
         }
-        #expect(VolumeBackupPlan.order(order("/b"), among: nil) == order("/b"))
+        expectEqual(VolumeBackupPlan.order(order("/b"), among: nil), order("/b"))
     }
 
     @Test func `a file is named after its volume and time`() {
         let time = Timestamp(milliseconds: 1_700_000_000_000)
-        #expect(VolumeBackupPlan.fileName(Self.volume, at: time) == "team.data.20231114T221320Z.tar")
+        expectEqual(VolumeBackupPlan.fileName(Self.volume, at: time), "team.data.20231114T221320Z.tar")
         // Two that people ask for within a second are two files.
-        #expect(VolumeBackupPlan.fileName(Self.volume, at: time + 7) == "team.data.20231114T221320007Z.tar")
+        expectEqual(VolumeBackupPlan.fileName(Self.volume, at: time + 7), "team.data.20231114T221320007Z.tar")
         for later in [0, 7, 999, 86_399_001] as [Int64] {
             let name = VolumeBackupPlan.fileName(Self.volume, at: time + later)
-            #expect(VolumeBackupPlan.time(ofFile: name, Self.volume) == time + later, "\(name)")
+            expectEqual(VolumeBackupPlan.time(ofFile: name, Self.volume), time + later, "\(name)")
         }
         for name in [
             "team.data-2.20231114T221320Z.tar", "team.data.x.tar", "team.data.20231114T2213Z.tar", "team.data.Z.tar",
         ] {
-            #expect(VolumeBackupPlan.time(ofFile: name, Self.volume) == nil, "\(name)")
+            expectEqual(VolumeBackupPlan.time(ofFile: name, Self.volume), nil, "\(name)")
         }
     }
 
@@ -73,7 +75,7 @@ import Testing
         let (gone, unseen, elsewhere) = (file(2, "/b"), file(3, "s3://b/p"), file(4, "/b", "n2"))
         let seen = ["/b": [file(1, "/b", ""), file(5, "/b", "")], "s3://b/q": [file(6, "s3://b/q", "")]]
         let present = VolumeBackupPlan.present([known, gone, unseen, elsewhere], seen: seen, on: "n1")
-        #expect(present == [file(6, "s3://b/q", ""), file(5, "/b"), elsewhere, unseen, known])
+        expectEqual(present, [file(6, "s3://b/q", ""), file(5, "/b"), elsewhere, unseen, known])
     }
 
     @Test func `a backup that is due or being made outlives a change of its schedule`() throws {
@@ -90,7 +92,7 @@ import Testing
         let due = ground.now
         try put("@daily", next: due)
         try put("@hourly", next: ground.now + 3_600_000)
-        #expect(try row().nextAt == due)
+        try expectEqual(row().nextAt, due)
         try ground.apply(.recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: due, end: nil)))
         try put("@weekly", next: ground.now + 7 * Self.day)
         #expect(try row().runningSince != nil && row().nextAt == due, "it goes on")
@@ -122,22 +124,24 @@ import Testing
         func alerts(at time: Timestamp) throws -> [String] {
             try ground.state.read { try AlertPlan.found($0, now: time) }.map(\.rule).filter { $0.hasPrefix("backup") }
         }
-        #expect(try rows(at: ground.now) == 0)
-        #expect(try rows(at: due) == 1)
-        #expect(try rows(at: due, on: "n2") == 0)
-        #expect(try alerts(at: due + 60_000) == [])
-        #expect(try alerts(at: due + 1_000_000) == ["backup_overdue"])
+        try expectEqual(rows(at: ground.now), 0)
+        try expectEqual(rows(at: due), 1)
+        try expectEqual(rows(at: due, on: "n2"), 0)
+        try expectEqual(alerts(at: due + 60_000), [])
+        try expectEqual(alerts(at: due + 1_000_000), ["backup_overdue"])
         try ground.apply(.recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: due, end: nil)))
-        #expect(try alerts(at: due + 1_000_000) == [], "it is being made")
+        try expectEqual(alerts(at: due + 1_000_000), [], "it is being made")
         let end = RecordVolumeBackup.End(
             at: due, next: due + Self.day, files: [Self.file(1)], reason: Reason(.noSpace, "the disk is full"))
         for _ in 0..<2 {
             try ground.apply(.recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: due, end: end)))
         }
-        #expect(try rows(at: due) == 0)
-        #expect(try alerts(at: due) == ["backup_failed"])
+        try expectEqual(rows(at: due), 0)
+        try expectEqual(alerts(at: due), ["backup_failed"])
         let row = try ground.state.read { try $0.volumeBackup(of: Self.volume) }
-        #expect(row?.files == [Self.file(1)] && row?.lastAt == due && row?.nextAt == due + Self.day)
+        expectEqual(row?.files, [Self.file(1)])
+        expectEqual(row?.lastAt, due)
+        expectEqual(row?.nextAt, due + Self.day)
     }
 
     @Test(
@@ -151,7 +155,7 @@ import Testing
     }
 
     @Test func `a directory has one spelling`() throws {
-        #expect(try VolumeBackupRule(schedule: "@daily", directory: "//mnt//b/").validated().directory == "/mnt/b")
-        #expect(try VolumeBackupRule(schedule: "@daily", directory: "s3://b//p/").validated().directory == "s3://b/p")
+        try expectEqual(VolumeBackupRule(schedule: "@daily", directory: "//mnt//b/").validated().directory, "/mnt/b")
+        try expectEqual(VolumeBackupRule(schedule: "@daily", directory: "s3://b//p/").validated().directory, "s3://b/p")
     }
 }

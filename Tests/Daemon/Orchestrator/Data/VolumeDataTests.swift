@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -62,13 +63,14 @@ import Testing
         func verdict(_ disk: VolumeDataRow.Disk, _ label: DataLabel?, files: Bool = true) -> VolumeDataRow.Verdict {
             VolumeDataRow(id: "a", disk: disk).verdict(on: StoredData(label: label, hasFiles: files))
         }
-        #expect(VolumeDataRow(id: "a", disk: .new).verdict(on: nil) == .adopt)
-        #expect(VolumeDataRow(id: "a", disk: .unlabelled).verdict(on: nil) == .lost(.missing))
-        #expect(verdict(.unlabelled, nil) == .adopt && verdict(.labelled, nil) == .lost(.foreign))
-        #expect(verdict(.labelled, nil, files: false) == .lost(.missing))
-        #expect(verdict(.labelled, DataLabel("a")) == .found("a"))
-        #expect(verdict(.labelled, DataLabel("b")) == .lost(.foreign))
-        #expect(verdict(.labelled, DataLabel("b", replaces: "a")) == .found("b"), "a restore before a crash")
+        expectEqual(VolumeDataRow(id: "a", disk: .new).verdict(on: nil), .adopt)
+        expectEqual(VolumeDataRow(id: "a", disk: .unlabelled).verdict(on: nil), .lost(.missing))
+        expectEqual(verdict(.unlabelled, nil), .adopt)
+        expectEqual(verdict(.labelled, nil), .lost(.foreign))
+        expectEqual(verdict(.labelled, nil, files: false), .lost(.missing))
+        expectEqual(verdict(.labelled, DataLabel("a")), .found("a"))
+        expectEqual(verdict(.labelled, DataLabel("b")), .lost(.foreign))
+        expectEqual(verdict(.labelled, DataLabel("b", replaces: "a")), .found("b"), "a restore before a crash")
     }
 
     @Test func `an ID follows a rename, and a new volume of the same name gets another one`() throws {
@@ -77,7 +79,7 @@ import Testing
         try ground.apply(.renameVolume(RenameVolume(volume: Self.key, name: notes.name)))
         try ground.apply(.renameVolume(RenameVolume(volume: Self.key, name: notes.name, isDone: true)))
         try ground.apply(.putVolume(PutVolume(volume: Self.key, node: "n1")))
-        #expect(try Self.volume(ground, notes).data?.id == first)
+        try expectEqual(Self.volume(ground, notes).data?.id, first)
         #expect(try Self.id(ground) != first && first.isValid)
     }
 
@@ -90,10 +92,11 @@ import Testing
         try ground.deploy(Self.app, [service])
         _ = try ground.settle(Self.app, steps: 2)
         #expect(try ground.places(Self.app).isEmpty)
-        #expect(try Self.alerts(ground).map(\.message).first?.contains("its data is missing on node `node-1`") == true)
+        try expectEqual(
+            Self.alerts(ground).map(\.message).first?.contains("its data is missing on node `node-1`"), true)
         try ground.apply(
             .recordVolumeData(RecordVolumeData(volume: Self.key, version: before, finding: .found(id: id))))
-        #expect(try Self.volume(ground).data?.fault == .missing, "that report is out of date")
+        try expectEqual(Self.volume(ground).data?.fault, .missing, "that report is out of date")
         try Self.report(.found(id: id), &ground)
         _ = try ground.settle(Self.app)
         #expect(try ground.places(Self.app) == ["n1"] && Self.alerts(ground).isEmpty)
@@ -107,13 +110,13 @@ import Testing
         try Self.schedule([made], &ground)
         try ground.apply(.putVolumeBackup(PutVolumeBackup(volume: Self.key, rule: nil)))
         try Self.schedule(nil, &ground)
-        #expect(try Self.expirable(ground) == [made])
+        try expectEqual(Self.expirable(ground), [made])
         try Self.report(.found(id: "other"), &ground)
         #expect(try Self.expirable(ground).isEmpty)
         try Self.report(.found(id: first), &ground)
-        #expect(try Self.expirable(ground) == [made])
+        try expectEqual(Self.expirable(ground), [made])
         #expect(VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, "other"), keep: 1).go.isEmpty)
-        #expect(VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, first), keep: 1).go == [made])
+        expectEqual(VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, first), keep: 1).go, [made])
     }
 
     @Test func `a backup that is newer than the standby copy never expires after a failover`() throws {
@@ -127,28 +130,28 @@ import Testing
         change.takeover?.copiedAt = copied
         try ground.apply(.changeRecords(change))
         #expect(try Self.volume(ground).node == "n2" && Self.id(ground) == id)
-        #expect(try Self.expirable(ground) == [older])
-        #expect(try ground.state.read { try $0.ownBackups(of: Self.key) } == [newer, older])
+        try expectEqual(Self.expirable(ground), [older])
+        try expectEqual(ground.state.read { try $0.ownBackups(of: Self.key) }, [newer, older])
     }
 
     @Test func `the rise to level 7 gives a volume and its backups one ID`() throws {
         var ground = try Self.ground(at: .level6)
         let created = try Self.volume(ground).createdAt
         try Self.schedule([Self.file(created + 1_000, nil), Self.file(created + -1_000, nil)], &ground)
-        #expect(try Self.volume(ground).data == nil)
+        try expectEqual(Self.volume(ground).data, nil)
         try ground.apply(.raiseLevel(RaiseLevel(level: .level7)))
         let id = try Self.id(ground)
-        #expect(try Self.expirable(ground).map(\.dataId) == [id, nil], "the older one may be of a deleted volume")
-        #expect(try Self.volume(ground).data?.disk == .unlabelled)
+        try expectEqual(Self.expirable(ground).map(\.dataId), [id, nil], "the older one may be of a deleted volume")
+        try expectEqual(Self.volume(ground).data?.disk, .unlabelled)
     }
 
     @Test func `the latest backup is one of the volume's data, unless a new volume waits for a restore`() {
         let files = [Self.file(.init(milliseconds: 3_000), "new"), Self.file(.init(milliseconds: 2_000), "old")]
-        #expect(files.map { VolumeBackupPlan.file(at: $0.path)?.file } == files, "a listing shows the ID")
-        #expect(VolumeRecovery.candidates(among: files, for: "old") == [files[1]])
-        #expect(VolumeRecovery.candidates(among: files, for: "new", isWaiting: true) == [files[1]])
-        #expect(VolumeRecovery.candidates(among: files, for: "none") == files)
-        #expect(VolumeRecovery.others(than: files[0], among: files) == [files[1]])
+        expectEqual(files.map { VolumeBackupPlan.file(at: $0.path)?.file }, files, "a listing shows the ID")
+        expectEqual(VolumeRecovery.candidates(among: files, for: "old"), [files[1]])
+        expectEqual(VolumeRecovery.candidates(among: files, for: "new", isWaiting: true), [files[1]])
+        expectEqual(VolumeRecovery.candidates(among: files, for: "none"), files)
+        expectEqual(VolumeRecovery.others(than: files[0], among: files), [files[1]])
     }
 
     @Test func `a restore continues the data of its backup only under the same name`() throws {
@@ -156,9 +159,9 @@ import Testing
         func continued(into key: ObjectKey) throws -> DataID? {
             try ground.state.read { try VolumeRecovery.continuedData(of: backup, into: key, in: $0) }
         }
-        #expect(try continued(into: Self.key) == "old")
-        #expect(try continued(into: ObjectKey(name: "copy")) == nil)
-        #expect(try continued(into: ObjectKey(namespace: "staging", name: "data")) == nil)
+        try expectEqual(continued(into: Self.key), "old")
+        try expectEqual(continued(into: ObjectKey(name: "copy")), nil)
+        try expectEqual(continued(into: ObjectKey(namespace: "staging", name: "data")), nil)
     }
 
     @Test func `the advice for a database's replica does not name a command that rejects it`() throws {
@@ -171,6 +174,7 @@ import Testing
         try ground.apply(.setLiveness(SetLiveness(items: [SetLiveness.Item(node: "n1", liveness: .down)])))
         let alert = try #require(try Self.alerts(ground).first { $0.name == "db-1" })
         #expect(alert.message.hasSuffix("it holds a replica of database `shop`"))
-        #expect(alert.hint?.contains("database info shop") == true && alert.hint?.contains("volume restore") == false)
+        expectEqual(alert.hint?.contains("database info shop"), true)
+        expectEqual(alert.hint?.contains("volume restore"), false)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -44,7 +45,7 @@ import Testing
             let home = try #require(try ground.state.read { try $0.volume(VolumeMoveTests.volume)?.node })
             let tasks = try ground.state.read { try $0.tasks(mounting: ["data"], in: "default") }
             #expect(tasks.allSatisfy { $0.node == home }, "a task runs where its data is not")
-            #expect(disks[home] == written, "the data is not whole on `\(home)`")
+            expectEqual(disks[home], written, "the data is not whole on `\(home)`")
             #expect(tasks.count <= 1)
             if tasks.contains(where: \.status.ready) {
                 written += 1
@@ -100,7 +101,7 @@ import Testing
         service.mounts = [MountSpec(source: .volume("data"), target: "/data")]
         try ground.deploy(app, [service])
         _ = try ground.settle(app)
-        #expect(try ground.places(app) == ["n1"])
+        try expectEqual(ground.places(app), ["n1"])
         return ground
     }
 
@@ -112,9 +113,9 @@ import Testing
             try world.live()
             try world.lead()
         }
-        #expect(try world.move().phase == .done)
-        #expect(world.disks == ["n2": world.written])
-        #expect(try world.ground.places(Self.app) == ["n2"])
+        try expectEqual(world.move().phase, .done)
+        expectEqual(world.disks, ["n2": world.written])
+        try expectEqual(world.ground.places(Self.app), ["n2"])
     }
 
     /// Whoever crashes whenever: daemons after their work, leaders before theirs.
@@ -136,8 +137,8 @@ import Testing
         }
         let move = try world.move(), home = move.phase == .done ? NodeID("n2") : "n1"
         #expect(move.phase.isOver, "seed \(seed): \(move)")
-        #expect(world.disks == [home: world.written], "seed \(seed)")
-        #expect(try world.ground.places(Self.app) == [home.raw], "seed \(seed)")
+        expectEqual(world.disks, [home: world.written], "seed \(seed)")
+        try expectEqual(world.ground.places(Self.app), [home.raw], "seed \(seed)")
     }
 
     /// Up to the phase in which the app starts on the new node.
@@ -146,7 +147,7 @@ import Testing
         try world.work(isLost: false)
         try world.end()
         try world.work(isLost: false)
-        #expect(try world.move().phase == .starting)
+        try expectEqual(world.move().phase, .starting)
         return world
     }
 
@@ -168,14 +169,14 @@ import Testing
             "t", on: 2, TaskStatus(state: .failed, ready: false, reason: Reason(.commandNotFound, "no such program")),
             &world.ground)
         try world.lead()
-        #expect(try world.move().phase == .returning)
-        #expect(try world.move().reason?.message == "no such program")
+        try expectEqual(world.move().phase, .returning)
+        try expectEqual(world.move().reason?.message, "no such program")
         try world.lead()
         try world.work(isLost: false)
-        #expect(try world.move().phase == .failed)
-        #expect(world.disks.keys.sorted() == ["n1"])
+        try expectEqual(world.move().phase, .failed)
+        expectEqual(world.disks.keys.sorted(), ["n1"])
         _ = try world.ground.settle(Self.app)
-        #expect(try world.ground.places(Self.app) == ["n1"])
+        try expectEqual(world.ground.places(Self.app), ["n1"])
     }
 
     @Test func `what was written on the new node by a task that was well is never given up`() throws {
@@ -187,13 +188,13 @@ import Testing
         service.replicas = 2
         try world.ground.deploy(Self.app, [service])
         try world.lead()
-        #expect(try world.move().phase == .cleaning, "one of two is missing, and the other has served")
+        try expectEqual(world.move().phase, .cleaning, "one of two is missing, and the other has served")
         // It is gone again before all are well.
         let failed = TaskStatus(state: .failed, ready: false, reason: Reason(.startFailed, "crashed"))
         try world.ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t", status: failed)])))
         try world.lead()
-        #expect(try world.move().leftover == "n1")
-        #expect(try world.ground.state.read { try $0.volume(Self.volume)?.node } == "n2")
+        try expectEqual(world.move().leftover, "n1")
+        try expectEqual(world.ground.state.read { try $0.volume(Self.volume)?.node }, "n2")
     }
 
     @Test func `a service that is stopped is not waited for on the new node`() throws {
@@ -203,8 +204,8 @@ import Testing
         try world.ground.deploy(Self.app, [service, ServiceSpec(name: "web", image: "web:1")])
         try world.ground.apply(.changeService(ChangeService(app: Self.app, service: "db", action: .stop)))
         try world.lead()
-        #expect(try world.move().phase == .cleaning)
-        #expect(try world.move().leftover == "n1")
+        try expectEqual(world.move().phase, .cleaning)
+        try expectEqual(world.move().leftover, "n1")
     }
 
     @Test func `no task begins with a volume that is on its way, or where it is no more`() throws {
@@ -213,13 +214,13 @@ import Testing
         let status = TaskStatus(state: .running, ready: true)
         for node in 1...2 {
             try Self.start("held", on: node, status, &world.ground)
-            #expect(try world.ground.state.read { try $0.task("held") } == nil)
+            try expectEqual(world.ground.state.read { try $0.task("held") }, nil)
         }
         try world.end()
         #expect(try world.ground.settle(Self.app).refusal != nil)
         try world.work(isLost: false)
         try Self.start("stale", on: 1, status, &world.ground)
-        #expect(try world.ground.state.read { try $0.task("stale") } == nil)
+        try expectEqual(world.ground.state.read { try $0.task("stale") }, nil)
         try Self.start("fresh", on: 2, status, &world.ground)
         #expect(try world.ground.state.read { try $0.task("fresh") } != nil)
     }
@@ -230,9 +231,9 @@ import Testing
         try world.work(isLost: false)
         try world.ground.apply(.setLiveness(SetLiveness(items: [.init(node: NodeID(node), liveness: .down)])))
         try world.lead()
-        #expect(try world.move().phase == .cleaning)
-        #expect(try world.move().leftover == "n2")
-        #expect(try world.ground.state.read { try $0.volume(Self.volume)?.node } == "n1")
+        try expectEqual(world.move().phase, .cleaning)
+        try expectEqual(world.move().leftover, "n2")
+        try expectEqual(world.ground.state.read { try $0.volume(Self.volume)?.node }, "n1")
     }
 
     @Test func `volumes that tasks mount beside one another move together`() throws {
@@ -250,9 +251,9 @@ import Testing
             ])
         let services = try ground.state.read { try $0.services() }
         func group(_ name: String) -> [String] { VolumeMovePlan.group(of: name, among: services).sorted() }
-        #expect(group("html") == ["conf", "html", "logs"])
-        #expect(group("mail") == ["mail"])
-        #expect(group("b-2") == ["a-2", "b-2"])
-        #expect(group("nobody") == ["nobody"])
+        expectEqual(group("html"), ["conf", "html", "logs"])
+        expectEqual(group("mail"), ["mail"])
+        expectEqual(group("b-2"), ["a-2", "b-2"])
+        expectEqual(group("nobody"), ["nobody"])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -63,7 +64,7 @@ import Testing
         ground.now = ground.now + 17_000
         let alert = try #require(try Self.alerts(ground).first)
         #expect(alert.rule == "volume_lost" && alert.message.contains("`node-1`") && alert.message.contains("17s old"))
-        #expect(alert.hint?.hasSuffix("hivemind volume restore data --from latest") == true)
+        expectEqual(alert.hint?.hasSuffix("hivemind volume restore data --from latest"), true)
 
         let keys = ObjectKey(name: "keys")
         #expect(try !ground.state.read { try $0.isBackupCredential(keys, on: "n2") })
@@ -74,7 +75,7 @@ import Testing
         #expect(try ground.places(Self.app) == ["n2"] && Self.alerts(ground).isEmpty)
         let row = try #require(try ground.state.read { try $0.volumeBackup(of: Self.volume) })
         #expect(row.rule.bucket == Self.access && row.nextAt != nil)
-        #expect(try ground.state.read { try $0.oldCopies() }.count == (isRemoved ? 0 : 1))
+        try expectEqual(ground.state.read { try $0.oldCopies() }.count, (isRemoved ? 0 : 1))
     }
 
     @Test func `the alert gives the age of a backup that outlives the node`() throws {
@@ -97,7 +98,7 @@ import Testing
         let raised = try #require(try next())
         try ground.apply(.changeAlerts(raised))
         try Self.restore(on: "n2", &ground)
-        #expect(try next()?.over == ["volume_lost/default/data"])
+        try expectEqual(next()?.over, ["volume_lost/default/data"])
     }
 
     @Test func `a restore that was abandoned or overtaken changes nothing`() throws {
@@ -109,7 +110,7 @@ import Testing
         try Self.set(.ready, &ground)
         #expect(throws: Problem.self, "the node is back") { try ground.apply(Self.step(.commit)) }
         try ground.apply(Self.step(.begin, ObjectKey(name: "new")))
-        #expect(try ground.state.read { try $0.volumeHomes() } == [Self.volume: "n1"])
+        try expectEqual(ground.state.read { try $0.volumeHomes() }, [Self.volume: "n1"])
         #expect(try ground.state.read { try $0.volumes() }.count == 1 && ground.places(Self.app) == ["n1"])
     }
 
@@ -119,14 +120,14 @@ import Testing
         try Self.restore(on: "n2", &ground)
         let copy = try #require(try ground.state.read { try $0.pendingOldCopies(on: "n1") }.first)
         let delete = Change.deleteVolume(VolumeChange(volume: copy.volume))
-        #expect(copy.directory == Self.volume)
+        expectEqual(copy.directory, Self.volume)
         #expect(throws: Problem.self) { try ground.apply(delete) }
         try Self.set(.ready, &ground)
         try ground.apply(.recordOldCopy(RecordOldCopy(volume: copy.volume, node: "n1")))
         try ground.apply(delete)
         try ground.apply(.removeVolume(VolumeChange(volume: copy.volume)))
         #expect(try ground.state.read { try $0.oldCopies() }.isEmpty)
-        #expect(try ground.state.read { try $0.volumeHomes() } == [Self.volume: "n2"])
+        try expectEqual(ground.state.read { try $0.volumeHomes() }, [Self.volume: "n2"])
     }
 
     @Test func `volumes of one container are restored onto one node`() throws {
@@ -135,13 +136,13 @@ import Testing
         try Self.restore(on: "n3", &ground)
         let wal = ObjectKey(name: "wal"), now = ground.now
         let hint = try Self.alerts(ground).first { $0.name == "wal" }?.hint
-        #expect(hint?.contains("restore wal --empty") == true, "it has no backup")
-        #expect(
-            try ground.state.read { try VolumeRecovery.target(for: wal, preferred: "n2", in: $0, now: now) }?.id == "n3"
+        expectEqual(hint?.contains("restore wal --empty"), true, "it has no backup")
+        try expectEqual(
+            ground.state.read { try VolumeRecovery.target(for: wal, preferred: "n2", in: $0, now: now) }?.id, "n3"
         )
         try Self.restore(wal, on: "n3", &ground)
         _ = try ground.settle(Self.app)
-        #expect(try ground.places(Self.app) == ["n3"])
+        try expectEqual(ground.places(Self.app), ["n3"])
     }
 
     @Test func `the volume of one replica is restored, and the other replica is left alone`() throws {
@@ -151,7 +152,8 @@ import Testing
         try Self.restore(ObjectKey(name: "data-1"), on: "n3", &ground)
         _ = try ground.settle(Self.app)
         let wanted = try ground.state.read { try $0.tasks() }.filter { $0.goal == .run }
-        #expect(wanted.first { $0.replica == 1 }?.node == "n3" && wanted.contains { $0.id == other.id })
+        expectEqual(wanted.first { $0.replica == 1 }?.node, "n3")
+        #expect(wanted.contains { $0.id == other.id })
     }
 
     @Test func `a node that returns without a leader starts no task whose volume has backups`() throws {
@@ -165,9 +167,9 @@ import Testing
             return count
         }
         let nothing = Inventory(token: 0, containers: [], attached: [], logged: [])
-        #expect(
-            try starts(.confirmed(false), .current(at: meta.appliedIndex), .observed(.inventory(nothing)), .tick) == 0)
-        #expect(try starts(.confirmed(true)) == 1)
+        try expectEqual(
+            starts(.confirmed(false), .current(at: meta.appliedIndex), .observed(.inventory(nothing)), .tick), 0)
+        try expectEqual(starts(.confirmed(true)), 1)
     }
 
     @Test func `a volume that was deleted and created again has an alert for its stopped backups`() throws {
@@ -180,7 +182,7 @@ import Testing
         try ground.apply(.removeVolume(VolumeChange(volume: key)))
         #expect(try Self.alerts(ground).isEmpty)
         try ground.apply(.putVolume(PutVolume(volume: key, node: "n1")))
-        #expect(try Self.alerts(ground).map(\.rule) == ["backup_stopped"])
+        try expectEqual(Self.alerts(ground).map(\.rule), ["backup_stopped"])
     }
 
     @Test func `a suspended schedule of the cluster raises no alert`() throws {
@@ -199,10 +201,10 @@ import Testing
             let found = VolumeRecovery.latest(known: [local, remote], seen: seen, on: "node-2", ready: ready)
             return [found.file, found.skipped]
         }
-        #expect(latest([Self.place: [remote], "/b": []]).map { $0?.path } == [remote.path, local.path])
-        #expect(latest([:]) == [nil, local])
-        #expect(latest([:], ready: ["node-1", "node-2"]) == [local, nil])
-        #expect(latest(["/b": [local]]) == [Self.file("/b", at: 20, node: "node-2"), nil], "a share")
+        expectEqual(latest([Self.place: [remote], "/b": []]).map { $0?.path }, [remote.path, local.path])
+        expectEqual(latest([:]), [nil, local])
+        expectEqual(latest([:], ready: ["node-1", "node-2"]), [local, nil])
+        expectEqual(latest(["/b": [local]]), [Self.file("/b", at: 20, node: "node-2"), nil], "a share")
     }
 
     @Test func `keys for the user's own server are never sent to Amazon`() throws {
@@ -211,13 +213,15 @@ import Testing
             VolumeRecovery.access(to: place, given: given, for: ObjectKey(name: "other"), known: known)
         }
         for place in [Self.place, "\(Self.place)/deeper", "s3://backups", "s3://backups/blog"] {
-            #expect(access(place) == Self.access && access(place, BucketAccess(credentials: "keys")) == Self.access)
-            #expect(access(place, BucketAccess(credentials: "new"))?.endpoint == Self.access.endpoint)
+            expectEqual(access(place), Self.access)
+            expectEqual(access(place, BucketAccess(credentials: "keys")), Self.access)
+            expectEqual(access(place, BucketAccess(credentials: "new"))?.endpoint, Self.access.endpoint)
         }
-        #expect(access("s3://second", BucketAccess(credentials: "keys")) == Self.access && access("s3://second") == nil)
-        #expect(access("s3://second", BucketAccess(credentials: "amazon"))?.endpoint == nil)
-        #expect(access("restic:/r", BucketAccess(credentials: "keys"))?.endpoint == nil)
+        expectEqual(access("s3://second", BucketAccess(credentials: "keys")), Self.access)
+        expectEqual(access("s3://second"), nil)
+        expectEqual(access("s3://second", BucketAccess(credentials: "amazon"))?.endpoint, nil)
+        expectEqual(access("restic:/r", BucketAccess(credentials: "keys"))?.endpoint, nil)
         let named = BucketAccess(credentials: "keys", endpoint: "https://new.example")
-        #expect(access(Self.place, named) == named)
+        expectEqual(access(Self.place, named), named)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Testing
@@ -18,6 +19,6 @@ import Testing
     func `weights count once, in whatever formats they are there, and with a fifth more`(number: Int) {
         let sample = Self.samples[number]
         let files = sample.files.map { WeightsFile(path: $0.0, sizeBytes: $0.1, digest: nil) }
-        #expect(WeightsMemory.estimate(files) == sample.bytes, "\(files)")
+        expectEqual(WeightsMemory.estimate(files), sample.bytes, "\(files)")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -16,7 +17,8 @@ import Testing
     @Test func `a disk takes a model until it is nine tenths full`() {
         let room = Self.room("a", free: 500, total: 1_000)
         #expect(room.takes(400) && !room.takes(401))
-        #expect(room.refusal(of: 400) == nil && room.refusal(of: 401)?.code == .noSpace)
+        expectEqual(room.refusal(of: 400), nil)
+        expectEqual(room.refusal(of: 401)?.code, .noSpace)
         #expect(!Self.room("full", free: 50, total: 1_000).takes(0))
     }
 
@@ -25,7 +27,7 @@ import Testing
             Self.room("large", free: 900, total: 9_000), Self.room("b", free: 800, total: 1_000),
             Self.room("a", free: 800, total: 1_000),
         ]
-        #expect(try WeightsPlan.choose(rooms, for: 100).name == "a")
+        try expectEqual(WeightsPlan.choose(rooms, for: 100).name, "a")
         #expect(throws: Problem.self) { try WeightsPlan.choose(rooms, for: 701) }
         #expect(throws: Problem.self) { try WeightsPlan.choose([], for: 1) }
     }
@@ -33,14 +35,14 @@ import Testing
     @Test func `files are those wanted, and one outside of the volume refuses all`() throws {
         let files = [Self.file("b.json"), Self.file("a.bin"), Self.file("c.bin")]
         let bins = try FileSelection(include: ["*.bin"], exclude: ["c*"])
-        #expect(try WeightsPlan.select(files, bins).map(\.path) == ["a.bin"])
-        #expect(try WeightsPlan.select(files, FileSelection()).map(\.path) == ["a.bin", "b.json", "c.bin"])
+        try expectEqual(WeightsPlan.select(files, bins).map(\.path), ["a.bin"])
+        try expectEqual(WeightsPlan.select(files, FileSelection()).map(\.path), ["a.bin", "b.json", "c.bin"])
         #expect(throws: Problem.self) { try WeightsPlan.select(files, FileSelection(include: ["*.gguf"])) }
         for bad in [Self.file("../d.bin"), Self.file("a.bin"), Self.file("e.bin", -1)] {
             #expect(throws: Problem.self) { try WeightsPlan.select(files + [bad], FileSelection()) }
         }
-        #expect(
-            try WeightsPlan.select(files + [Self.file("../d.json")], bins).count == 1, "what is not wanted is no harm")
+        try expectEqual(
+            WeightsPlan.select(files + [Self.file("../d.json")], bins).count, 1, "what is not wanted is no harm")
         let many = (0...WeightsPlan.filesMax).map { Self.file("\($0)") }
         #expect(throws: Problem.self) { try WeightsPlan.select(many, FileSelection()) }
     }
@@ -48,7 +50,7 @@ import Testing
     @Test func `what has the right size is checked, and the rest fetched, the largest first`() {
         let files = [Self.file("small", 1), Self.file("large", 9), Self.file("there", 5)]
         let missing = WeightsPlan.missing(files, present: ["there": 5, "small": 2])
-        #expect(missing == [.fetch(files[1]), .check(files[2]), .fetch(files[0])])
+        expectEqual(missing, [.fetch(files[1]), .check(files[2]), .fetch(files[0])])
     }
 
     // MARK: - Several models
@@ -96,14 +98,14 @@ import Testing
             }
         }
         let first = try copies(for: 0)
-        #expect(first["model.bin"]?.map(\.volume.name) == ["near", "far"])
-        #expect(first["model.bin"]?.last?.file == old)
-        #expect(first["notes.txt"] == nil, "without a digest it may be another file")
+        expectEqual(first["model.bin"]?.map(\.volume.name), ["near", "far"])
+        expectEqual(first["model.bin"]?.last?.file, old)
+        expectEqual(first["notes.txt"], nil, "without a digest it may be another file")
 
         let version = try #require(try ground.state.read { try $0.weights(key) }).version
         let action = ChangeWeights.Action.record(volume: "new-1", version: version, phase: .ready, reason: nil)
         try ground.apply(.changeWeights(ChangeWeights(weights: key, action: action)))
-        #expect(try copies(for: 1)["notes.txt"]?.map(\.volume.name) == ["new-1"], "of the same model it is the same")
+        try expectEqual(copies(for: 1)["notes.txt"]?.map(\.volume.name), ["new-1"], "of the same model it is the same")
     }
 
     @Test func `a disk still has to take what is on its way to it`() throws {
@@ -114,8 +116,8 @@ import Testing
         try Self.install(ObjectKey(name: "b"), [Self.plain], [("b", "n1")], in: &ground, isReady: false)
         let models = try ground.state.read { try $0.weights() }
         let left = [ObjectKey(name: "a-1"): Int64(200)]
-        #expect(WeightsPlan.comingBytes(to: "n1", among: models, left: left) == 250)
-        #expect(WeightsPlan.comingBytes(to: "n2", among: models, left: left) == 700)
-        #expect(WeightsPlan.comingBytes(to: "n3", among: models, left: left) == 0)
+        expectEqual(WeightsPlan.comingBytes(to: "n1", among: models, left: left), 250)
+        expectEqual(WeightsPlan.comingBytes(to: "n2", among: models, left: left), 700)
+        expectEqual(WeightsPlan.comingBytes(to: "n3", among: models, left: left), 0)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -148,7 +149,7 @@ import Testing
         let specific = Finding(
             "wrong_platform", .app(shop.key, service: "web"), "is for arm64", replaces: ["task_failing"])
         let found: [Finding] = try shop.findings(adding: [specific])
-        #expect(found.map(\.code) == ["wrong_platform"])
+        expectEqual(found.map(\.code), ["wrong_platform"])
         #expect(found.first?.replicas == 3 && found.first?.log == ["no database"], "\(found)")
     }
 
@@ -162,7 +163,7 @@ import Testing
         try #require(found.map(\.code) == ["app_stopped", "task_failing"])
         #expect(
             found[1].causedBy == found[0].reference && found[0].command == "hivemind start shop/db --namespace team")
-        #expect(found[0].evidence == ["`shop/web` needs `shop/db` (DATABASE_URL), which has no ready replica"])
+        expectEqual(found[0].evidence, ["`shop/web` needs `shop/db` (DATABASE_URL), which has no ready replica"])
     }
 
     @Test func `without a leader, a node that does not answer is one finding for its apps`() throws {
@@ -171,7 +172,8 @@ import Testing
         #expect(try shop.findings().isEmpty, "one slow answer is no failure")
         shop.observed.leaderlessMilliseconds = 5_000
         let found: [Finding] = try shop.findings()
-        #expect(found.map(\.code) == ["no_leader", "node_down"] && found.last?.concerns(.app(shop.key)) == true)
+        expectEqual(found.map(\.code), ["no_leader", "node_down"])
+        expectEqual(found.last?.concerns(.app(shop.key)), true)
     }
 
     @Test func `a limited caller learns nothing of other namespaces or of the host`() throws {
@@ -197,7 +199,7 @@ import Testing
             guard let app = try AppPicture(state, key) else { return 0 }
             return try Callees.of(app, state).count
         }
-        #expect(count == 99 * 32)
+        expectEqual(count, 99 * 32)
     }
 
     @Test(arguments: [1, 40])
@@ -213,7 +215,7 @@ import Testing
         }
         #expect(found.contains("DATABASE_URL"))
         let isSearched: Bool = count == 1
-        #expect(found.contains("A\(count - 1)") == isSearched)
+        expectEqual(found.contains("A\(count - 1)"), isSearched)
     }
 
     @Test func `only an address names a host`() {
@@ -223,7 +225,7 @@ import Testing
             ("--upstream=api.shop:80", false, ["api.shop"]), ("jdbc:mysql://db/shop", false, ["db"]),
         ]
         let found: [[String]] = cases.map { Callees.hosts(in: $0.text, isAddress: $0.isAddress).map(\.host) }
-        #expect(found == cases.map(\.hosts))
+        expectEqual(found, cases.map(\.hosts))
     }
 
     @Test func `the end of a hint is its command only if it runs as printed and changes something`() {
@@ -233,7 +235,8 @@ import Testing
             ("run: hivemind logs a", nil), ("hivemind volume move a --to NODE", nil), ("run `hivemind start a`", nil),
         ]
         let found: [Finding] = cases.map { Finding(Reason(.waiting, "", hint: $0.hint), .cluster) }
-        #expect(found.map(\.command) == cases.map(\.command) && found.map(\.advice) == cases.map(\.hint))
+        expectEqual(found.map(\.command), cases.map(\.command))
+        expectEqual(found.map(\.advice), cases.map(\.hint))
     }
 
     @Test func `a reason explains the secret, config or volume in its subject, in any wording`() {
@@ -243,11 +246,11 @@ import Testing
                 WhySubject($0, ObjectKey(name: "key"), "", apps: ["shop"]).isExplained(by: finding)
             }
         }
-        #expect(kinds(Reason(.secretUnfit, "no", cause: .secretUnusable, subject: "key")) == ["secret"])
-        #expect(kinds(Reason(.secretUnavailable, "no", cause: .configUnusable, subject: "key")) == ["config"])
-        #expect(kinds(Reason(.noNode, "no", cause: .volumeUnavailable, subject: "key")) == ["volume"])
+        expectEqual(kinds(Reason(.secretUnfit, "no", cause: .secretUnusable, subject: "key")), ["secret"])
+        expectEqual(kinds(Reason(.secretUnavailable, "no", cause: .configUnusable, subject: "key")), ["config"])
+        expectEqual(kinds(Reason(.noNode, "no", cause: .volumeUnavailable, subject: "key")), ["volume"])
         #expect(kinds(Reason(.secretUnfit, "secret `key`", cause: .secretUnusable, subject: "other")).isEmpty)
-        #expect(kinds(Reason(.secretUnfit, "cannot use secret `key`")) == ["secret"])
+        expectEqual(kinds(Reason(.secretUnfit, "cannot use secret `key`")), ["secret"])
     }
 
     @Test func `a reason explains each volume that it names, besides its subject`() {
@@ -259,9 +262,9 @@ import Testing
         }
         let apart = "`a`: volume `data` is on node `b`; `b`: volume `logs` is on node `a`"
         let refusal = Reason(.volumeElsewhere, apart, cause: .volumeUnavailable, subject: "data")
-        #expect(volumes(refusal) == ["data", "logs"])
+        expectEqual(volumes(refusal), ["data", "logs"])
         let waiting = "init container `setup`: volume `data` is being created from its standby copy"
-        #expect(volumes(Reason(.waiting, waiting, cause: .initContainer)) == ["data"])
+        expectEqual(volumes(Reason(.waiting, waiting, cause: .initContainer)), ["data"])
     }
 
     @Test func `an unknown name suggests the nearest object, or another kind`() throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Store
 import Testing
@@ -33,10 +34,10 @@ import Testing
             for node in answering { observed.nodes[node] = NodeObservation() }
             return Quorum.findings(voters: voters, observed, off: [], showsNodes: true).map(\.code)
         }
-        #expect(count(silent: []) == ["quorum_at_risk"])
+        expectEqual(count(silent: []), ["quorum_at_risk"])
         #expect(count(silent: [], answering: ["n2"]).isEmpty, "the node is back")
         #expect(count(silent: ["n3"]).isEmpty, "the leader has not stepped down yet")
-        #expect(count(silent: ["n3"], leaderless: 5_000) == ["quorum_lost"])
+        expectEqual(count(silent: ["n3"], leaderless: 5_000), ["quorum_lost"])
         #expect(count(silent: [], leaderless: 5_000).isEmpty, "an election")
     }
 
@@ -49,12 +50,12 @@ import Testing
             observed.nodes["n1"] = node
             return try find(ground, observed, visible: visible).map(\.message)
         }
-        #expect(try messages(freeMiB: 3) == ["the disk is nearly full: 3 MiB of 100 MiB free"])
+        try expectEqual(messages(freeMiB: 3), ["the disk is nearly full: 3 MiB of 100 MiB free"])
         #expect(try messages(freeMiB: 3, visible: "shop").isEmpty)
         #expect(try messages(freeMiB: 20).isEmpty)
         let full = Alert(rule: "disk_filling", kind: "node", name: "node-1", message: "97% full")
         try ground.apply(.changeAlerts(ChangeAlerts(present: [full])))
-        #expect(try messages(freeMiB: nil) == ["97% full"])
+        try expectEqual(messages(freeMiB: nil), ["97% full"])
         #expect(try messages(freeMiB: 50).isEmpty)
     }
 
@@ -72,7 +73,7 @@ import Testing
             return try find(ground, visible: visible).map(\.code)
         }
         for address in ["203.0.113.5", "192.0.2.1", "198.51.100.1", "100.128.0.1", "172.32.0.1", "198.20.0.1"] {
-            #expect(try codes(address) == ["overlay_unencrypted"], "\(address)")
+            try expectEqual(codes(address), ["overlay_unencrypted"], "\(address)")
         }
         for address in [
             "10.1.2.3", "172.31.0.1", "192.168.0.1", "100.127.0.1", "169.254.0.1", "127.0.0.1", "198.19.0.1",
@@ -90,12 +91,12 @@ import Testing
         let stale = Alert(rule: "secret_stale", kind: "secret", namespace: "shop", name: "key", message: "denied")
         let over = Alert(rule: "schedule_failed", kind: "cron", namespace: "shop", name: "gone", message: "failed")
         try ground.apply(.changeAlerts(ChangeAlerts(present: [stale, over, alert("app_short")])))
-        #expect(try find(ground).map(\.code) == ["secret_stale"])
+        try expectEqual(find(ground).map(\.code), ["secret_stale"])
         #expect(try find(ground, visible: "other").isEmpty)
         var newer = Ground.node(2)
         newer.version = "2"
         try ground.apply(.putNode(newer))
-        #expect(try find(ground).map(\.code) == ["versions_differ", "secret_stale"])
+        try expectEqual(find(ground).map(\.code), ["versions_differ", "secret_stale"])
     }
 
     @Test func `an alert takes the cause and the fix of a finding, but no log line`() throws {
@@ -112,12 +113,12 @@ import Testing
         let other = Finding("other", .app(ObjectKey(name: "db")), "not this one")
         causes.record([other, route, crash], for: try questions(alerts), now: ground.now)
         let explained = causes.explain(alerts)
-        #expect(explained.map(\.message) == ["symptom: no access", "5xx: probably port 80"])
-        #expect(explained.map(\.hint) == ["run: x", "old fix"])
+        expectEqual(explained.map(\.message), ["symptom: no access", "5xx: probably port 80"])
+        expectEqual(explained.map(\.hint), ["run: x", "old fix"])
         #expect(try questions(alerts, after: 5_000).isEmpty)
-        #expect(try questions(alerts, after: 30_000).count == 2)
+        try expectEqual(questions(alerts, after: 30_000).count, 2)
         _ = causes.explain([])
-        #expect(causes.explain(alerts) == alerts, "an alert that begins again is examined again")
+        expectEqual(causes.explain(alerts), alerts, "an alert that begins again is examined again")
     }
 
     @Test func `an app that is short for a moment is not examined`() {
@@ -126,7 +127,7 @@ import Testing
         #expect(plan.due(found, known: [], now: start).isEmpty)
         _ = plan.next(found, known: [], nodes: [], now: start)
         #expect(plan.due(found, known: [], now: start + 29_000).isEmpty)
-        #expect(plan.due(found, known: [], now: start + 30_000) == found)
+        expectEqual(plan.due(found, known: [], now: start + 30_000), found)
     }
 
     @Test func `a checkup lists each cause once, and a lost address first`() {
@@ -137,7 +138,7 @@ import Testing
         let listed = CheckupPlan.listed(
             [Finding("no_leader", .cluster, "alone"), down, behind, Finding("old", .cluster, "over", severity: .note)],
             schedules: [], others: [address, Finding("node_condition", .node("b"), "down")])
-        #expect(listed.map(\.code) == ["address", "no_leader", "node_down"])
+        expectEqual(listed.map(\.code), ["address", "no_leader", "node_down"])
         #expect(listed[1].fix == "fix this node's address first" && listed[2].affects == [.app(Self.key)])
     }
 
@@ -149,6 +150,6 @@ import Testing
             _ = try ground.settle(key)
         }
         let apps = try ground.state.read { try AppPicture.all($0) }
-        #expect(CheckupPlan.order(apps, alerted: [keys[2]], routed: [keys[1]]) == keys.reversed())
+        expectEqual(CheckupPlan.order(apps, alerted: [keys[2]], routed: [keys[1]]), keys.reversed())
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -224,7 +225,7 @@ struct ContainerRulesTests {
         var scene = Scene()
         scene.inspected.command = ["serve", String(repeating: "$A", count: 60_000), "$PORT"]
         scene.crash(2, "invalid port: $PORT")
-        #expect(try scene.findings().map(\.code) == ["unexpanded_variable"])
+        try expectEqual(scene.findings().map(\.code), ["unexpanded_variable"])
     }
 
     @Test func `a health check that cannot pass gets one that can`() throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -23,11 +24,11 @@ import Testing
     }
 
     @Test func `the new name and the old one lead to the same service`() throws {
-        #expect(try names(of: ["web"]) == ["shop/shop default", "web/shop default", "web/web default"])
+        try expectEqual(names(of: ["web"]), ["shop/shop default", "web/shop default", "web/web default"])
     }
 
     @Test func `services are found below both names, and the old one means what it meant`() throws {
-        #expect(
-            try names(of: ["db", "web"]) == ["shop/db", "web/db", "shop/web", "web/web default"])
+        try expectEqual(
+            names(of: ["db", "web"]), ["shop/db", "web/db", "shop/web", "web/web default"])
     }
 }

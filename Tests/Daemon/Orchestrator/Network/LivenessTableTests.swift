@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -19,8 +20,9 @@ import Testing
                 _ = try ground.state.read { try parts.update($0, apps: [], nodes: true) }
                 let fresh = try ground.state.read { try Tables.make($0, index: 1, node: "n1") }
                 let kept = parts.joined(index: 1)
-                #expect(kept.names == fresh.names && kept.balancing == fresh.balancing)
-                if liveness != .down { #expect(parts.isUrgent == (liveness == .suspect), "only a loss is urgent") }
+                expectEqual(kept.names, fresh.names)
+                expectEqual(kept.balancing, fresh.balancing)
+                if liveness != .down { expectEqual(parts.isUrgent, (liveness == .suspect), "only a loss is urgent") }
             }
         }
     }
@@ -29,12 +31,14 @@ import Testing
         let now = Timestamp(milliseconds: 1_000_000)
         var small = TablePace(), large = TablePace()
         large.count(services: 100, tasks: 5_000, now: now)
-        #expect(large.delaysTasks && large.nextTurn(after: now) == nil)
+        #expect(large.delaysTasks)
+        expectEqual(large.nextTurn(after: now), nil)
         for _ in 0..<20 {
             small.count(services: 100, tasks: 999, now: now)
             large.count(services: 100, tasks: 5_000, now: now)
         }
-        #expect(!small.delaysTasks && small.nextTurn(after: now) == nil)
-        #expect(large.nextTurn(after: now) == now + 200)
+        #expect(!small.delaysTasks)
+        expectEqual(small.nextTurn(after: now), nil)
+        expectEqual(large.nextTurn(after: now), now + 200)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Testing
 
@@ -20,17 +21,17 @@ import Testing
     }
 
     @Test func `the node asks neither itself nor the container that asks`() {
-        #expect(asked(["127.0.0.1", "::1", "169.254.20.10", "10.210.0.2", "192.0.2.53"]) == ["192.0.2.53"])
-        #expect(asked(["127.0.0.1"]) == nil)
+        expectEqual(asked(["127.0.0.1", "::1", "169.254.20.10", "10.210.0.2", "192.0.2.53"]), ["192.0.2.53"])
+        expectEqual(asked(["127.0.0.1"]), nil)
     }
 
     @Test func `the node asks only whom the container may call`() throws {
         let all = ["10.210.0.3", "192.0.2.53", "198.51.100.53"]
         let range = OutsideRange(range: try #require(IPSubnet("192.0.2.0/24")), port: HostPort(53, protocol: .udp))
         let limit = NetworkLimit(number: 1, addresses: [Self.caller], goals: [], portGoals: [], ranges: [range])
-        #expect(asked(all, NetworkGuards(guards: [], confined: [], limits: [limit])) == ["192.0.2.53"])
-        #expect(asked(all, NetworkGuards(guards: [], confined: [Self.caller], limits: [])) == ["10.210.0.3"])
+        expectEqual(asked(all, NetworkGuards(guards: [], confined: [], limits: [limit])), ["192.0.2.53"])
+        expectEqual(asked(all, NetworkGuards(guards: [], confined: [Self.caller], limits: [])), ["10.210.0.3"])
         let door = NetworkGuard(number: 1, addresses: [Self.server], callers: [], portCallers: [], clients: [])
-        #expect(asked(["10.210.0.3"], NetworkGuards(guards: [door], confined: [], limits: []))?.isEmpty == true)
+        expectEqual(asked(["10.210.0.3"], NetworkGuards(guards: [door], confined: [], limits: []))?.isEmpty, true)
     }
 }

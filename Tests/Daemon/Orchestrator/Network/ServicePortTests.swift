@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -17,6 +18,6 @@ import Testing
         let expected = [
             HostPort(53, protocol: .udp), HostPort(80, protocol: .tcp), HostPort(9000, protocol: .tcp),
         ]
-        #expect(names.services.map(\.ports) == [expected])
+        expectEqual(names.services.map(\.ports), [expected])
     }
 }

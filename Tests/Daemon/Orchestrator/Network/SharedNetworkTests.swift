@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -55,17 +56,17 @@ import Testing
             _ = try ground.settle(key)
             try expectTogether(ground, replicas, "with \(image)")
         }
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
     }
 
     @Test func `a guest waits for the host that is to come, but not for one that finds no node`() throws {
         var ground = try ground(services(2, needs: false), nodes: 2)
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n2", liveness: .down)])))
         var picture = try #require(try ground.state.read { try AppPicture($0, key) })
-        #expect(Rollout.next(picture, now: ground.now).create.map(\.service.name) == ["vpn"])
+        expectEqual(Rollout.next(picture, now: ground.now).create.map(\.service.name), ["vpn"])
         picture.refusal = Reason(.memoryShort, "no node has room")
         let creations = Rollout.next(picture, now: ground.now).create
-        #expect(creations.first { $0.service.name == "client" }?.nodes == ["n1"])
+        expectEqual(creations.first { $0.service.name == "client" }?.nodes, ["n1"])
     }
 
     /// Whether a host that ends by itself has guests that do not decides for both.
@@ -81,7 +82,7 @@ import Testing
         _ = try ground.settle(key)
         try expectTogether(ground, 1, "\(isHost) \(isGuest)")
         let after = try places(ground, "client")
-        #expect((after == before) == (isHost && isGuest))
+        expectEqual((after == before), (isHost && isGuest))
     }
 
     @Test func `guests end and begin with the service whose network they have`() throws {
@@ -89,14 +90,14 @@ import Testing
         for action in [ServiceAction.stop, .start] {
             try ground.apply(.changeService(ChangeService(app: key, service: "vpn", action: action)))
             _ = try ground.settle(key)
-            #expect(try places(ground, "client").count == (action == .stop ? 0 : 1))
+            try expectEqual(places(ground, "client").count, (action == .stop ? 0 : 1))
         }
     }
 
     @Test func `a host goes where its guest has its data`() throws {
         var ground = try ground(services(volume: true))
         let home = try places(ground, "client")
-        #expect(try places(ground, "vpn") == home)
+        try expectEqual(places(ground, "vpn"), home)
         for image in ["a:2", "a:3", "a:4"] {
             try ground.deploy(key, services(volume: true, image: image))
             _ = try ground.settle(key)
@@ -112,7 +113,7 @@ import Testing
                 try #require(try AppPicture(state, key)), Scheduler(try ClusterPicture(state), now: ground.now)
             ) { _ in ([], [:]) }
         }
-        #expect(forecast.services.map(\.interruption) == [.stoppedFirst, .stoppedFirst])
+        expectEqual(forecast.services.map(\.interruption), [.stoppedFirst, .stoppedFirst])
         var fewest = Int.max
         _ = try ground.settle(key) { tasks in
             fewest = min(fewest, tasks.count { $0.service == "vpn" && $0.goal == .run })
@@ -130,8 +131,8 @@ import Testing
         _ = try ground.settle(key) { tasks in
             most = max(most, tasks.count { $0.service == "client" && !$0.status.state.isTerminal })
         }
-        #expect(most == 1)
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        expectEqual(most, 1)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
     }
 
     @Test func `a container begins once its network is there, and again when that is another one`() throws {
@@ -155,11 +156,13 @@ import Testing
             .started(task, attempt: attempt, StartedContainer(pid: 7, startedAt: ground.now))
         }
         let first = reconciler.next(now: ground.now)
-        #expect(starts(first.actions).map(\.task) == [host.id])
+        expectEqual(starts(first.actions).map(\.task), [host.id])
         #expect(first.reports.contains { $0.task == guest.id && $0.status.reason?.message.contains("vpn") == true })
         _ = reconciler.observe(started(host.id), now: ground.now)
         let begun = try #require(starts(reconciler.next(now: ground.now).actions).first)
-        #expect(begun.task == guest.id && begun.networkOf == host.id && begun.address == host.address)
+        expectEqual(begun.task, guest.id)
+        expectEqual(begun.networkOf, host.id)
+        expectEqual(begun.address, host.address)
         _ = reconciler.observe(started(guest.id), now: ground.now)
         #expect(reconciler.next(now: ground.now).actions.isEmpty)
 
@@ -167,7 +170,7 @@ import Testing
         var next = host
         (next.id, next.address, next.sequence) = ("next", IPv4Address(value: 99), host.sequence + 9)
         _ = reconciler.update([next.id: next], now: ground.now)
-        #expect(starts(reconciler.next(now: ground.now).actions).map(\.task) == ["next"])
+        expectEqual(starts(reconciler.next(now: ground.now).actions).map(\.task), ["next"])
         _ = reconciler.observe(started("next"), now: ground.now)
         #expect(reconciler.next(now: ground.now).actions.isEmpty, "the one it has is still there")
         host.goal = .stop
@@ -180,7 +183,9 @@ import Testing
         _ = reconciler.observe(
             .exited(container, ExitStatus(code: 0, outOfMemory: false, at: ground.now)), now: ground.now)
         let again = try #require(starts(reconciler.next(now: ground.now + 5_000).actions).first { $0.task == guest.id })
-        #expect(again.networkOf == "next" && again.address == next.address && again.attempt == 1)
+        expectEqual(again.networkOf, "next")
+        expectEqual(again.address, next.address)
+        expectEqual(again.attempt, 1)
     }
 
     @Test(arguments: [false, true])
@@ -215,7 +220,7 @@ import Testing
         let isEnded = reconciler.next(now: ground.now).actions.contains { action in
             if case .stop(guest.id, _, _, _) = action { true } else { false }
         }
-        #expect(isEnded == !isCommand)
+        expectEqual(isEnded, !isCommand)
     }
 
     @Test func `what has no network to share is refused`() throws {
@@ -233,7 +238,7 @@ import Testing
             change(&services)
             let spec = AppSpec(key: key, services: services)
             let problem = #expect(throws: Problem.self) { _ = try Validation.app(spec) }
-            #expect(problem?.detail.contains(word) == true, "\(word): \(String(describing: problem))")
+            expectEqual(problem?.detail.contains(word), true, "\(word): \(String(describing: problem))")
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -26,9 +27,11 @@ import Testing
 
     @Test func `containers reach starting tasks only while none is ready, and published ports never do`() throws {
         let starting = try tables([task(1), task(2)]).balancing.services[0]
-        #expect(starting.endpoints.map(\.value) == [1, 2] && starting.publicEndpoints.isEmpty)
+        expectEqual(starting.endpoints.map(\.value), [1, 2])
+        #expect(starting.publicEndpoints.isEmpty)
         let mixed = try tables([task(1), task(2, isReady: true)]).balancing.services[0]
-        #expect(mixed.endpoints.map(\.value) == [2] && mixed.publicEndpoints == mixed.endpoints)
+        expectEqual(mixed.endpoints.map(\.value), [2])
+        expectEqual(mixed.publicEndpoints, mixed.endpoints)
     }
 
     @Test func `paused, stopping and blue-green tasks are no fallback`() throws {
@@ -47,12 +50,13 @@ import Testing
         let compose = try tables([task(1)]).names, plain = try tables([task(1)]) { $0.labels = [:] }
         #expect(compose.clients[0].own != nil && compose.services[0].endpoints.map(\.value) == [1])
         #expect(plain.names.clients[0].own == nil && plain.names.services[0].endpoints.isEmpty)
-        #expect(plain.balancing.services[0].endpoints.map(\.value) == [1])
+        expectEqual(plain.balancing.services[0].endpoints.map(\.value), [1])
     }
 
     @Test func `a scheduled run does not take the name of a service in the app that it calls`() throws {
         let client = try tables([task(1)]) { $0.labels[RunOf.key] = "shop/web" }.names.clients[0]
-        #expect(client.app.name == "shop" && client.own == nil)
+        expectEqual(client.app.name, "shop")
+        expectEqual(client.own, nil)
     }
 
     @Test func `a readiness probe keeps all traffic away`() throws {
@@ -67,7 +71,9 @@ import Testing
             $0.health = HealthCheck(.command(["sh", "-c", command]))
         }
         let own = try #require(made.names.clients[0].own)
-        #expect(own.hidesPeers == hidesPeers && own.peers.map(\.value) == [1, 2] && own.hostname == "x-t1")
+        expectEqual(own.hidesPeers, hidesPeers)
+        expectEqual(own.peers.map(\.value), [1, 2])
+        expectEqual(own.hostname, "x-t1")
     }
 
     @Test func `services of an app publish one port on different addresses`() throws {
@@ -78,13 +84,15 @@ import Testing
         }
         let key = ObjectKey(name: "x")
         let services = [service("a", ["127.0.0.1": 80, "127.0.0.2": 81]), service("b", ["127.0.0.3": 82])]
-        #expect(try Validation.app(AppSpec(key: key, services: services)).services.map(\.level) == [.level7, .level5])
+        try expectEqual(
+            Validation.app(AppSpec(key: key, services: services)).services.map(\.level), [.level7, .level5])
         #expect(throws: Problem.self) { try ground.deploy(key, [service("a", ["127.0.0.1": 80]), services[1]]) }
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         try ground.deploy(key, services)
         let published = try ground.state.read { try Tables.make($0, index: 1) }.balancing.services.map(\.ports)
-        #expect(
-            published.map { $0.map(\.description) } == [
+        expectEqual(
+            published.map { $0.map(\.description) },
+            [
                 ["127.0.0.1:8080:80/tcp", "127.0.0.2:8080:81/tcp"], ["127.0.0.3:8080:82/tcp"],
             ])
         #expect(throws: Problem.self) { try ground.deploy(key, [services[0], service("b", ["127.0.0.2": 82])]) }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -28,7 +29,7 @@ import Testing
         try ground.apply(.removeApp(AppChange(app: keys[2])))
         try follow(keys[2])
         let joined = parts.joined(index: 1)
-        #expect(joined.names.services.count == 4)
+        expectEqual(joined.names.services.count, 4)
     }
 
     /// Updates the tables with what was touched, and compares them with new ones.
@@ -58,7 +59,7 @@ import Testing
             try ground.apply(.recordTasks(RecordTasks(reports: [report])))
             try follow(&ground, &parts)
         }
-        #expect(parts.kept.rowsRead - before == replicas)
+        expectEqual(parts.kept.rowsRead - before, replicas)
     }
 
     @Test func `kept rows stay correct through updates, scaling and the removal of tasks`() throws {
@@ -82,7 +83,7 @@ import Testing
                 return true
             }
         }
-        #expect(rebuilds(services: 499) == 10_000)
+        expectEqual(rebuilds(services: 499), 10_000)
         #expect((25...35).contains(rebuilds(services: 2_000)))
         #expect((20...30).contains(rebuilds(services: 10_000)))
     }

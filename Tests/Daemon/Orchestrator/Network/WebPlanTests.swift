@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -30,11 +31,11 @@ import Testing
         var ground = try Self.ground([("a.example", WebRouteSpec(app: "shop"))])
         let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
         let vip = try #require(try ground.state.read { try $0.services(of: ObjectKey(name: "shop")) }.last?.vip)
-        #expect(plan.routes.map(\.target.servers) == [[vip]])
-        #expect(plan.routes.map(\.target.port) == [8080])
-        #expect(plan.routes.map(\.target.isSecured) == [false])
+        expectEqual(plan.routes.map(\.target.servers), [[vip]])
+        expectEqual(plan.routes.map(\.target.port), [8080])
+        expectEqual(plan.routes.map(\.target.isSecured), [false])
         try ground.apply(.setNode(SetNode(node: "n1", labels: [WebPlan.label: "no"])))
-        #expect(try ground.state.read { try WebPlan.make($0, node: "n1") } == .empty)
+        try expectEqual(ground.state.read { try WebPlan.make($0, node: "n1") }, .empty)
     }
 
     @Test func `requests are retried only where the service has a second replica`() throws {
@@ -43,7 +44,7 @@ import Testing
             try ground.apply(
                 .scaleService(ScaleService(app: ObjectKey(name: "shop"), service: "web", replicas: replicas)))
             let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
-            #expect(plan.routes.map(\.target.hasSeveralReplicas) == [replicas > 1])
+            expectEqual(plan.routes.map(\.target.hasSeveralReplicas), [replicas > 1])
         }
     }
 
@@ -55,7 +56,8 @@ import Testing
         _ = try ground.settle(shop)
         let replicas = try ground.state.read { try $0.tasks(app: shop) }.filter { $0.service == "web" }.map(\.address)
         let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
-        #expect(!replicas.isEmpty && plan.routes.map(\.target.servers) == [replicas.sorted()])
+        #expect(!replicas.isEmpty)
+        expectEqual(plan.routes.map(\.target.servers), [replicas.sorted()])
     }
 
     @Test func `a route to a service that balances by source goes to the replicas themselves`() throws {
@@ -72,8 +74,8 @@ import Testing
         let replicas: [IPv4Address] = try ground.state.read { try $0.tasks(app: key) }.map(\.address).sorted()
         let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
         let target: WebTarget = try #require(plan.routes.first).target
-        #expect(replicas.count == 2)
-        #expect(target.servers == replicas)
+        expectEqual(replicas.count, 2)
+        expectEqual(target.servers, replicas)
         #expect(target.isBySource)
     }
 
@@ -97,17 +99,17 @@ import Testing
             let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
             return plan.routes.first { $0.target.address.domain == "\(name).example" }?.target.servers
         }
-        #expect(try servers("open") == [], "nothing runs yet")
+        try expectEqual(servers("open"), [], "nothing runs yet")
         _ = try ground.settle(key)
         let node = try #require(IPv4Address(Ground.node(1).address))
-        #expect(try servers("open") == [node])
+        try expectEqual(servers("open"), [node])
         let routes = try ground.state.read { try WebPlan.make($0, node: "n1") }.routes
-        #expect(routes.filter(\.target.isOnNodes).map(\.target.address.domain) == ["open.example"])
+        expectEqual(routes.filter(\.target.isOnNodes).map(\.target.address.domain), ["open.example"])
         let services = try ground.state.read { try $0.services(of: key) }
         let home = try #require(services.first { $0.name == "home" }?.vip)
-        #expect(try servers("guest") == [home])
-        #expect(try servers("closed") == [])
-        #expect(services.filter { WebPlan.seclusion(of: $0) != nil }.map(\.name) == ["closed"])
+        try expectEqual(servers("guest"), [home])
+        try expectEqual(servers("closed"), [])
+        expectEqual(services.filter { WebPlan.seclusion(of: $0) != nil }.map(\.name), ["closed"])
     }
 
     @Test func `while one of those that share a route answers, the others get nothing until they do`() throws {
@@ -125,13 +127,15 @@ import Testing
             try ground.state.read { try $0.services(of: app) }.filter { $0.name == service }.compactMap(\.vip)
         }
         let (own, other) = (try vip(shop, "web"), try vip(next, "next"))
-        #expect(own.count == 1 && other.count == 1)
-        #expect(try shares().map(\.servers) == [own, other], "nobody answers: whoever asks hears it of either")
+        expectEqual(own.count, 1)
+        expectEqual(other.count, 1)
+        try expectEqual(shares().map(\.servers), [own, other], "nobody answers: whoever asks hears it of either")
         _ = try ground.settle(shop)
-        #expect(try shares().map(\.servers) == [own, []])
+        try expectEqual(shares().map(\.servers), [own, []])
         _ = try ground.settle(next)
-        #expect(
-            try shares() == [
+        try expectEqual(
+            shares(),
+            [
                 WebTarget.Share(servers: own, port: 8080, weight: 80),
                 WebTarget.Share(servers: other, port: 9000, weight: 20),
             ])
@@ -144,10 +148,10 @@ import Testing
         (model.name, model.runtime, model.fetch) = ("chat", "ollama", "llama3")
         let service = ServiceRow(
             app: ObjectKey(name: "chat"), name: "chat", replicas: 1, generation: 1, spec: try model.service())
-        #expect(WebPlan.port(of: WebRouteSpec(app: "chat"), service) == 11434)
+        expectEqual(WebPlan.port(of: WebRouteSpec(app: "chat"), service), 11434)
         var named = WebRouteSpec(app: "chat")
         named.port = 80
-        #expect(WebPlan.port(of: named, service) == 80)
+        expectEqual(WebPlan.port(of: named, service), 80)
     }
 
     @Test func `http leads to https once browsers believe the certificate`() throws {
@@ -159,7 +163,7 @@ import Testing
             try ground.apply(
                 .putWebCertificate(
                     WebCertificateRow(name: "a.example", source: source, sealed: "AA==", triedAt: ground.now)))
-            #expect(try isSecured() == believed)
+            try expectEqual(isSecured(), believed)
         }
     }
 
@@ -171,23 +175,23 @@ import Testing
             CertificatePlan.next(routes, rows, acme, now: now + time)
         }
         let (domain, zero) = ("a.example.com", Timestamp(milliseconds: 0))
-        #expect(next([], acme) == .sign(domain: domain))
+        expectEqual(next([], acme), .sign(domain: domain))
         var row = WebCertificateRow(
             name: domain, source: .local, sealed: "AA==", endsAt: now + 90 * Self.day, triedAt: zero)
-        #expect(next([row], nil) == nil)
-        #expect(next([row], nil, after: 61 * Self.day) == .sign(domain: domain))
-        #expect(next([row], acme) == .account)
+        expectEqual(next([row], nil), nil)
+        expectEqual(next([row], nil, after: 61 * Self.day), .sign(domain: domain))
+        expectEqual(next([row], acme), .account)
         let account = WebCertificateRow(name: "account", source: .account, open: "x", triedAt: now)
-        #expect(next([account, row], acme) == nil, "nodes need a moment to answer for it")
-        #expect(next([account, row], acme, after: 5_000) == .ask(domain: domain, acme))
+        expectEqual(next([account, row], acme), nil, "nodes need a moment to answer for it")
+        expectEqual(next([account, row], acme, after: 5_000), .ask(domain: domain, acme))
         // No storm of questions to an authority that refuses.
         (row.fault, row.faults, row.triedAt) = ("no", 3, now)
-        #expect(next([account, row], acme, after: 1_700_000) == nil)
-        #expect(next([account, row], acme, after: 1_800_000) == .ask(domain: domain, acme))
+        expectEqual(next([account, row], acme, after: 1_700_000), nil)
+        expectEqual(next([account, row], acme, after: 1_800_000), .ask(domain: domain, acme))
         let given = WebCertificateRow(
             name: domain, source: .acme, sealed: "AA==", endsAt: now + 90 * Self.day, triedAt: now)
-        #expect(next([account, given], acme, after: 59 * Self.day) == nil)
-        #expect(next([account, given], acme, after: 61 * Self.day) == .ask(domain: domain, acme))
+        expectEqual(next([account, given], acme, after: 59 * Self.day), nil)
+        expectEqual(next([account, given], acme, after: 61 * Self.day), .ask(domain: domain, acme))
     }
 
     @Test func `namespaces take turns in ordering certificates`() throws {
@@ -203,7 +207,7 @@ import Testing
         }
         (rows[0].faults, rows[0].triedAt) = (1, now)
         rows.append(WebCertificateRow(name: "account", source: .account, open: "x", triedAt: zero))
-        #expect(CertificatePlan.next(routes, rows, acme, now: now) == .ask(domain: domains[2], acme))
+        expectEqual(CertificatePlan.next(routes, rows, acme, now: now), .ask(domain: domains[2], acme))
     }
 
     /// One route, and what is asked for with a certificate as it is.
@@ -227,11 +231,11 @@ import Testing
                 triedAt: start)
             return try Self.next("a.example.com", row, acme, now: start + time)
         }
-        #expect(try next(after: 0, of: 24 * hour) == nil)
-        #expect(try next(after: 15 * hour, of: 24 * hour) == nil)
-        #expect(try next(after: 17 * hour, of: 24 * hour) == ask)
-        #expect(try next(after: hour / 2 + 60_000, of: hour / 4 * 3) == ask, "it does not live for an hour")
-        #expect(try next(after: 24 * hour, of: 24 * hour) == .sign(domain: "a.example.com"), "it has ended")
+        try expectEqual(next(after: 0, of: 24 * hour), nil)
+        try expectEqual(next(after: 15 * hour, of: 24 * hour), nil)
+        try expectEqual(next(after: 17 * hour, of: 24 * hour), ask)
+        try expectEqual(next(after: hour / 2 + 60_000, of: hour / 4 * 3), ask, "it does not live for an hour")
+        try expectEqual(next(after: 24 * hour, of: 24 * hour), .sign(domain: "a.example.com"), "it has ended")
     }
 
     @Test func `a certificate that lives for minutes is renewed before it ends, without a storm`() throws {
@@ -241,15 +245,15 @@ import Testing
         var row = WebCertificateRow(
             name: "a.example.com", source: .acme, sealed: "AA==", startsAt: start + -3_600_000,
             endsAt: start + 600_000, triedAt: start)
-        #expect(try Self.next("a.example.com", row, acme, now: start + 299_000) == nil)
-        #expect(try Self.next("a.example.com", row, acme, now: start + 300_000) == ask)
+        try expectEqual(Self.next("a.example.com", row, acme, now: start + 299_000), nil)
+        try expectEqual(Self.next("a.example.com", row, acme, now: start + 300_000), ask)
         row.faults = 1
         row.triedAt = start + 300_000
-        #expect(try Self.next("a.example.com", row, acme, now: start + 449_000) == nil)
-        #expect(try Self.next("a.example.com", row, acme, now: start + 450_000) == ask)
+        try expectEqual(Self.next("a.example.com", row, acme, now: start + 449_000), nil)
+        try expectEqual(Self.next("a.example.com", row, acme, now: start + 450_000), ask)
         row.faults = 0
         row.triedAt = start + 580_000
-        #expect(try Self.next("a.example.com", row, acme, now: start + 599_000) == nil)
+        try expectEqual(Self.next("a.example.com", row, acme, now: start + 599_000), nil)
     }
 
     @Test func `a certificate is renewed when its authority suggests it, but not too late`() throws {
@@ -263,13 +267,16 @@ import Testing
             CertificatePlan.next(routes, [account, row], acme, level: level, now: start + day * Self.day)
         }
         let ask = CertificatePlan.Step.ask(domain: row.name, acme)
-        #expect(next(day: 0) == .checkRenewal(domain: row.name, acme) && next(day: 0, level: .level5) == nil)
+        expectEqual(next(day: 0), .checkRenewal(domain: row.name, acme))
+        expectEqual(next(day: 0, level: .level5), nil)
         (row.renewAt, row.renewalCheckAt) = (start + 2 * Self.day, start + 90 * Self.day)
-        #expect(next(day: 1) == nil && next(day: 2) == ask)
-        #expect(CertificatePlan.firstRenewalCheck(replacing: row, now: start + Self.day) == nil)
+        expectEqual(next(day: 1), nil)
+        expectEqual(next(day: 2), ask)
+        expectEqual(CertificatePlan.firstRenewalCheck(replacing: row, now: start + Self.day), nil)
         #expect(CertificatePlan.firstRenewalCheck(replacing: row, now: start + 2 * Self.day) != nil)
         row.renewAt = start + 89 * Self.day
-        #expect(next(day: 65) == nil && next(day: 68) == ask)
+        expectEqual(next(day: 65), nil)
+        expectEqual(next(day: 68), ask)
     }
 
     @Test func `an authority that refuses the account is asked for no domain, and none before it wants to be`() throws {
@@ -280,14 +287,14 @@ import Testing
             triedAt: Timestamp(milliseconds: 0))
         var account = WebCertificateRow(
             name: "account", source: .account, open: "x", fault: "no such mail", faults: 2, triedAt: now)
-        #expect(try Self.next("a.example.com", row, acme, account, now: now + 60_000) == nil)
-        #expect(try Self.next("a.example.com", row, acme, account, now: now + 300_000) == ask)
+        try expectEqual(Self.next("a.example.com", row, acme, account, now: now + 60_000), nil)
+        try expectEqual(Self.next("a.example.com", row, acme, account, now: now + 300_000), ask)
         account.retryAt = now + 400_000
-        #expect(try Self.next("a.example.com", row, acme, account, now: now + 300_000) == nil)
+        try expectEqual(Self.next("a.example.com", row, acme, account, now: now + 300_000), nil)
         account = WebCertificateRow(name: "account", source: .account, open: "x", triedAt: now)
         row.retryAt = now + Self.day
-        #expect(try Self.next("a.example.com", row, acme, account, now: now + (Self.day - 1)) == nil)
-        #expect(try Self.next("a.example.com", row, acme, account, now: now + Self.day) == ask)
+        try expectEqual(Self.next("a.example.com", row, acme, account, now: now + (Self.day - 1)), nil)
+        try expectEqual(Self.next("a.example.com", row, acme, account, now: now + Self.day), ask)
     }
 
     @Test(arguments: ["shop", "a.internal", "*.example.com", "a.example.com"])
@@ -301,12 +308,12 @@ import Testing
             ACMESettings(directory: "https://ca.internal:9000/acme/directory"),
             ACMESettings(directory: "https://10.0.0.5/directory"),
         ] {
-            #expect(CertificatePlan.refusal(of: domain, by: own) == nil)
-            #expect(try Self.next(domain, row, own, now: now) == .ask(domain: domain, own))
+            expectEqual(CertificatePlan.refusal(of: domain, by: own), nil)
+            try expectEqual(Self.next(domain, row, own, now: now), .ask(domain: domain, own))
             #expect(CertificatePlan.refusal(of: "10.0.0.1", by: own) != nil)
         }
         let isTaken = CertificatePlan.refusal(of: domain, by: acme) == nil
-        #expect(isTaken == (domain == "a.example.com"), "a public one is not, and it is said why")
+        expectEqual(isTaken, (domain == "a.example.com"), "a public one is not, and it is said why")
     }
 
     @Test func `given certificates are looked at once for each version, and those without a route go when they end`()
@@ -322,18 +329,18 @@ import Testing
             CertificatePlan.next(routes, [own, row], nil, given: [given], now: now)
         }
         var row = WebCertificateRow(name: given.name, source: .given, open: "6", endsAt: now, triedAt: now)
-        #expect(next(row) == .examine(given))
+        expectEqual(next(row), .examine(given))
         row.open = "7"
-        #expect(next(row) == nil)
+        expectEqual(next(row), nil)
         (row.fault, row.faults) = ("it cannot be opened", 1)
-        #expect(next(row) == nil)
+        expectEqual(next(row), nil)
         row.triedAt = now + -60_000
-        #expect(next(row) == .examine(given))
+        expectEqual(next(row), .examine(given))
 
         var old = WebCertificateRow(name: "b.example.com", source: .acme, sealed: "AA==", endsAt: now + 1, triedAt: now)
-        #expect(CertificatePlan.next(routes, [own, old], nil, now: now) == nil)
+        expectEqual(CertificatePlan.next(routes, [own, old], nil, now: now), nil)
         old.endsAt = now
-        #expect(CertificatePlan.next(routes, [own, old], nil, now: now) == .forget(old))
+        expectEqual(CertificatePlan.next(routes, [own, old], nil, now: now), .forget(old))
     }
 
     @Test func `people are told of certificates of domains that end, whoever made them`() throws {
@@ -354,8 +361,8 @@ import Testing
             return alerts.filter { $0.kind == "route" }.map(\.id)
         }
         #expect(try found(after: 75).isEmpty)
-        #expect(
-            try found(after: 77) == ["certificate_old/default/a.example.com", "certificate_old/default/b.example.com"])
+        try expectEqual(
+            found(after: 77), ["certificate_old/default/a.example.com", "certificate_old/default/b.example.com"])
     }
 
     @Test func `what a name server shows for a proof that broke off is taken away before the next`() throws {
@@ -371,13 +378,13 @@ import Testing
         func next(_ settings: ACMESettings) -> CertificatePlan.Step? {
             CertificatePlan.next(routes, [row, account], settings, now: ground.now)
         }
-        #expect(next(named) == .withdraw(row, named))
-        #expect(next(acme) == nil, "nobody could be told")
+        expectEqual(next(named), .withdraw(row, named))
+        expectEqual(next(acme), nil, "nobody could be told")
         (row.faults, row.triedAt) = (1, ground.now)
-        #expect(next(named) == nil, "a hook that is silent has time")
+        expectEqual(next(named), nil, "a hook that is silent has time")
         row.open = nil
         row.faults = 0
-        #expect(next(named) == .ask(domain: "*.example.com", named))
+        expectEqual(next(named), .ask(domain: "*.example.com", named))
     }
 
     @Test(arguments: ["shop", "shop.local", "*.example.com", "10.0.0.1", "a.internal"])
@@ -387,11 +394,11 @@ import Testing
             name: domain, source: .local, sealed: "AA==", endsAt: ground.now + 90 * Self.day,
             triedAt: Timestamp(milliseconds: 0))
         let routes = try ground.state.read { try $0.webRoutes() }
-        #expect(CertificatePlan.next(routes, [row], acme, now: ground.now) == nil)
+        expectEqual(CertificatePlan.next(routes, [row], acme, now: ground.now), nil)
         var named = acme
         named.dnsHook = "https://dns.example.com"
         let next = CertificatePlan.next(routes, [row], named, now: ground.now)
-        #expect(next == (domain == "*.example.com" ? .account : nil), "its name server can prove a wildcard")
+        expectEqual(next, (domain == "*.example.com" ? .account : nil), "its name server can prove a wildcard")
     }
 
     @Test func `a service that nobody asks for has routes whose requests wait, until it is stopped`() throws {
@@ -400,25 +407,25 @@ import Testing
         func plan() throws -> WebTarget? {
             try ground.state.read { try WebPlan.make($0, node: Ground.node(1).id) }.routes.first?.target
         }
-        #expect(try plan()?.maySleep == false)
+        try expectEqual(plan()?.maySleep, false)
         var rule = AutoscaleRequest(min: 0, max: 2, cpuPercent: 70)
         rule.idleMilliseconds = 60_000
         try ground.apply(.putAutoscaler(PutAutoscaler(app: shop, service: "web", rule: rule)))
-        #expect(try plan()?.maySleep == true)
-        #expect(try plan()?.isOnNodes == false)
+        try expectEqual(plan()?.maySleep, true)
+        try expectEqual(plan()?.isOnNodes, false)
         let services = try ground.state.read { try $0.services(of: shop) }
         for service in services {
-            #expect(
-                try ground.state.read { try WebPlan.hasRoute(to: service, $0) } == (service.name == "web"),
+            try expectEqual(
+                ground.state.read { try WebPlan.hasRoute(to: service, $0) }, (service.name == "web"),
                 "\(service.name)")
         }
         func asleep() throws -> [String] { try ground.state.read { try SleepingService.all($0) }.map(\.service) }
         #expect(try asleep().isEmpty)
         try ground.apply(.scaleService(ScaleService(app: shop, service: "web", replicas: 0)))
-        #expect(try asleep() == ["web"])
-        #expect(try ground.state.read { try AppPicture($0, shop) }?.asleep.keys.sorted() == ["web"])
+        try expectEqual(asleep(), ["web"])
+        try expectEqual(ground.state.read { try AppPicture($0, shop) }?.asleep.keys.sorted(), ["web"])
         try ground.apply(.stopApp(AppChange(app: shop)))
-        #expect(try plan()?.maySleep == false)
+        try expectEqual(plan()?.maySleep, false)
         #expect(try asleep().isEmpty)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -21,7 +22,7 @@ import Testing
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         try ground.deploy(key, [first ?? spec("web:1")])
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .succeeded)
+        try expectEqual(rollout(ground).state, .succeeded)
         try ground.deploy(key, [next ?? spec("web:2")])
         return ground
     }
@@ -51,33 +52,33 @@ import Testing
             _ = try ground.settle(key, steps: 1)
             seen.insert(try answering(ground))
         }
-        #expect(seen == [["web:1": 3], ["web:2": 3]])
-        #expect(try rollout(ground).state == .succeeded)
+        expectEqual(seen, [["web:1": 3], ["web:2": 3]])
+        try expectEqual(rollout(ground).state, .succeeded)
     }
 
     @Test func `a release that interrupts a rolling update finishes`() throws {
         let rolling = { (image: String) in ServiceSpec(name: "web", image: image, replicas: 8) }
         var ground = try updating(rolling("web:2"), from: rolling("web:1"))
         _ = try ground.settle(key, steps: 12)
-        #expect(try images(ground).count == 2)
+        try expectEqual(images(ground).count, 2)
         try ground.deploy(key, [spec("web:3", 8)])
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .succeeded)
-        #expect(try answering(ground) == ["web:3": 8])
+        try expectEqual(rollout(ground).state, .succeeded)
+        try expectEqual(answering(ground), ["web:3": 8])
     }
 
     @Test func `the old tasks are kept for a while and then end`() throws {
         var ground = try updating()
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 3, "web:2": 3])
+        try expectEqual(images(ground), ["web:1": 3, "web:2": 3])
         let picture = try #require(try ground.state.read { try AppPicture($0, key) })
         #expect(picture.keptUntil != nil)
         let wake = try #require(Rollout.next(picture, now: ground.now).wakeAt)
         #expect(wake > ground.now && wake - ground.now <= 60_001)
         ground.now = wake
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 3])
-        #expect(try answering(ground) == ["web:2": 3])
+        try expectEqual(images(ground), ["web:2": 3])
+        try expectEqual(answering(ground), ["web:2": 3])
     }
 
     @Test func `going back while they are kept gives them the traffic at once`() throws {
@@ -89,12 +90,12 @@ import Testing
             _ = try ground.settle(key)
             let kept = try ground.state.read { try $0.tasks(app: key) }.filter { $0.spec.image == "web:1" }.map(\.id)
             try ground.apply(change)
-            #expect(try answering(ground) == ["web:1": 3], "before anybody did anything")
+            try expectEqual(answering(ground), ["web:1": 3], "before anybody did anything")
             _ = try ground.settle(key)
-            #expect(try images(ground) == ["web:1": 3])
-            #expect(try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map(\.id) == kept)
-            #expect(try rollout(ground).state == .succeeded)
-            #expect(try ground.state.read { try $0.releases(of: key) }.first?.rollbackTo == 1)
+            try expectEqual(images(ground), ["web:1": 3])
+            try expectEqual(ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map(\.id), kept)
+            try expectEqual(rollout(ground).state, .succeeded)
+            try expectEqual(ground.state.read { try $0.releases(of: key) }.first?.rollbackTo, 1)
         }
     }
 
@@ -112,7 +113,7 @@ import Testing
         try ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
         _ = try ground.settle(key)
         #expect(try !ground.places(key).contains("n1"))
-        #expect(try images(ground) == ["web:1": 2, "web:2": 3])
+        try expectEqual(images(ground), ["web:1": 2, "web:2": 3])
     }
 
     @Test func `what is kept has no traffic under another name of the app either`() throws {
@@ -120,7 +121,7 @@ import Testing
         _ = try ground.settle(key)
         try ground.apply(.renameApp(RenameApp(app: key, name: "shop")))
         let tasks = try ground.state.read { try $0.tasks(app: ObjectKey(name: "shop")) }.filter { $0.goal == .run }
-        #expect(tasks.filter(\.isQuiet).map(\.spec.image) == ["web:1", "web:1", "web:1"])
+        expectEqual(tasks.filter(\.isQuiet).map(\.spec.image), ["web:1", "web:1", "web:1"])
     }
 
     @Test func `a pause right after the switch has nothing made up for that was left`() throws {
@@ -132,7 +133,7 @@ import Testing
         for _ in 0..<30 where try answering(ground)["web:2"] == nil { _ = try ground.settle(key, steps: 1) }
         try ground.apply(.guideRollout(GuideRollout(app: key, step: .take(.pause))))
         _ = try ground.settle(key, steps: 5)
-        #expect(try images(ground) == ["log:1": 1, "web:1": 3, "web:2": 3])
+        try expectEqual(images(ground), ["log:1": 1, "web:1": 3, "web:2": 3])
     }
 
     @Test func `a release that does not get well never had any traffic`() throws {
@@ -143,10 +144,10 @@ import Testing
         try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: task.id, status: status)])))
         for _ in 0..<20 {
             _ = try ground.settle(key, steps: 1)
-            #expect(try answering(ground) == ["web:1": 3])
+            try expectEqual(answering(ground), ["web:1": 3])
         }
-        #expect(try rollout(ground).state == .rolledBack)
-        #expect(try images(ground) == ["web:1": 3])
+        try expectEqual(rollout(ground).state, .rolledBack)
+        try expectEqual(images(ground), ["web:1": 3])
     }
 
     @Test func `both releases make up for a node, and follow the number of replicas`() throws {
@@ -156,12 +157,12 @@ import Testing
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
         try ground.apply(.scaleService(ScaleService(app: key, service: "web", replicas: 4)))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 4, "web:2": 4])
+        try expectEqual(images(ground), ["web:1": 4, "web:2": 4])
         #expect(try !ground.places(key).contains("n1"))
-        #expect(try answering(ground) == ["web:1": 4])
+        try expectEqual(answering(ground), ["web:1": 4])
         try ground.apply(.guideRollout(GuideRollout(app: key, step: .take(.resume))))
         _ = try ground.settle(key)
-        #expect(try answering(ground) == ["web:2": 4])
+        try expectEqual(answering(ground), ["web:2": 4])
     }
 
     @Test func `the next release takes the place of one that has yet to get its traffic`() throws {
@@ -174,8 +175,8 @@ import Testing
             }
             ground.now = ground.now + 60_000
             _ = try ground.settle(key)
-            #expect(try images(ground) == ["web:3": 3])
-            #expect(try answering(ground) == ["web:3": 3])
+            try expectEqual(images(ground), ["web:3": 3])
+            try expectEqual(answering(ground), ["web:3": 3])
         }
     }
 
@@ -202,7 +203,7 @@ import Testing
             let scheduler = Scheduler(try ClusterPicture(state), now: ground.now)
             return try DeployForecast(picture, scheduler) { try state.addresses(in: $0.subnet) }
         }
-        #expect(forecast.services.first?.unplaced == unplaced)
-        #expect(forecast.services.first?.interruption == ServicePlanView.Interruption.none)
+        expectEqual(forecast.services.first?.unplaced, unplaced)
+        expectEqual(forecast.services.first?.interruption, ServicePlanView.Interruption.none)
     }
 }

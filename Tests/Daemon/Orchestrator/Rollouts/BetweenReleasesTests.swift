@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -52,7 +53,7 @@ import Testing
     @Test func `a failed release replaces nothing by itself`() throws {
         var ground = try halted()
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 3])
+        try expectEqual(images(ground), ["web:1": 3])
     }
 
     @Test func `a drained node is emptied, elsewhere first, and the others keep what they have`() throws {
@@ -60,9 +61,10 @@ import Testing
         let node = "n1"
         try ground.apply(.setNode(SetNode(node: NodeID(node), availability: .drained)))
         let seen = try ground.settle(key)
-        #expect(seen.fewest == 3 && seen.most == 4)
+        expectEqual(seen.fewest, 3)
+        expectEqual(seen.most, 4)
         #expect(try !ground.places(key).contains(node))
-        #expect(try images(ground) == ["web:1": 2, "web:2": 1])
+        try expectEqual(images(ground), ["web:1": 2, "web:2": 1])
     }
 
     @Test func `what is lost with a node is made up for`() throws {
@@ -71,7 +73,7 @@ import Testing
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: NodeID(node), liveness: .down)])))
         _ = try ground.settle(key)
         #expect(try !ground.places(key).contains(node))
-        #expect(try images(ground) == ["web:1": 2, "web:2": 1])
+        try expectEqual(images(ground), ["web:1": 2, "web:2": 1])
     }
 
     @Test func `what writes a volume stays, so that no two releases write it`() throws {
@@ -79,7 +81,7 @@ import Testing
         let node = "n1"
         try ground.apply(.setNode(SetNode(node: NodeID(node), availability: .drained)))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 3])
+        try expectEqual(images(ground), ["web:1": 3])
     }
 
     @Test func `what is lost in the middle of a release does not wait for it`() throws {
@@ -91,7 +93,7 @@ import Testing
         #expect(try next().isEmpty, "the new task has yet to prove itself")
         let items = ["n1", "n2"].map { SetLiveness.Item(node: $0, liveness: .down) }
         try ground.apply(.setLiveness(SetLiveness(items: items)))
-        #expect(try next().create.map(\.count) == [1])
+        try expectEqual(next().create.map(\.count), [1])
     }
 
     @Test func `a release without progress says what its tasks wait for`() throws {
@@ -106,7 +108,8 @@ import Testing
             Issue.record("it did not fail")
             return
         }
-        #expect(reason.code == .deadlineExceeded && reason.hint == "uncordon")
+        expectEqual(reason.code, .deadlineExceeded)
+        expectEqual(reason.hint, "uncordon")
         #expect(reason.message.hasSuffix(": no node takes it: node-1 is cordoned"))
     }
 }

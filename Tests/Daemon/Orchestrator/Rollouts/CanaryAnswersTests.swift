@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -53,7 +54,7 @@ import Testing
         _ = try ground.settle(key)
         let after = try picture(ground)
         #expect(after.tasks.filter { $0.goal == .run }.allSatisfy { $0.spec.image == "web:1" })
-        #expect(after.rollout?.state == .rolledBack)
+        expectEqual(after.rollout?.state, .rolledBack)
         let reason = after.rollout?.reason?.message ?? ""
         #expect(
             reason.contains(
@@ -62,16 +63,16 @@ import Testing
 
     @Test func `few requests, or errors that both releases have, say nothing against it`() throws {
         let ground = try canary()
-        #expect(try change(ground, new: (500, 5), old: (200, 5), requests: 49) == nil)
-        #expect(try change(ground, new: (503, 5), old: (500, 5)) == nil)
-        #expect(try change(ground, new: (404, 5), old: (200, 5)) == nil)
+        try expectEqual(change(ground, new: (500, 5), old: (200, 5), requests: 49), nil)
+        try expectEqual(change(ground, new: (503, 5), old: (500, 5)), nil)
+        try expectEqual(change(ground, new: (404, 5), old: (200, 5)), nil)
     }
 
     @Test func `a canary that takes more than twice the time goes back unless it is quick all the same`() throws {
         let ground = try canary()
         #expect(try change(ground, new: (200, 201), old: (200, 100)) != nil)
-        #expect(try change(ground, new: (200, 200), old: (200, 100)) == nil)
-        #expect(try change(ground, new: (200, 100), old: (200, 5)) == nil)
+        try expectEqual(change(ground, new: (200, 200), old: (200, 100)), nil)
+        try expectEqual(change(ground, new: (200, 100), old: (200, 5)), nil)
     }
 
     @Test func `the rules of its service say what becomes of it`() throws {
@@ -80,7 +81,7 @@ import Testing
         var ground = try canary(rules)
         let rest = try #require(try change(ground, new: (500, 5), old: (200, 5)))
         try ground.apply(rest)
-        #expect(try picture(ground).guide?.rest == .paused)
+        try expectEqual(picture(ground).guide?.rest, .paused)
         #expect(try !isJudged(ground), "somebody looks at it")
 
         rules.failureAction = .continue

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -35,18 +36,18 @@ import Testing
     }
 
     @Test func `a percentage is the share of connections, however few replicas there are`() throws {
-        #expect(try slots(canary("10%", replicas: 2)) == [1, 10])
-        #expect(try slots(canary("10%", replicas: 4)) == [1, 10])
-        #expect(try slots(canary("25%", replicas: 4)) == [1, 4])
-        #expect(try slots(canary("1%", replicas: 2)) == [1, 96])
-        #expect(try slots(canary("90%", replicas: 2)) == [9, 10])
+        try expectEqual(slots(canary("10%", replicas: 2)), [1, 10])
+        try expectEqual(slots(canary("10%", replicas: 4)), [1, 10])
+        try expectEqual(slots(canary("25%", replicas: 4)), [1, 4])
+        try expectEqual(slots(canary("1%", replicas: 2)), [1, 96])
+        try expectEqual(slots(canary("90%", replicas: 2)), [9, 10])
     }
 
     @Test func `replicas count alike where the canary is a number, or promoted`() throws {
-        #expect(try slots(canary("1", replicas: 2)) == [1, 2])
+        try expectEqual(slots(canary("1", replicas: 2)), [1, 2])
         var ground = try canary("10%", replicas: 2)
         try ground.apply(.guideRollout(GuideRollout(app: key, step: .take(.promote))))
-        #expect(try slots(ground) == [1, 2])
+        try expectEqual(slots(ground), [1, 2])
     }
 
     @Test func `names have each replica once, and the new one has the number of the one it replaced`() throws {
@@ -56,11 +57,11 @@ import Testing
         let tasks: [TaskRow] = try running(ground)
         let addresses: [IPv4Address] = tasks.map(\.address).sorted()
         let numbers: [Int] = service.replicas.keys.sorted()
-        #expect(service.endpoints == addresses)
-        #expect(numbers == [1, 2])
+        expectEqual(service.endpoints, addresses)
+        expectEqual(numbers, [1, 2])
         for task in tasks {
             let found: IPv4Address? = service.replicas[task.replica ?? 0]
-            #expect(found == task.address)
+            expectEqual(found, task.address)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -41,8 +42,10 @@ import Testing
             let foretold = try #require(try Self.forecast(ground, [spec]).first)
             try ground.deploy(Self.key, [spec])
             _ = try ground.settle(Self.key)
-            #expect(try ground.perNode(Self.key) == Self.places(foretold), "seed \(seed)")
-            #expect(foretold.interruption == .none && !foretold.isReplaced && foretold.unplaced == 0)
+            try expectEqual(ground.perNode(Self.key), Self.places(foretold), "seed \(seed)")
+            expectEqual(foretold.interruption, .none)
+            #expect(!foretold.isReplaced)
+            expectEqual(foretold.unplaced, 0)
         }
     }
 
@@ -60,7 +63,7 @@ import Testing
         try ground.apply(.putConfig(PutConfig(config: config, data: "b", condition: .none)))
         let foretold = try #require(try Self.forecast(ground, [spec]).first)
         #expect(foretold.isReplaced == !hasSignal && foretold.starts.isEmpty == hasSignal, "\(foretold)")
-        #expect(foretold.stays.values.reduce(0, +) == (hasSignal ? 2 : 0))
+        expectEqual(foretold.stays.values.reduce(0, +), (hasSignal ? 2 : 0))
     }
 
     private static let kinds: [String: @Sendable (inout ServiceSpec) -> Void] = [
@@ -79,7 +82,7 @@ import Testing
         Self.kinds[kind]?(&spec)
         try ground.deploy(Self.key, [spec])
         _ = try ground.settle(Self.key)
-        #expect(try Self.forecast(ground, [spec]).first?.isReplaced == false)
+        try expectEqual(Self.forecast(ground, [spec]).first?.isReplaced, false)
         spec.image = "web:2"
         let foretold = try #require(try Self.forecast(ground, [spec]).first)
         try ground.deploy(Self.key, [spec])
@@ -87,8 +90,8 @@ import Testing
         let expected: ServicePlanView.Interruption =
             seen.fewest >= replicas ? .none : seen.fewest > 0 ? .oneByOne : .stoppedFirst
         #expect(foretold.isReplaced && foretold.interruption == expected, "\(foretold), \(seen)")
-        #expect((foretold.interruptionReason == nil) == (expected == .none))
-        #expect(foretold.starts.values.reduce(0, +) == replicas)
+        expectEqual((foretold.interruptionReason == nil), (expected == .none))
+        expectEqual(foretold.starts.values.reduce(0, +), replicas)
     }
 
     /// Foretells a release, brings it in, and compares where its tasks are then.
@@ -102,8 +105,8 @@ import Testing
         for service in foretold {
             var seen: [String: Int] = [:]
             for task in tasks where task.service == service.name { seen[task.node.raw, default: 0] += 1 }
-            #expect(seen == places(service), why)
-            #expect(service.unplaced == 0, why)
+            expectEqual(seen, places(service), why)
+            expectEqual(service.unplaced, 0, why)
         }
         return foretold
     }
@@ -124,10 +127,10 @@ import Testing
             let foretold = try Self.expectForetold(&ground, [host] + guests, "\(image)")
             let expected: ServicePlanView.Interruption =
                 image == "vpn:1" ? .none : replicas == 1 ? .stoppedFirst : .oneByOne
-            #expect(foretold.map(\.name) == ["client", "search", "vpn"])
+            expectEqual(foretold.map(\.name), ["client", "search", "vpn"])
             #expect(foretold.allSatisfy { $0.interruption == expected }, "\(foretold)")
             let reason = foretold.first?.interruptionReason
-            #expect((reason?.contains("`vpn`") ?? false) == (expected != .none), "\(foretold)")
+            expectEqual((reason?.contains("`vpn`") ?? false), (expected != .none), "\(foretold)")
         }
     }
 
@@ -166,8 +169,8 @@ import Testing
         #expect(Self.places(apart[0]) != Self.places(apart[1]))
         guest.options = ContainerOptions(networkOf: "vpn")
         let together = try Self.expectForetold(&ground, [host, guest], "together")
-        #expect(Self.places(together[0]) == Self.places(apart[0]))
-        #expect(Self.places(together[1]) == Self.places(apart[0]))
+        expectEqual(Self.places(together[0]), Self.places(apart[0]))
+        expectEqual(Self.places(together[1]), Self.places(apart[0]))
     }
 
     @Test func `what has no room beside its predecessor is said to find no node`() throws {

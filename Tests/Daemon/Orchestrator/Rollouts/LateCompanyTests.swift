@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -38,7 +39,7 @@ import Testing
         let picture = try #require(try ground.state.read { try AppPicture($0, Self.key) })
         for change in Rollout.next(picture, now: ground.now).changes {
             guard case .endRollout(let end) = change, case .failed(let reason, let task) = end.outcome else { continue }
-            #expect(reason.code == .crashLoop)
+            expectEqual(reason.code, .crashLoop)
             return task
         }
         return nil
@@ -49,23 +50,23 @@ import Testing
         var ground = try ground(dependsOn: dependsOn)
         try report("t1", TaskStatus(state: .running, pid: 7, startedAt: ground.now), &ground)
         try end("t2", restarts: 5, &ground)
-        #expect(try culprit(ground) == nil)
+        try expectEqual(culprit(ground), nil)
         // The database answers, and nothing was tried since.
         ground.now = ground.now + 5_000
         try report("t1", TaskStatus(state: .running, ready: true, pid: 7, startedAt: ground.now), &ground)
         ground.now = ground.now + 11_000
-        #expect(try culprit(ground) == nil)
+        try expectEqual(culprit(ground), nil)
         // This try may be the one.
         try report("t2", TaskStatus(state: .running, pid: 8, restarts: 6, startedAt: ground.now), &ground)
-        #expect(try culprit(ground) == nil)
+        try expectEqual(culprit(ground), nil)
         try end("t2", restarts: 7, &ground)
-        #expect(try culprit(ground) == "t2")
+        try expectEqual(culprit(ground), "t2")
     }
 
     @Test func `of two that are broken the one that the other needs is named`() throws {
         var ground = try ground(dependsOn: [ServiceDependency(service: "db", condition: .started)])
         for task in ["t1", "t2"] as [TaskID] { try end(task, restarts: 4, &ground) }
-        #expect(try culprit(ground) == "t1")
+        try expectEqual(culprit(ground), "t1")
     }
 
     @Test func `who names nobody is not excused for long`() throws {
@@ -73,6 +74,6 @@ import Testing
         try report("t1", TaskStatus(state: .running, pid: 7, startedAt: ground.now), &ground)
         ground.now = ground.now + (Rollout.companyMilliseconds + 1)
         try end("t2", restarts: 6, &ground)
-        #expect(try culprit(ground) == "t2")
+        try expectEqual(culprit(ground), "t2")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -26,7 +27,7 @@ import Testing
         var ground = try ground()
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .succeeded)
+        try expectEqual(rollout(ground).state, .succeeded)
         try ground.deploy(key, [spec("web:2")])
         return ground
     }
@@ -68,16 +69,18 @@ import Testing
     @Test func `no task of a release begins before its command has ended well, and the old ones stay`() throws {
         var ground = try updating()
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 2])
+        try expectEqual(images(ground), ["web:1": 2])
         let task = try #require(try commands(ground).last)
-        #expect(task.spec.command == ["migrate"] && task.spec.image == "web:2" && task.spec.restart == .no)
+        expectEqual(task.spec.command, ["migrate"])
+        expectEqual(task.spec.image, "web:2")
+        expectEqual(task.spec.restart, .no)
         // However long it takes.
-        #expect(try rollout(ground).state == .running)
+        try expectEqual(rollout(ground).state, .running)
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 2])
-        #expect(try rollout(ground).state == .succeeded)
-        #expect(try commands(ground).count == 2, "one for each release")
+        try expectEqual(images(ground), ["web:2": 2])
+        try expectEqual(rollout(ground).state, .succeeded)
+        try expectEqual(commands(ground).count, 2, "one for each release")
         #expect(try commands(ground).allSatisfy { $0.goal == .stop })
     }
 
@@ -87,21 +90,22 @@ import Testing
         let task = try run(&ground, code: 3)
         _ = try ground.settle(key)
         let rollout = try rollout(ground)
-        #expect(rollout.state == .rolledBack && rollout.failedTask == task.id)
-        #expect(rollout.reason?.message.contains("exited with code 3") == true, "\(rollout)")
-        #expect(try tasks(ground).filter { $0.goal == .run }.map(\.id) == before)
+        expectEqual(rollout.state, .rolledBack)
+        expectEqual(rollout.failedTask, task.id)
+        expectEqual(rollout.reason?.message.contains("exited with code 3"), true, "\(rollout)")
+        try expectEqual(tasks(ground).filter { $0.goal == .run }.map(\.id), before)
         // Whoever tries again has it run again.
         try ground.deploy(key, [spec("web:2")])
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 2])
+        try expectEqual(images(ground), ["web:2": 2])
     }
 
     @Test func `a first release whose command fails does not begin without it`() throws {
         var ground = try ground()
         try run(&ground, code: 1)
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .failed)
+        try expectEqual(rollout(ground).state, .failed)
         ground.now = ground.now + 3_600_000
         _ = try ground.settle(key)
         #expect(try images(ground).isEmpty)
@@ -113,8 +117,9 @@ import Testing
         ground.now = ground.now + ReleaseCommand.timeoutStandard
         _ = try ground.settle(key)
         let rollout = try rollout(ground)
-        #expect(rollout.state == .rolledBack && rollout.reason?.code == .deadlineExceeded)
-        #expect(rollout.reason?.message.contains("10m") == true, "\(rollout)")
+        expectEqual(rollout.state, .rolledBack)
+        expectEqual(rollout.reason?.code, .deadlineExceeded)
+        expectEqual(rollout.reason?.message.contains("10m"), true, "\(rollout)")
         #expect(try commands(ground).allSatisfy { $0.status.state.isTerminal })
     }
 
@@ -124,12 +129,12 @@ import Testing
         let task = try #require(try commands(ground).last)
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: task.node, liveness: .down)])))
         _ = try ground.settle(key)
-        #expect(try commands(ground).count == 2)
-        #expect(try images(ground) == ["web:1": 2], "what the node took with it is made up for")
+        try expectEqual(commands(ground).count, 2)
+        try expectEqual(images(ground), ["web:1": 2], "what the node took with it is made up for")
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: task.node, liveness: .ready)])))
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 2])
+        try expectEqual(images(ground), ["web:2": 2])
     }
 
     @Test func `a command that ended with its machine is not begun again, and neither is one whose node was removed`()
@@ -141,16 +146,16 @@ import Testing
         let end = Reason(.killed, "it stopped when the machine shut down")
         try report(&ground, task, TaskStatus(state: .failed, reason: end, startedAt: ground.now))
         _ = try ground.settle(key)
-        #expect(try rollout(ground).reason?.message.contains("its progress is unknown") == true)
-        #expect(try commands(ground).count == 2)
+        try expectEqual(rollout(ground).reason?.message.contains("its progress is unknown"), true)
+        try expectEqual(commands(ground).count, 2)
 
         try ground.deploy(key, [spec("web:2")])
         _ = try ground.settle(key)
         let other = try #require(try commands(ground).last)
         try ground.apply(.removeNode(NodeChange(node: other.node)))
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .rolledBack)
-        #expect(try commands(ground).count == 3)
+        try expectEqual(rollout(ground).state, .rolledBack)
+        try expectEqual(commands(ground).count, 3)
     }
 
     @Test func `another release ends the command of the one before and then runs its own`() throws {
@@ -166,7 +171,7 @@ import Testing
         }
         let second = try #require(try commands(ground).last)
         #expect(second.id != first.id && second.spec.image == "web:3")
-        #expect(try images(ground) == ["web:1": 2])
+        try expectEqual(images(ground), ["web:1": 2])
     }
 
     @Test func `nobody but a release with new tasks runs it`() throws {
@@ -183,15 +188,15 @@ import Testing
         for change in changes {
             try ground.apply(change)
             _ = try ground.settle(key)
-            #expect(try commands(ground).count == 1, "\(change)")
+            try expectEqual(commands(ground).count, 1, "\(change)")
         }
         try ground.deploy(key, [spec("web:2", 3)])
         try run(&ground)
         _ = try ground.settle(key)
         try ground.apply(.rollBackApp(RollBackApp(app: key, release: 1)))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 3])
-        #expect(try commands(ground).count == 2)
+        try expectEqual(images(ground), ["web:1": 3])
+        try expectEqual(commands(ground).count, 2)
     }
 
     @Test func `what is new and needed answers first, and several commands follow one another`() throws {
@@ -201,24 +206,24 @@ import Testing
         let services = [api, ServiceSpec(name: "db", image: "db:1"), ServiceSpec(name: "log", image: "log:1"), web]
         var ground = try ground(services)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["db:1": 1], "nothing waits for the log")
-        #expect(try commands(ground).map(\.service) == ["api.before-release"])
+        try expectEqual(images(ground), ["db:1": 1], "nothing waits for the log")
+        try expectEqual(commands(ground).map(\.service), ["api.before-release"])
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["db:1": 1, "api:1": 1])
-        #expect(try commands(ground).map(\.service) == ["api.before-release", "web.before-release"])
+        try expectEqual(images(ground), ["db:1": 1, "api:1": 1])
+        try expectEqual(commands(ground).map(\.service), ["api.before-release", "web.before-release"])
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["api:1": 1, "db:1": 1, "log:1": 1, "web:1": 1])
+        try expectEqual(images(ground), ["api:1": 1, "db:1": 1, "log:1": 1, "web:1": 1])
 
         // What runs already will do, as it is.
         api.image = "api:2"
         try ground.deploy(key, [api, ServiceSpec(name: "db", image: "db:2")])
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["api:1": 1, "db:1": 1, "log:1": 1, "web:1": 1])
+        try expectEqual(images(ground), ["api:1": 1, "db:1": 1, "log:1": 1, "web:1": 1])
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["api:2": 1, "db:2": 1])
+        try expectEqual(images(ground), ["api:2": 1, "db:2": 1])
     }
 
     @Test func `it is said what a release waits for`() throws {
@@ -242,13 +247,13 @@ import Testing
         try ground.apply(
             .putApp(PutApp(spec: AppSpec(key: key, services: [spec("web:3")]), canary: try CanaryShare("1"))))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 2])
+        try expectEqual(images(ground), ["web:2": 2])
         try run(&ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 1, "web:3": 1])
+        try expectEqual(images(ground), ["web:2": 1, "web:3": 1])
         try ground.apply(.guideRollout(GuideRollout(app: key, step: .take(.promote))))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:3": 2])
-        #expect(try commands(ground).count == 3)
+        try expectEqual(images(ground), ["web:3": 2])
+        try expectEqual(commands(ground).count, 3)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -35,7 +36,8 @@ import Testing
             try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t", status: status)]))))
         let stopped = try #require(
             try apply(.stopTasks(StopTasks(tasks: ["t"], reason: Reason(.replaced, "fewer are wanted")))))
-        #expect(stopped.goal == .stop && stopped.version == 5)
+        expectEqual(stopped.goal, .stop)
+        expectEqual(stopped.version, 5)
 
         var reconciler = NodeReconciler()
         _ = reconciler.update(["t": row], now: now)
@@ -48,7 +50,7 @@ import Testing
                         ObservedContainer(
                             id: "t.0", task: "t", attempt: 0, state: .running(pid: 7), startedAt: now)
                     ], attached: ["t"], logged: ["t"])), now: now)
-        #expect(stops(reconciler.next(now: now)) == false)
+        expectEqual(stops(reconciler.next(now: now)), false)
         return (reconciler, stopped)
     }
 
@@ -68,17 +70,20 @@ import Testing
         #expect(!stops(output) && output.awaited == nil, "the own rules first")
         reconciler.programmed(5)
         output = reconciler.next(now: now)
-        #expect(!stops(output) && output.awaited == 5)
+        #expect(!stops(output))
+        expectEqual(output.awaited, 5)
         reconciler.released(4)
         #expect(!stops(reconciler.next(now: now)))
         // That it is stopping is recorded meanwhile: a newer row, and no other question.
         row.version = 9
         _ = reconciler.update(["t": row], now: now)
         output = reconciler.next(now: now)
-        #expect(!stops(output) && output.awaited == 5)
+        #expect(!stops(output))
+        expectEqual(output.awaited, 5)
         reconciler.released(5)
         output = reconciler.next(now: now)
-        #expect(stops(output) && output.awaited == nil)
+        #expect(stops(output))
+        expectEqual(output.awaited, nil)
         #expect(!stops(reconciler.next(now: now)), "once")
     }
 
@@ -126,7 +131,7 @@ import Testing
         reconciler.released(5)
         let output = reconciler.next(now: released)
         #expect(!stops(output))
-        #expect(output.wakeAt == released + 5_000)
+        expectEqual(output.wakeAt, released + 5_000)
         #expect(!stops(reconciler.next(now: released + 4_999)))
         #expect(stops(reconciler.next(now: released + 5_000)))
     }
@@ -152,7 +157,8 @@ import Testing
         reconciler.programmed(5)
         let output = reconciler.next(now: now)
         let end = now + NodeReconciler.drainMillisecondsMax
-        #expect(!stops(output) && output.wakeAt.map { $0 <= end } == true)
+        #expect(!stops(output))
+        expectEqual(output.wakeAt.map { $0 <= end }, true)
         #expect(!stops(reconciler.next(now: now + (NodeReconciler.drainMillisecondsMax - 1))))
         #expect(stops(reconciler.next(now: end)))
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -43,7 +44,7 @@ import Testing
     private func answer(_ ground: inout Ground, health: TaskHealth = .healthy, restarts: Int = 0) throws {
         _ = try ground.settle(key, steps: 4)
         let due = try pending(ground)
-        #expect(due.count == 1)
+        expectEqual(due.count, 1)
         let task = try #require(due.first)
         var status = task.status
         (status.ready, status.restarts) = (health == .healthy, restarts)
@@ -60,7 +61,7 @@ import Testing
         try answer(&ground)
         _ = try ground.settle(key)
         let after = try tasks(ground)
-        #expect(try state(ground) == .succeeded)
+        try expectEqual(state(ground), .succeeded)
         #expect(after.map(\.id) == before.map(\.id) && after.allSatisfy { $0.spec.secrets != before[0].spec.secrets })
         try ground.apply(.restartApp(AppChange(app: key)))
         _ = try ground.settle(key)
@@ -75,9 +76,10 @@ import Testing
         try answer(&ground)
         _ = try ground.settle(key)
         let after = try tasks(ground)
-        #expect(try state(ground) == .rolledBack)
-        #expect(after.map(\.id) == before.map(\.id) && after.map(\.spec.secrets) == before.map(\.spec.secrets))
-        #expect(after.filter { $0.reload != nil }.count == 1, "the other one never had it")
+        try expectEqual(state(ground), .rolledBack)
+        expectEqual(after.map(\.id), before.map(\.id))
+        expectEqual(after.map(\.spec.secrets), before.map(\.spec.secrets))
+        expectEqual(after.filter { $0.reload != nil }.count, 1, "the other one never had it")
     }
 
     @Test func `a variable takes new tasks`() throws {
@@ -102,13 +104,14 @@ import Testing
         let container = ObservedContainer(id: "t.0", task: "t", attempt: 0, state: .running(pid: 7), startedAt: now)
         _ = reconciler.observe(
             .inventory(Inventory(token: 0, containers: [container], attached: [], logged: [])), now: now)
-        #expect(asked(now) == [9])
+        expectEqual(asked(now), [9])
         #expect(asked(now).isEmpty, "it is under way")
         _ = reconciler.observe(.reloadFailed("t.0", Reason(.secretUnavailable, "no key")), now: now)
         #expect(asked(now).isEmpty)
-        #expect(asked(now + 2000) == [9])
+        expectEqual(asked(now + 2000), [9])
         _ = reconciler.observe(.reloaded("t.0", index: 9), now: now + 2000)
         let output = reconciler.next(now: now + 2000)
-        #expect(output.actions.isEmpty && output.reports.last?.reloaded == 9)
+        #expect(output.actions.isEmpty)
+        expectEqual(output.reports.last?.reloaded, 9)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -24,7 +25,7 @@ import Testing
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         try ground.apply(try put(spec))
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .succeeded)
+        try expectEqual(rollout(ground).state, .succeeded)
         return ground
     }
 
@@ -33,9 +34,10 @@ import Testing
         var ground = try begun(spec("web:1"))
         try ground.apply(try put(spec("web:2"), canary: "25%"))
         let seen = try ground.settle(key)
-        #expect(seen.fewest == 4 && seen.most == 5)
-        #expect(try images(ground) == ["web:1": 3, "web:2": 1])
-        #expect(try guide(ground)?.rest == .canary)
+        expectEqual(seen.fewest, 4)
+        expectEqual(seen.most, 5)
+        try expectEqual(images(ground), ["web:1": 3, "web:2": 1])
+        try expectEqual(guide(ground)?.rest, .canary)
         return ground
     }
 
@@ -64,13 +66,14 @@ import Testing
         // However long it took to decide.
         ground.now = ground.now + 86_400_000
         _ = try ground.settle(key)
-        #expect(try rollout(ground).state == .running)
+        try expectEqual(rollout(ground).state, .running)
         try take(.promote, &ground)
         let seen = try ground.settle(key)
-        #expect(seen.fewest == 4 && seen.most == 5)
-        #expect(try images(ground) == ["web:2": 4])
-        #expect(try rollout(ground).state == .succeeded)
-        #expect(try guide(ground) == nil)
+        expectEqual(seen.fewest, 4)
+        expectEqual(seen.most, 5)
+        try expectEqual(images(ground), ["web:2": 4])
+        try expectEqual(rollout(ground).state, .succeeded)
+        try expectEqual(guide(ground), nil)
     }
 
     @Test func `a canary that is taken back leaves those alone that never had it`() throws {
@@ -78,9 +81,9 @@ import Testing
         let old = Set(try tasks(ground).filter { $0.spec.image == "web:1" }.map(\.id))
         try take(.abort, &ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 4])
+        try expectEqual(images(ground), ["web:1": 4])
         #expect(Set(try tasks(ground).map(\.id)).isSuperset(of: old))
-        #expect(try rollout(ground).state == .rolledBack)
+        try expectEqual(rollout(ground).state, .rolledBack)
     }
 
     @Test func `a canary whose task keeps ending goes back by itself, also after days`() throws {
@@ -90,8 +93,8 @@ import Testing
         let status = TaskStatus(state: .running, restarts: Rollout.restartsUntilCrashLoop, startedAt: ground.now)
         try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: task.id, status: status)])))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 4])
-        #expect(try rollout(ground).reason?.code == .crashLoop)
+        try expectEqual(images(ground), ["web:1": 4])
+        try expectEqual(rollout(ground).reason?.code, .crashLoop)
     }
 
     @Test func `both releases grow and shrink with the service`() throws {
@@ -101,7 +104,7 @@ import Testing
         ] {
             try ground.apply(.scaleService(ScaleService(app: key, service: "web", replicas: replicas)))
             _ = try ground.settle(key)
-            #expect(try images(ground) == expected)
+            try expectEqual(images(ground), expected)
         }
     }
 
@@ -110,10 +113,10 @@ import Testing
         try ground.apply(.scaleService(ScaleService(app: key, service: "web", replicas: 0)))
         _ = try ground.settle(key)
         #expect(try tasks(ground).isEmpty)
-        #expect(try rollout(ground).state == .running)
+        try expectEqual(rollout(ground).state, .running)
         try ground.apply(.scaleService(ScaleService(app: key, service: "web", replicas: 4)))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 3, "web:2": 1])
+        try expectEqual(images(ground), ["web:1": 3, "web:2": 1])
     }
 
     @Test func `what a canary's release leaves out runs until it is promoted`() throws {
@@ -124,10 +127,10 @@ import Testing
         _ = try ground.settle(key)
         try ground.apply(try put(spec("web:2"), canary: "1"))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["db:1": 1, "web:1": 3, "web:2": 1])
+        try expectEqual(images(ground), ["db:1": 1, "web:1": 3, "web:2": 1])
         try take(.promote, &ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 4])
+        try expectEqual(images(ground), ["web:2": 4])
     }
 
     @Test func `what a canary's release leaves out is made up for when its node dies`() throws {
@@ -140,11 +143,11 @@ import Testing
         let lost = try #require(try tasks(ground).first { $0.service == "cache" })
         try ground.apply(.setLiveness(SetLiveness(items: [.init(node: lost.node, liveness: .down)])))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["cache:1": 2, "web:1": 3, "web:2": 1])
+        try expectEqual(images(ground), ["cache:1": 2, "web:1": 3, "web:2": 1])
         #expect(try !ground.places(key).contains(lost.node.raw))
         try take(.promote, &ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 4])
+        try expectEqual(images(ground), ["web:2": 4])
     }
 
     @Test func `what a node takes with it comes back as the release it was`() throws {
@@ -153,7 +156,7 @@ import Testing
             let node = try #require(try tasks(ground).first { $0.spec.image == image }?.node)
             try ground.apply(.setLiveness(SetLiveness(items: [.init(node: node, liveness: .down)])))
             _ = try ground.settle(key)
-            #expect(try images(ground) == ["web:1": 3, "web:2": 1])
+            try expectEqual(images(ground), ["web:1": 3, "web:2": 1])
             #expect(try !ground.places(key).contains(node.raw))
         }
     }
@@ -167,13 +170,14 @@ import Testing
         let seen = try ground.settle(key)
         #expect(seen.fewest >= 4)
         let resting = try images(ground)
-        #expect(resting.count == 2 && resting.values.reduce(0, +) == 4)
+        expectEqual(resting.count, 2)
+        expectEqual(resting.values.reduce(0, +), 4)
         ground.now = ground.now + 86_400_000
         _ = try ground.settle(key)
-        #expect(try images(ground) == resting)
+        try expectEqual(images(ground), resting)
         try take(.resume, &ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 4])
+        try expectEqual(images(ground), ["web:2": 4])
     }
 
     @Test func `a failure pauses where the rules say so, and is tried again when it goes on`() throws {
@@ -185,11 +189,11 @@ import Testing
         let status = TaskStatus(state: .failed, reason: Reason(.startFailed, "no such file"))
         try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: task.id, status: status)])))
         _ = try ground.settle(key, steps: 1)
-        #expect(try guide(ground)?.reason?.message == "no such file")
-        #expect(try rollout(ground).state == .running)
+        try expectEqual(guide(ground)?.reason?.message, "no such file")
+        try expectEqual(rollout(ground).state, .running)
         try take(.resume, &ground)
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 4])
+        try expectEqual(images(ground), ["web:2": 4])
         #expect(try !tasks(ground).map(\.id).contains(task.id))
     }
 
@@ -202,9 +206,9 @@ import Testing
         _ = try ground.settle(key, steps: 1)
         ground.now = ground.now + 3_600_000
         _ = try ground.settle(key)
-        #expect(try guide(ground)?.reason?.code == .deadlineExceeded)
-        #expect(try rollout(ground).state == .running)
-        #expect(try images(ground) == ["web:1": 4])
+        try expectEqual(guide(ground)?.reason?.code, .deadlineExceeded)
+        try expectEqual(rollout(ground).state, .running)
+        try expectEqual(images(ground), ["web:1": 4])
     }
 
     @Test func `a release goes past as many failures as its rules allow`() throws {
@@ -219,7 +223,7 @@ import Testing
             let status = TaskStatus(state: .failed, reason: Reason(.startFailed, "no such file"))
             try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: task.id, status: status)])))
             _ = try ground.settle(key)
-            #expect(try rollout(ground).state == state, "\(rules)")
+            try expectEqual(rollout(ground).state, state, "\(rules)")
         }
     }
 
@@ -232,7 +236,7 @@ import Testing
             try ground.apply(try put(spec("web:2", 4, rules)))
             let seen = try ground.settle(key)
             #expect(seen.fewest == fewest && seen.most == most, "\(rules): \(seen)")
-            #expect(try images(ground) == ["web:2": 4])
+            try expectEqual(images(ground), ["web:2": 4])
         }
     }
 
@@ -241,11 +245,11 @@ import Testing
         var ground = try begun(spec("web:1", 2, rules))
         try ground.apply(try put(spec("web:2", 2, rules)))
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:1": 1, "web:2": 1])
+        try expectEqual(images(ground), ["web:1": 1, "web:2": 1])
         ground.now = ground.now + 60_000
         _ = try ground.settle(key)
-        #expect(try images(ground) == ["web:2": 2])
-        #expect(try rollout(ground).state == .succeeded)
+        try expectEqual(images(ground), ["web:2": 2])
+        try expectEqual(rollout(ground).state, .succeeded)
     }
 
     @Test(arguments: UInt64(1)...30)
@@ -273,14 +277,14 @@ import Testing
         }
         _ = try ground.settle(key)
         let service = try #require(try ground.state.read { try $0.services(of: key) }.first)
-        #expect(try tasks(ground).count == service.replicas, "seed \(seed)")
+        try expectEqual(tasks(ground).count, service.replicas, "seed \(seed)")
         if let guide = try guide(ground), let canary = guide.canary, guide.pausedAt == nil {
             let new = try tasks(ground).count { $0.generation == service.generation }
-            #expect(new == canary.count(of: service.replicas), "seed \(seed)")
+            expectEqual(new, canary.count(of: service.replicas), "seed \(seed)")
         }
         if try rollout(ground).state == .running { try take(.promote, &ground) }
         _ = try ground.settle(key)
         #expect(try tasks(ground).allSatisfy { $0.generation == service.generation }, "seed \(seed)")
-        #expect(try rollout(ground).state == .succeeded, "seed \(seed)")
+        try expectEqual(rollout(ground).state, .succeeded, "seed \(seed)")
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -29,7 +30,9 @@ import Testing
         // The daemon of n2 has restarted.
         add(50, 6, on: "n2", second: 5, to: &errors)
         let alert = try #require(errors.alerts(routes, now: Timestamp(milliseconds: 5_000)).first)
-        #expect(alert.rule == "route_errors" && alert.name == "shop" && alert.message.contains("12 of 100 requests"))
+        expectEqual(alert.rule, "route_errors")
+        expectEqual(alert.name, "shop")
+        #expect(alert.message.contains("12 of 100 requests"))
         #expect(errors.alerts(routes, now: Timestamp(milliseconds: 125_000)).isEmpty)
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -22,10 +23,12 @@ import Testing
         try ground.state.read { state in
             let own = try #require(try state.tasks(app: job).first).address
             let table = try Tables.make(state, index: 1).names
-            #expect(table.clients.count == 3 && table.clients.allSatisfy { $0.app == shop })
+            expectEqual(table.clients.count, 3)
+            #expect(table.clients.allSatisfy { $0.app == shop })
             // Nobody who looks for `web` comes to it.
             let web = table.services.first { $0.app == shop && $0.service == "web" }
-            #expect(web?.endpoints.count == 1 && web?.endpoints.contains(own) == false)
+            expectEqual(web?.endpoints.count, 1)
+            expectEqual(web?.endpoints.contains(own), false)
 
             var rules = Reachability.Rules()
             rules.policies = [policy]

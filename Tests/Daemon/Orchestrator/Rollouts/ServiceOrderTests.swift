@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -45,14 +46,14 @@ import Testing
     ) throws {
         var ground = try Ground(nodes: 1)
         try ground.deploy(Self.key, Self.services(condition))
-        #expect(try next(ground) == ["db"])
+        try expectEqual(next(ground), ["db"])
         try assign(&ground, "t1")
         #expect(try next(ground).isEmpty)
         let started = ground.now
         try report(&ground, TaskStatus(state: .running, ready: false, pid: 7, startedAt: started))
-        #expect(try next(ground) == (condition == .started ? ["web"] : []))
+        try expectEqual(next(ground), (condition == .started ? ["web"] : []))
         try report(&ground, TaskStatus(state: .running, ready: true, pid: 7, startedAt: started))
-        #expect(try next(ground) == (condition == .completed ? [] : ["web"]))
+        try expectEqual(next(ground), (condition == .completed ? [] : ["web"]))
         try report(&ground, TaskStatus(state: .stopped, ready: false, startedAt: started))
         #expect(try next(ground).contains("web"))
     }
@@ -67,9 +68,9 @@ import Testing
         try assign(&ground, "t1")
         #expect(try next(ground).isEmpty)
         try report(&ground, TaskStatus(state: .failed, ready: false, startedAt: ground.now))
-        #expect(try next(ground) == (isRequired ? [] : ["web"]))
+        try expectEqual(next(ground), (isRequired ? [] : ["web"]))
         _ = try ground.settle(Self.key)
-        #expect(try ground.state.read { try $0.rollout(app: Self.key) }?.state == (isRequired ? .failed : .succeeded))
+        try expectEqual(ground.state.read { try $0.rollout(app: Self.key) }?.state, (isRequired ? .failed : .succeeded))
     }
 
     @Test func `what has to end may take its time, what does not answer may not`() throws {
@@ -82,7 +83,7 @@ import Testing
             let picture = try #require(try ground.state.read { try AppPicture($0, Self.key) })
             let step = Rollout.next(picture, now: ground.now)
             let hasFailed = step.changes.contains { if case .endRollout = $0 { true } else { false } }
-            #expect(hasFailed == (condition == .healthy))
+            expectEqual(hasFailed, (condition == .healthy))
             // Nobody is woken for a time that is over.
             #expect(step.wakeAt.map { $0 > ground.now } ?? true)
         }
@@ -97,9 +98,9 @@ import Testing
         _ = try ground.settle(Self.key) { tasks in
             fewest = min(fewest, tasks.count { $0.service == "web" && $0.goal == .run })
         }
-        #expect(fewest == 1)
+        expectEqual(fewest, 1)
         let tasks = try ground.state.read { try $0.tasks(app: Self.key) }.filter { $0.goal == .run }
-        #expect(tasks.map(\.spec.image).sorted() == ["db:2", "web:2"])
+        expectEqual(tasks.map(\.spec.image).sorted(), ["db:2", "web:2"])
     }
 
     @Test func `a deploy after a failed one leaves alone what runs well`() throws {
@@ -119,6 +120,7 @@ import Testing
         try ground.deploy(Self.key, services)
         _ = try ground.settle(Self.key)
         let after = Set(try ground.state.read { try $0.tasks(app: Self.key) }.filter { $0.goal == .run }.map(\.id))
-        #expect(before == after && before.count == 2)
+        expectEqual(before, after)
+        expectEqual(before.count, 2)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -28,11 +29,12 @@ import Testing
 
     @Test func `replicas come with load and go when it has been gone for a while`() {
         var plan = AutoscalePlan(), replicas = 2
-        #expect(run(&plan, from: 0, seconds: 0...600, replicas: &replicas) { _ in 100 } == [], "as it should be")
-        #expect(run(&plan, from: 610, seconds: 0...30, replicas: &replicas) { _ in 300 } == [6])
-        #expect(run(&plan, from: 650, seconds: 0...250, replicas: &replicas) { _ in 20 } == [], "five minutes of calm")
+        expectEqual(run(&plan, from: 0, seconds: 0...600, replicas: &replicas) { _ in 100 }, [], "as it should be")
+        expectEqual(run(&plan, from: 610, seconds: 0...30, replicas: &replicas) { _ in 300 }, [6])
+        expectEqual(
+            run(&plan, from: 650, seconds: 0...250, replicas: &replicas) { _ in 20 }, [], "five minutes of calm")
         _ = run(&plan, from: 910, seconds: 0...900, replicas: &replicas) { _ in 20 }
-        #expect(replicas == 2, "never fewer than it may have")
+        expectEqual(replicas, 2, "never fewer than it may have")
     }
 
     @Test func `what swings faster than replicas come moves none of them up and down`() {
@@ -46,12 +48,12 @@ import Testing
         let busy = [AutoscalePlan.Use(cpuPercent: 1000, memoryBytes: 0)]
         for second in 0..<10 {
             let now = Timestamp(milliseconds: Int64(second) * 10_000)
-            #expect(plan.next(rule, Resources(), replicas: 2, use: busy, isSettled: false, now: now) == nil)
-            #expect(plan.next(rule, Resources(), replicas: 2, use: [], isSettled: true, now: now) == nil)
+            expectEqual(plan.next(rule, Resources(), replicas: 2, use: busy, isSettled: false, now: now), nil)
+            expectEqual(plan.next(rule, Resources(), replicas: 2, use: [], isSettled: true, now: now), nil)
         }
         let now = Timestamp(milliseconds: 200_000)
-        #expect(plan.next(rule, Resources(), replicas: 1, use: [], isSettled: false, now: now) == 2)
-        #expect(plan.next(rule, Resources(), replicas: 99, use: busy, isSettled: true, now: now) == 10)
+        expectEqual(plan.next(rule, Resources(), replicas: 1, use: [], isSettled: false, now: now), 2)
+        expectEqual(plan.next(rule, Resources(), replicas: 99, use: busy, isSettled: true, now: now), 10)
     }
 
     @Test(arguments: [1, 2, 99])
@@ -65,7 +67,7 @@ import Testing
                 let number: Int? = plan.next(
                     given, Resources(), replicas: replicas, use: use, requestsPerSecond: 0, isSettled: true,
                     isReleasing: true, now: Timestamp(milliseconds: Int64(second) * 1000))
-                #expect(number == nil, "after \(second) s")
+                expectEqual(number, nil, "after \(second) s")
             }
         }
     }
@@ -82,10 +84,10 @@ import Testing
     }
 
     @Test func `more come though a replica is too busy to answer`() {
-        #expect(grown([100, 100, 100, 100]) == 8)
-        #expect(grown([100, 100, 100, 100], mayGrow: false) == nil, "a release is on its way")
-        #expect(grown([100, 100]) == nil, "those that have just come take their part soon")
-        #expect(grown([]) == nil)
+        expectEqual(grown([100, 100, 100, 100]), 8)
+        expectEqual(grown([100, 100, 100, 100], mayGrow: false), nil, "a release is on its way")
+        expectEqual(grown([100, 100]), nil, "those that have just come take their part soon")
+        expectEqual(grown([]), nil)
     }
 
     @Test func `while some do not answer none is taken away, nor for what was used then`() {
@@ -95,7 +97,7 @@ import Testing
             let now = Timestamp(milliseconds: Int64(second) * 1000)
             let number = plan.next(
                 rule, Resources(), replicas: 4, use: use, isSettled: second == 900, mayGrow: true, now: now)
-            #expect(number == nil, "after \(second) s")
+            expectEqual(number, nil, "after \(second) s")
         }
     }
 
@@ -129,12 +131,12 @@ import Testing
                     isSettled: second != releaseAt, now: Timestamp(milliseconds: Int64(second) * 1000)) == 0
             }
         }
-        #expect(sleepsAt(rule) { _ in 0 } == 60)
-        #expect(sleepsAt(rule) { $0 == 50 ? 0.1 : 0 } == 120)
-        #expect(sleepsAt(rule) { $0 == 50 ? nil : 0 } == 120, "what nobody counted may have been many")
-        #expect(sleepsAt(rule, releaseAt: 50) { _ in 0 } == 120)
-        #expect(sleepsAt(rule) { _ in 0.01 } == nil)
-        #expect(sleepsAt(AutoscaleRequest(min: 1, max: 3, cpuPercent: 70)) { _ in 0 } == nil)
+        expectEqual(sleepsAt(rule) { _ in 0 }, 60)
+        expectEqual(sleepsAt(rule) { $0 == 50 ? 0.1 : 0 }, 120)
+        expectEqual(sleepsAt(rule) { $0 == 50 ? nil : 0 }, 120, "what nobody counted may have been many")
+        expectEqual(sleepsAt(rule, releaseAt: 50) { _ in 0 }, 120)
+        expectEqual(sleepsAt(rule) { _ in 0.01 }, nil)
+        expectEqual(sleepsAt(AutoscaleRequest(min: 1, max: 3, cpuPercent: 70)) { _ in 0 }, nil)
     }
 
     @Test func `a request that the rates do not show yet keeps it awake`() {
@@ -159,10 +161,10 @@ import Testing
         let askedLate: Int? = sleepsAt { $0 < 60 ? 7 : 8 }
         let silentOnce: Int? = sleepsAt { $0 == 30 ? nil : 7 }
         let restarted: Int? = sleepsAt { $0 < 60 ? 7 : 1 }
-        #expect(quiet == 60)
-        #expect(askedLate == 120)
-        #expect(silentOnce == 60)
-        #expect(restarted == 120)
+        expectEqual(quiet, 60)
+        expectEqual(askedLate, 120)
+        expectEqual(silentOnce, 60)
+        expectEqual(restarted, 120)
     }
 
     @Test func `of processor time and requests the one that needs more replicas counts`() {
@@ -177,11 +179,14 @@ import Testing
             return last
         }
         let both = AutoscaleRequest(min: 1, max: 20, cpuPercent: 50, requestsPerSecond: 50)
-        #expect(wanted(100, 0, both) == 8 && wanted(0, 401, both) == 9 && wanted(100, 500, both) == 10)
+        expectEqual(wanted(100, 0, both), 8)
+        expectEqual(wanted(0, 401, both), 9)
+        expectEqual(wanted(100, 500, both), 10)
         let requests = AutoscaleRequest(min: 1, max: 20, requestsPerSecond: 50)
-        #expect(wanted(0, 1e30, requests) == 20)
+        expectEqual(wanted(0, 1e30, requests), 20)
         // 10 % more or less is as it should be.
-        #expect(wanted(0, 219, requests) == nil && wanted(0, 221, requests) == 5)
+        expectEqual(wanted(0, 219, requests), nil)
+        expectEqual(wanted(0, 221, requests), 5)
     }
 
     @Test func `while nobody knows how many requests come none is taken away`() {
@@ -195,7 +200,7 @@ import Testing
                     ?? plan.next(
                         rule, Resources(), replicas: 4, use: [], requestsPerSecond: requests, isSettled: true, now: now)
             }
-            #expect(last == expected)
+            expectEqual(last, expected)
         }
     }
 
@@ -213,11 +218,12 @@ import Testing
             }
             return last
         }
-        #expect(wanted(95) == 10 && wanted(1e9) == 20)
-        #expect(wanted(42) == nil, "10 % more or less is as it should be")
-        #expect(wanted(0) == 3, "not all at once")
-        #expect(wanted(nil) == nil)
-        #expect(wanted(1000, isSettled: false) == nil, "a release is on its way")
+        expectEqual(wanted(95), 10)
+        expectEqual(wanted(1e9), 20)
+        expectEqual(wanted(42), nil, "10 % more or less is as it should be")
+        expectEqual(wanted(0), 3, "not all at once")
+        expectEqual(wanted(nil), nil)
+        expectEqual(wanted(1000, isSettled: false), nil, "a release is on its way")
         #expect(wanted(1, replicas: 0) == 1 && wanted(0, replicas: 0) == nil, "it sleeps until there is work")
     }
 
@@ -244,11 +250,11 @@ import Testing
                 rule, Resources(), replicas: replicas, use: [], requestsPerSecond: 0, queue: queue, isSettled: true,
                 now: Timestamp(milliseconds: second * 1000))
         }
-        #expect(look(at: 0, replicas: 1, queue: 0) == nil)
-        #expect(look(at: 60, replicas: 1, queue: 0) == 0)
-        #expect(look(at: 70, replicas: 0, queue: 1) == 1)
-        #expect(look(at: 80, replicas: 1, queue: 0) == nil)
-        #expect(look(at: 140, replicas: 1, queue: 0) == 0)
+        expectEqual(look(at: 0, replicas: 1, queue: 0), nil)
+        expectEqual(look(at: 60, replicas: 1, queue: 0), 0)
+        expectEqual(look(at: 70, replicas: 0, queue: 1), 1)
+        expectEqual(look(at: 80, replicas: 1, queue: 0), nil)
+        expectEqual(look(at: 140, replicas: 1, queue: 0), 0)
     }
 
     @Test func `a limit says what all of it is`() {
@@ -258,7 +264,7 @@ import Testing
         let use = [AutoscalePlan.Use(cpuPercent: 25, memoryBytes: 100)]
         for (second, expected) in [(0, nil), (10, 2 as Int?)] {
             let now = Timestamp(milliseconds: Int64(second) * 1000)
-            #expect(plan.next(rule, half, replicas: 1, use: use, isSettled: true, now: now) == expected)
+            expectEqual(plan.next(rule, half, replicas: 1, use: use, isSettled: true, now: now), expected)
         }
     }
 }

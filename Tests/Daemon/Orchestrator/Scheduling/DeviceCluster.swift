@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -110,7 +111,7 @@ struct DeviceCluster {
             }
             if !reports.isEmpty { try apply(.recordTasks(RecordTasks(reports: reports))) }
             let twice = try shared()
-            #expect(twice == [])
+            expectEqual(twice, [])
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -22,20 +23,20 @@ import Testing
         try cluster.deploy(other, isModel: false)
         let patient = try cluster.begin("a-job", borrow: nil)
         try cluster.run()
-        #expect(try cluster.places(chat) == ["n1 0"])
+        try expectEqual(cluster.places(chat), ["n1 0"])
 
         cluster.areStubborn = true
         let job = try cluster.begin("train")
         try cluster.run()
         #expect(try cluster.tasks(chat).map(\.goal) == [.stop] && cluster.tasks(job).isEmpty, "it ends first")
-        #expect(
-            cluster.refusals[job]?.message
-                == "it borrows a device from model `chat`, which has not stopped on that node yet")
+        expectEqual(
+            cluster.refusals[job]?.message,
+            "it borrows a device from model `chat`, which has not stopped on that node yet")
         cluster.areStubborn = false
         try cluster.changeLeader()
         try cluster.run()
-        #expect(try cluster.places(job) == ["n1 0"])
-        #expect(cluster.refusals[chat]?.message == "its device is lent to job `\(job.name)`")
+        try expectEqual(cluster.places(job), ["n1 0"])
+        expectEqual(cluster.refusals[chat]?.message, "its device is lent to job `\(job.name)`")
         try cluster.changeLeader()
         try cluster.run(seconds: 60)
         #expect(try cluster.places(job) == ["n1 0"] && cluster.places(chat) == [])
@@ -46,9 +47,9 @@ import Testing
         default: try cluster.apply(.endJob(EndJob(job: job, state: .cancelled)))
         }
         try cluster.run()
-        #expect(try cluster.places(chat) == ["n1 0"])
+        try expectEqual(cluster.places(chat), ["n1 0"])
         #expect(try cluster.places(other) == [] && cluster.places(patient) == [])
-        #expect(cluster.refusals[chat] == nil)
+        expectEqual(cluster.refusals[chat], nil)
     }
 
     @Test func `a job that is tried again keeps the device in between`() throws {
@@ -62,12 +63,12 @@ import Testing
         #expect(try cluster.places(chat) == [] && cluster.places(job).count <= 1)
         for _ in 0..<2 {
             try cluster.run()
-            #expect(try cluster.places(job) == ["n1 0"])
+            try expectEqual(cluster.places(job), ["n1 0"])
             try cluster.end(job)
         }
         try cluster.run()
-        #expect(try cluster.state.read { try $0.job(job) }?.state == .completed)
-        #expect(try cluster.places(chat) == ["n1 0"])
+        try expectEqual(cluster.state.read { try $0.job(job) }?.state, .completed)
+        try expectEqual(cluster.places(chat), ["n1 0"])
     }
 
     @Test func `a job that follows another has its device once that is free, and takes none of a model`() throws {
@@ -78,11 +79,11 @@ import Testing
         try cluster.run()
         let second = try cluster.begin("second", after: first)
         try cluster.end(first, isRemoved: false)
-        #expect(try cluster.state.read { try $0.job(second) }?.state == .running)
+        try expectEqual(cluster.state.read { try $0.job(second) }?.state, .running)
         #expect(try cluster.tasks(second).isEmpty && cluster.refusals[second] != nil)
         try cluster.end(first)
-        #expect(try cluster.tasks(second).count == 1)
-        #expect(try cluster.tasks(chat).map(\.goal) == [.run])
+        try expectEqual(cluster.tasks(second).count, 1)
+        try expectEqual(cluster.tasks(chat).map(\.goal), [.run])
     }
 
     @Test func `as few tasks end as have enough devices on one node`() throws {
@@ -95,7 +96,7 @@ import Testing
         let job = try cluster.begin("train", gpus: 2)
         try cluster.run()
         #expect(try cluster.places(job).count == 1 && cluster.places(large) == [])
-        #expect(try cluster.places(chat).count == 2)
+        try expectEqual(cluster.places(chat).count, 2)
         // The other replica goes on.
         let second = try cluster.begin("more")
         try cluster.run()
@@ -157,13 +158,13 @@ import Testing
         try cluster.run(seconds: 150)
         try cluster.changeLeader()
         try cluster.run()
-        #expect(try cluster.places(job) == ["n1 0"])
-        #expect(try cluster.state.read { try $0.rollout(app: chat) }?.state == .running)
+        try expectEqual(cluster.places(job), ["n1 0"])
+        try expectEqual(cluster.state.read { try $0.rollout(app: chat) }?.state, .running)
         try cluster.end(job)
         try cluster.run()
-        #expect(try cluster.places(chat) == ["n1 0"])
-        #expect(try cluster.tasks(chat).last?.spec.image == "chat:2")
-        #expect(try cluster.state.read { try $0.rollout(app: chat) }?.state == .succeeded)
+        try expectEqual(cluster.places(chat), ["n1 0"])
+        try expectEqual(cluster.tasks(chat).last?.spec.image, "chat:2")
+        try expectEqual(cluster.state.read { try $0.rollout(app: chat) }?.state, .succeeded)
     }
 
     @Test func `devices that are lent do not wait for a model that is not wanted any more`() throws {
@@ -176,17 +177,17 @@ import Testing
         let other = ObjectKey(name: "render")
         try cluster.deploy(other, isModel: false)
         try cluster.run()
-        #expect(try cluster.places(job) == ["n1 0"])
+        try expectEqual(cluster.places(job), ["n1 0"])
         try cluster.end(job)
         try cluster.run()
-        #expect(try cluster.places(other) == ["n1 0"])
+        try expectEqual(cluster.places(other), ["n1 0"])
     }
 
     @Test func `a job that borrows reserves what`() throws {
         var spec = JobSpec(service: ServiceSpec(name: "train", image: "train:1"), borrow: true)
         #expect(throws: Problem.self) { try Validation.job(spec, named: "train") }
         spec.service.resources.reservedDevices = [DeviceReservation(kind: Self.gpu, count: 1)]
-        #expect(try Validation.job(spec, named: "train").borrow == true)
+        try expectEqual(Validation.job(spec, named: "train").borrow, true)
     }
 
     /// Jobs, releases, nodes and leaders come and go; `run` looks that no device has two tasks.
@@ -226,7 +227,7 @@ import Testing
         for job in jobs { try cluster.apply(.endJob(EndJob(job: job, state: .cancelled))) }
         try cluster.run(seconds: 40)
         for (key, replicas) in models {
-            #expect(try cluster.places(key).count == replicas, "seed \(seed): \(cluster.refusals)")
+            try expectEqual(cluster.places(key).count, replicas, "seed \(seed): \(cluster.refusals)")
         }
         #expect(hasLent, "seed \(seed): too little happened")
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -79,12 +80,12 @@ import Testing
                 spec: Self.reserving([wish], name: name))
             return scheduler.assign(service, count: 1, using: &random) { _ in ([], [:]) }
         }
-        #expect(
-            assign("other", DeviceReservation(kind: Self.gpu, names: ["1"])).tasks.first?.devices == ["\(Self.gpu)=1"])
+        expectEqual(
+            assign("other", DeviceReservation(kind: Self.gpu, names: ["1"])).tasks.first?.devices, ["\(Self.gpu)=1"])
         let assigned = assign("train", wish)
-        #expect((assigned.tasks.first?.devices ?? []).sorted() == devices)
-        #expect(assigned.refusals.first?.reason.message == refusal)
-        #expect((assigned.refusal?.code == .deviceShort) == (refusal != nil))
+        expectEqual((assigned.tasks.first?.devices ?? []).sorted(), devices)
+        expectEqual(assigned.refusals.first?.reason.message, refusal)
+        expectEqual((assigned.refusal?.code == .deviceShort), (refusal != nil))
     }
 
     @Test func `a container is given the devices of its task, and no others`() throws {
@@ -94,8 +95,8 @@ import Testing
         try ground.deploy(key, [spec])
         _ = try ground.settle(key)
         let task = try #require(try wanted(ground).first)
-        #expect(task.devices == ["nvidia.com/gpu=1"])
-        #expect(task.ownSpec.options?.devices?.map(\.source) == ["/dev/null", "nvidia.com/gpu=1"])
+        expectEqual(task.devices, ["nvidia.com/gpu=1"])
+        expectEqual(task.ownSpec.options?.devices?.map(\.source), ["/dev/null", "nvidia.com/gpu=1"])
     }
 
     // MARK: - Releases
@@ -105,10 +106,11 @@ import Testing
         try ground.deploy(key, [Self.reserving([DeviceReservation(kind: Self.gpu, count: 1)])])
         _ = try ground.settle(key)
         try ground.deploy(key, [Self.reserving([DeviceReservation(kind: Self.gpu, count: 1)], image: "train:2")])
-        let seen = try ground.settle(key) { #expect(Self.shared($0) == []) }
-        #expect(seen.most == 1 && seen.refusal == nil)
-        #expect(try wanted(ground).map(\.image) == ["train:2"])
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        let seen = try ground.settle(key) { expectEqual(Self.shared($0), []) }
+        expectEqual(seen.most, 1)
+        expectEqual(seen.refusal, nil)
+        try expectEqual(wanted(ground).map(\.image), ["train:2"])
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
     }
 
     @Test func `a command before a release waits for no device that the old task has`() throws {
@@ -119,7 +121,7 @@ import Testing
         (spec.image, spec.beforeRelease) = ("train:2", ReleaseCommand(command: ["check"]))
         try ground.deploy(key, [spec])
         _ = try ground.settle(key, steps: 2)
-        #expect(try wanted(ground).map(\.devices) == [["nvidia.com/gpu=0"], []])
+        try expectEqual(wanted(ground).map(\.devices), [["nvidia.com/gpu=0"], []])
     }
 
     @Test func `a global service is where its devices are, and each node goes to the next release`() throws {
@@ -131,14 +133,14 @@ import Testing
         }
         for image in ["train:1", "train:2"] {
             try ground.deploy(key, [agent(image)])
-            let seen = try ground.settle(key) { #expect(Self.shared($0) == []) }
-            #expect(seen.refusal == nil)
-            #expect(try ground.places(key) == ["n1", "n3"])
+            let seen = try ground.settle(key) { expectEqual(Self.shared($0), []) }
+            expectEqual(seen.refusal, nil)
+            try expectEqual(ground.places(key), ["n1", "n3"])
             #expect(try wanted(ground).allSatisfy { $0.image == image })
         }
         try ground.apply(Self.record(1, on: "n2"))
         _ = try ground.settle(key)
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
     }
 
     // MARK: - Loss
@@ -149,16 +151,16 @@ import Testing
         _ = try ground.settle(key)
         let task = try #require(try wanted(ground).first)
         try ground.apply(Self.record(0, on: "n1"))
-        #expect(try ground.state.read { try $0.goneDevices() }.map(\.task) == [task.id])
+        try expectEqual(ground.state.read { try $0.goneDevices() }.map(\.task), [task.id])
         _ = try ground.settle(key)
-        #expect(try wanted(ground).map(\.id) == [task.id])
+        try expectEqual(wanted(ground).map(\.id), [task.id])
         try ground.apply(.scaleService(ScaleService(app: key, service: "train", replicas: 2)))
-        #expect(try ground.settle(key).refusal?.message == "node `node-1`: has no nvidia.com/gpu device")
+        try expectEqual(ground.settle(key).refusal?.message, "node `node-1`: has no nvidia.com/gpu device")
         // Back again, it is still the first one's.
         try ground.apply(Self.record(1, on: "n1"))
-        #expect(try ground.state.read { try $0.goneDevices() } == [])
-        #expect(try ground.settle(key).refusal?.code == .deviceShort)
-        #expect(try wanted(ground).map(\.id) == [task.id])
+        try expectEqual(ground.state.read { try $0.goneDevices() }, [])
+        try expectEqual(ground.settle(key).refusal?.code, .deviceShort)
+        try expectEqual(wanted(ground).map(\.id), [task.id])
     }
 
     /// Deploys, scaling, crashes, moves and cards that come and go, in any order; leaders decide from the state alone.
@@ -169,11 +171,11 @@ import Testing
         let apps = (1...5).map { ObjectKey(name: "app-\($0)") }
         var placed: Set<TaskID> = []
         func check(_ tasks: [TaskRow]) {
-            #expect(Self.shared(tasks) == [], "seed \(seed)")
+            expectEqual(Self.shared(tasks), [], "seed \(seed)")
             for task in tasks {
                 let wish = task.spec.resources.reservedDevices?.first
-                #expect(task.devices.isEmpty == (wish == nil), "seed \(seed)")
-                if let count = wish?.count { #expect(task.devices.count == count, "seed \(seed)") }
+                expectEqual(task.devices.isEmpty, (wish == nil), "seed \(seed)")
+                if let count = wish?.count { expectEqual(task.devices.count, count, "seed \(seed)") }
                 if wish != nil { placed.insert(task.id) }
             }
         }

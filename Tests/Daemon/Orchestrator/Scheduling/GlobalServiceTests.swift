@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -25,33 +26,33 @@ import Testing
 
     @Test func `every node that may run it has one, a new node gets one, a drained one loses it`() throws {
         var ground = try ground()
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
         try ground.apply(.putNode(Ground.node(5)))
-        #expect(try ground.settle(key).refusal == nil)
-        #expect(try ground.places(key) == ["n1", "n2", "n3", "n5"])
+        try expectEqual(ground.settle(key).refusal, nil)
+        try expectEqual(ground.places(key), ["n1", "n2", "n3", "n5"])
         try ground.apply(.setNode(SetNode(node: "n2", availability: .drained)))
         _ = try ground.settle(key)
-        #expect(try ground.places(key) == ["n1", "n3", "n5"])
+        try expectEqual(ground.places(key), ["n1", "n3", "n5"])
         try ground.apply(.setNode(SetNode(node: "n3", availability: .cordoned)))
         _ = try ground.settle(key)
-        #expect(try ground.places(key) == ["n1", "n3", "n5"])
+        try expectEqual(ground.places(key), ["n1", "n3", "n5"])
     }
 
     @Test func `a new release goes node by node and leaves none without`() throws {
         var ground = try ground()
         try ground.apply(deploy(image: "agent:2"))
-        #expect(try ground.settle(key).fewestNodes == 3)
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
+        try expectEqual(ground.settle(key).fewestNodes, 3)
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
         let tasks = try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }
         #expect(tasks.allSatisfy { $0.spec.image == "agent:2" })
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
     }
 
     @Test func `what writes a path of its node is stopped first, on one node at a time`() throws {
         var ground = try ground(mounts: [MountSpec(source: .bind("/srv"), target: "/srv")])
         try ground.apply(deploy(image: "agent:2", mounts: [MountSpec(source: .bind("/srv"), target: "/srv")]))
-        #expect(try ground.settle(key).fewestNodes == 2)
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
+        try expectEqual(ground.settle(key).fewestNodes, 2)
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
     }
 
     @Test func `each node keeps its own volume through updates, drains and new nodes`() throws {
@@ -69,18 +70,18 @@ import Testing
         }
         try deploy("agent:1")
         let first = try mounted()
-        #expect(first.values.joined().sorted() == ["state-1", "state-2"])
+        expectEqual(first.values.joined().sorted(), ["state-1", "state-2"])
         try ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
-        #expect(try mounted().keys.sorted() == ["n2"])
+        try expectEqual(mounted().keys.sorted(), ["n2"])
         var third = Ground.node(3)
         third.version = BuildInfo.version
         try ground.apply(.putNode(third))
-        #expect(try mounted()["n3"] == ["state-3"])
-        #expect(try ground.state.read { try $0.volumes() }.map(\.users) == [["agent"], ["agent"], ["agent"]])
+        try expectEqual(mounted()["n3"], ["state-3"])
+        try expectEqual(ground.state.read { try $0.volumes() }.map(\.users), [["agent"], ["agent"], ["agent"]])
         try ground.apply(.setNode(SetNode(node: "n1", availability: .active)))
         try deploy("agent:2")
-        #expect(try mounted() == first.merging(["n3": ["state-3"]]) { $1 })
-        #expect(try rollout(ground) == .succeeded)
+        try expectEqual(mounted(), first.merging(["n3": ["state-3"]]) { $1 })
+        try expectEqual(rollout(ground), .succeeded)
     }
 
     @Test func `it cannot be scaled`() throws {
@@ -122,18 +123,18 @@ import Testing
                         ]))))
         _ = try ground.settle(big)
         try ground.apply(reserving("agent:1", 400 << 20))
-        #expect(try ground.settle(key).refusal?.code == .memoryShort)
-        #expect(try ground.places(key) == ["n1", "n3"])
-        #expect(try rollout(ground) == .succeeded)
+        try expectEqual(ground.settle(key).refusal?.code, .memoryShort)
+        try expectEqual(ground.places(key), ["n1", "n3"])
+        try expectEqual(rollout(ground), .succeeded)
         // The next release, which has no room beside the one before on any node: one makes place for the other.
         try ground.apply(reserving("agent:2", 600 << 20))
         _ = try ground.settle(key)
-        #expect(try ground.places(key) == ["n1", "n3"])
-        #expect(try rollout(ground) == .succeeded)
+        try expectEqual(ground.places(key), ["n1", "n3"])
+        try expectEqual(rollout(ground), .succeeded)
         try ground.apply(.scaleService(ScaleService(app: big, service: "big", replicas: 0)))
         _ = try ground.settle(big)
-        #expect(try ground.settle(key).refusal == nil)
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
+        try expectEqual(ground.settle(key).refusal, nil)
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
     }
 
     @Test func `a node that is down keeps its task, one that is removed loses it`() throws {
@@ -143,14 +144,14 @@ import Testing
         }
         try ground.apply(liveness(.down))
         _ = try ground.settle(key)
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
         try ground.apply(liveness(.ready))
         let before = try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map(\.id)
         _ = try ground.settle(key)
-        #expect(try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map(\.id) == before)
+        try expectEqual(ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map(\.id), before)
         try ground.apply(.removeNode(NodeChange(node: "n2")))
-        #expect(try ground.settle(key).refusal == nil)
-        #expect(try ground.places(key) == ["n1", "n3"])
+        try expectEqual(ground.settle(key).refusal, nil)
+        try expectEqual(ground.places(key), ["n1", "n3"])
     }
 
     @Test func `between global and replicated it goes both ways without a gap`() throws {
@@ -158,11 +159,11 @@ import Testing
         let spec = ServiceSpec(name: "agent", image: "agent:1", replicas: 2)
         try ground.apply(.putApp(PutApp(spec: AppSpec(key: key, services: [spec]))))
         #expect(try ground.settle(key).fewestNodes >= 2)
-        #expect(try ground.places(key).count == 2)
+        try expectEqual(ground.places(key).count, 2)
         try ground.apply(deploy())
         #expect(try ground.settle(key).fewestNodes >= 1)
-        #expect(try ground.places(key) == ["n1", "n2", "n3"])
-        #expect(try rollout(ground) == .succeeded)
+        try expectEqual(ground.places(key), ["n1", "n2", "n3"])
+        try expectEqual(rollout(ground), .succeeded)
     }
 
     @Test func `a release that fails goes back on every node`() throws {
@@ -173,8 +174,8 @@ import Testing
         try ground.apply(
             .endRollout(EndRollout(id: id, outcome: .failed(Reason(.crashLoop, "keeps ending"), task: nil))))
         _ = try ground.settle(key)
-        #expect(try rollout(ground) == .rolledBack)
+        try expectEqual(rollout(ground), .rolledBack)
         let after = Set(try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map(\.id))
-        #expect(after == before, "what ran before never left")
+        expectEqual(after, before, "what ran before never left")
     }
 }

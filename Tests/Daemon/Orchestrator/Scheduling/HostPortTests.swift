@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -22,21 +23,21 @@ import Testing
         let taken = tasks.filter { !$0.status.state.isTerminal }.flatMap { task in
             task.spec.hostPorts.map { "\(task.node) \(HostPort($0))" }
         }
-        #expect(Set(taken).count == taken.count, "\(taken)")
+        expectEqual(Set(taken).count, taken.count, "\(taken)")
     }
 
     @Test func `a node takes one task, and the refusal names port and owner`() throws {
         var ground = try Ground(nodes: 2)
         try ground.deploy(edge, [service(replicas: 3)])
         let seen = try ground.settle(edge, check: onePerNode)
-        #expect(try ground.places(edge) == ["n1", "n2"])
-        #expect(seen.refusal?.code == .portInUse)
-        #expect(seen.refusal?.message.contains("port 443/tcp is in use by another task of this service") == true)
+        try expectEqual(ground.places(edge), ["n1", "n2"])
+        expectEqual(seen.refusal?.code, .portInUse)
+        expectEqual(seen.refusal?.message.contains("port 443/tcp is in use by another task of this service"), true)
         let other = ObjectKey(name: "other")
         try ground.deploy(other, [service("other")])
         let refused = try ground.settle(other, check: onePerNode)
-        #expect(refused.refusal?.message.contains("port 443/tcp is in use by service `edge` of app `edge`") == true)
-        #expect(refused.refusal?.hint == "choose another port, or inspect that app: hivemind app info edge")
+        expectEqual(refused.refusal?.message.contains("port 443/tcp is in use by service `edge` of app `edge`"), true)
+        expectEqual(refused.refusal?.hint, "choose another port, or inspect that app: hivemind app info edge")
         let foreign = ObjectKey(namespace: "team", name: "other")
         try ground.deploy(foreign, [service("other")])
         let hidden = try #require(try ground.settle(foreign, check: onePerNode).refusal)
@@ -47,7 +48,7 @@ import Testing
         for spec in [service("next", port: 444), udp] {
             let key = ObjectKey(name: spec.name)
             try ground.deploy(key, [spec])
-            #expect(try ground.settle(key, check: onePerNode).refusal == nil)
+            try expectEqual(ground.settle(key, check: onePerNode).refusal, nil)
         }
     }
 
@@ -61,8 +62,8 @@ import Testing
         spec.ports[0].protocol = transport
         try ground.deploy(edge, [spec])
         let seen = try ground.settle(edge, check: onePerNode)
-        #expect(try ground.places(edge) == ["n1"])
-        #expect(seen.refusal?.message.contains("port \(port)/\(transport) is in use by the hivemind daemon") == true)
+        try expectEqual(ground.places(edge), ["n1"])
+        expectEqual(seen.refusal?.message.contains("port \(port)/\(transport) is in use by the hivemind daemon"), true)
     }
 
     @Test func `the port the overlay moved to is taken, the one it left is free`() throws {
@@ -78,7 +79,7 @@ import Testing
             spec.ports[0].protocol = .udp
             try ground.deploy(key, [spec])
             _ = try ground.settle(key, check: onePerNode)
-            #expect(try ground.places(key) == places)
+            try expectEqual(ground.places(key), places)
         }
     }
 
@@ -93,7 +94,7 @@ import Testing
         spec.ports[0].protocol = .udp
         try ground.deploy(edge, [spec])
         _ = try ground.settle(edge, check: onePerNode)
-        #expect(try ground.places(edge) == ["n1"])
+        try expectEqual(ground.places(edge), ["n1"])
     }
 
     @Test func `a release follows the one before on the same nodes, one at a time`() throws {
@@ -103,8 +104,8 @@ import Testing
         try ground.deploy(edge, [service(image: "edge:2", replicas: 3)])
         let seen = try ground.settle(edge, check: onePerNode)
         #expect((seen.fewest, seen.most) == (2, 3))
-        #expect(try ground.places(edge) == ["n1", "n2", "n3"])
-        #expect(try ground.state.read { try $0.rollout(app: edge) }?.state == .succeeded)
+        try expectEqual(ground.places(edge), ["n1", "n2", "n3"])
+        try expectEqual(ground.state.read { try $0.rollout(app: edge) }?.state, .succeeded)
     }
 
     @Test func `the port of a task is part of what it is`() throws {
@@ -113,9 +114,9 @@ import Testing
         _ = try ground.settle(edge)
         try ground.deploy(edge, [service(port: 8443)])
         let seen = try ground.settle(edge, check: onePerNode)
-        #expect(seen.refusal == nil)
+        expectEqual(seen.refusal, nil)
         let tasks = try ground.state.read { try $0.tasks(app: edge) }.filter { $0.goal == .run }
-        #expect(tasks.map { $0.spec.hostPorts.map(\.hostPort) } == [[8443]])
+        expectEqual(tasks.map { $0.spec.hostPorts.map(\.hostPort) }, [[8443]])
     }
 
     @Test func `a drained node's task serves until another node has its port`() throws {
@@ -141,8 +142,8 @@ import Testing
         _ = try ground.settle(edge, check: onePerNode)
         try ground.deploy(edge, [service(image: "edge:2", mode: .global)])
         let seen = try ground.settle(edge, check: onePerNode)
-        #expect(seen.fewest == 2)
-        #expect(try ground.places(edge) == ["n1", "n2", "n3"])
+        expectEqual(seen.fewest, 2)
+        try expectEqual(ground.places(edge), ["n1", "n2", "n3"])
     }
 
     @Test func `of the tables only that of its node has the port, and only while the task is ready`() throws {
@@ -154,7 +155,7 @@ import Testing
             try ground.state.read { try Tables.make($0, index: 1, node: node).balancing.pinned }
         }
         let port = PublishedPort(hostPort: 443, containerPort: 80, protocol: .tcp)
-        #expect(try pinned(task.node) == [PinnedPort(port: port, endpoint: task.address)])
+        try expectEqual(pinned(task.node), [PinnedPort(port: port, endpoint: task.address)])
         let other: NodeID = task.node == "n1" ? "n2" : "n1"
         #expect(try pinned(other).isEmpty)
         try ground.apply(.stopTasks(StopTasks(tasks: [task.id], reason: Reason(.stopped, "test"))))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Testing
@@ -21,10 +22,10 @@ import Testing
         try cluster.run()
         var running = 0
         for job in others { running += try cluster.places(job).count }
-        #expect(running == 8, "as many as ever")
+        expectEqual(running, 8, "as many as ever")
         for job in others.prefix(8) { try cluster.end(job) }
         try cluster.run()
-        for job in others.suffix(2) { #expect(try cluster.places(job).count == 1) }
+        for job in others.suffix(2) { try expectEqual(cluster.places(job).count, 1) }
     }
 
     @Test func `of jobs that wait for room the most urgent one gets it, and its time begins then`() throws {
@@ -40,9 +41,9 @@ import Testing
         #expect(try cluster.places(high).count == 1 && cluster.tasks(low).isEmpty)
         try cluster.end(high)
         try cluster.run()
-        #expect(try cluster.places(low).count == 1)
+        try expectEqual(cluster.places(low).count, 1)
         try cluster.run(seconds: 60)
-        #expect(try state(low, cluster)?.reason?.code == .deadlineExceeded)
+        try expectEqual(state(low, cluster)?.reason?.code, .deadlineExceeded)
     }
 
     @Test func `a job that is more urgent than those no node takes does not wait behind them`() throws {
@@ -56,7 +57,7 @@ import Testing
         try cluster.run()
         try cluster.end(first)
         try cluster.run()
-        #expect(try cluster.places(high).count == 1)
+        try expectEqual(cluster.places(high).count, 1)
         for job in waiting { #expect(try cluster.tasks(job).isEmpty) }
     }
 
@@ -69,10 +70,10 @@ import Testing
         cluster.now = cluster.now + 20_000
         try cluster.changeLeader()
         try cluster.run(seconds: 2)
-        #expect(try state(job, cluster)?.state == .running)
+        try expectEqual(state(job, cluster)?.state, .running)
         guard hasEnded else {
             try cluster.run(seconds: 15)
-            #expect(try state(job, cluster)?.reason?.code == .deadlineExceeded)
+            try expectEqual(state(job, cluster)?.reason?.code, .deadlineExceeded)
             return
         }
         let task = try #require(try cluster.tasks(job).first)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -44,7 +45,7 @@ import Testing
         var rig = try Rig()
         rig.tables = []
         for number in 0..<20 { try rig.put("small\(number)", services: 1) }
-        #expect(rig.tables.count == 20)
+        expectEqual(rig.tables.count, 20)
         for number in 0..<5 { try rig.put("large\(number)", services: 100) }
         rig.tables = []
         for number in 0..<50 { try rig.put("late\(number)", services: 1) }
@@ -57,7 +58,8 @@ import Testing
         #expect(wake - rig.now <= 100)
         rig.now = wake
         try rig.step(.tick)
-        #expect(rig.tables.last?.services.count == 570 && rig.tables.last?.index == rig.core.appliedIndex)
+        expectEqual(rig.tables.last?.services.count, 570)
+        expectEqual(rig.tables.last?.index, rig.core.appliedIndex)
     }
 
     @Test func `a new task is published immediately during a burst`() throws {
@@ -68,6 +70,7 @@ import Testing
         let task = NewTask(
             id: TaskID("t"), app: ObjectKey(name: "late19"), service: "s0", generation: 1, node: "n1", address: address)
         try rig.apply(.assignTasks(AssignTasks(tasks: [task])))
-        #expect(rig.tables.last?.clients.map(\.address) == [address] && rig.tables.last?.services.count == 520)
+        expectEqual(rig.tables.last?.clients.map(\.address), [address])
+        expectEqual(rig.tables.last?.services.count, 520)
     }
 }

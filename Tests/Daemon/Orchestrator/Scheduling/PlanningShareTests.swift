@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Store
 import Synchronization
@@ -42,7 +43,7 @@ import Testing
         for app in apps where app.name != "d" { share.spend(milliseconds: 800, on: app, now: now) }
         let ends = apps.map { share.pauseEnd(of: $0, now: now)?.milliseconds }
         let expected: [Int64?] = [6_400, 12_800, 15_000, nil, 6_400]
-        #expect(ends == expected)
+        expectEqual(ends, expected)
     }
 
     @Test func `an app that waits for another placement is not planned again until that ends`() throws {
@@ -58,13 +59,13 @@ import Testing
         }
         try ground.deploy(first, [service])
         _ = try planner.lead(true)
-        #expect(try steps() == [.app(first)])
+        try expectEqual(steps(), [.app(first)])
         try ground.deploy(second, [service])
         planner.lookAgain(at: [second])
         for _ in 0..<20 { #expect(try steps().isEmpty) }
         let attempts = readings.load(ordering: .relaxed) / 2
-        #expect(attempts == 2)
+        expectEqual(attempts, 2)
         planner.ended(.app(first), isFruitful: false, now: ground.now)
-        #expect(try steps() == [.app(second)])
+        try expectEqual(steps(), [.app(second)])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Testing
@@ -24,9 +25,9 @@ import Testing
     func `the last line with something in it is the number`(text: String, number: Double) {
         let bytes = Array(text.utf8)
         let (first, rest) = (bytes.prefix(1), bytes.dropFirst(1))
-        #expect(
-            Self.reading(.output(Array(first)), .errorOutput([33]), .output(Array(rest)), .ended(code: 0))
-                == .number(number))
+        expectEqual(
+            Self.reading(.output(Array(first)), .errorOutput([33]), .output(Array(rest)), .ended(code: 0)),
+            .number(number))
     }
 
     @Test(arguments: ["", "\n \n", "many\n", "-1\n", "nan\n", "inf\n", "3 jobs\n", "5\nbye\n"])
@@ -35,19 +36,19 @@ import Testing
         #expect(
             reason?.code == .exited && reason?.message.contains("`count jobs`") == true, "\(String(describing: reason))"
         )
-        #expect(reason?.hint?.contains("hivemind shell shop/redis") == true)
+        expectEqual(reason?.hint?.contains("hivemind shell shop/redis"), true)
     }
 
     @Test func `a command that fails is told with its last words, whatever it printed before`() {
         let reason = Self.fault(
             .output(Array("5\n".utf8)), .errorOutput(Array("x\nno such \u{1B}[1mqueue\n".utf8)), .ended(code: 3))
-        #expect(
-            reason?.message.hasSuffix("exited with code 3: no such [1mqueue") == true, "\(String(describing: reason))")
+        expectEqual(
+            reason?.message.hasSuffix("exited with code 3: no such [1mqueue"), true, "\(String(describing: reason))")
     }
 
     @Test func `who prints without an end is not listened to`() {
         let line = Array(repeating: UInt8(ascii: "1"), count: 40 << 10)
-        #expect(Self.reading(.output(line)) == nil)
-        #expect(Self.fault(.output(line), .output(line))?.message.contains("more than 64 KiB") == true)
+        expectEqual(Self.reading(.output(line)), nil)
+        expectEqual(Self.fault(.output(line), .output(line))?.message.contains("more than 64 KiB"), true)
     }
 }

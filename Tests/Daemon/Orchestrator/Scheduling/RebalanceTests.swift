@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -43,14 +44,14 @@ import Testing
         #expect(try plan(ground).isEmpty)
         try add(3, nil, &ground)
         let moves = try plan(ground)
-        #expect(moves.count == 3)
+        expectEqual(moves.count, 3)
         #expect(moves.allSatisfy { $0.to == "n3" })
-        #expect(moves.first?.why == "`node-1` has 5 of its replicas, `node-3` has 0")
+        expectEqual(moves.first?.why, "`node-1` has 5 of its replicas, `node-3` has 0")
         try ground.apply(.moveTasks(MoveTasks(tasks: moves.map(\.task), moving: true)))
         let seen = try ground.settle(key)
-        #expect(seen.fewest == 9)
+        expectEqual(seen.fewest, 9)
         #expect(seen.most <= 10)
-        #expect(try ground.perNode(key) == ["n1": 3, "n2": 3, "n3": 3])
+        try expectEqual(ground.perNode(key), ["n1": 3, "n2": 3, "n3": 3])
         #expect(try plan(ground).isEmpty)
         #expect(try ground.state.read { try $0.movingTasks(limit: 10) }.isEmpty)
     }
@@ -60,11 +61,11 @@ import Testing
         try deploy("web", 5, &ground)
         try add(3, "b", &ground)
         let moves = try plan(ground)
-        #expect(moves.count == 2)
-        #expect(moves.first?.why == "zone=a has 5 of its replicas, zone=b has 0")
+        expectEqual(moves.count, 2)
+        expectEqual(moves.first?.why, "zone=a has 5 of its replicas, zone=b has 0")
         try ground.apply(.moveTasks(MoveTasks(tasks: moves.map(\.task), moving: true)))
         _ = try ground.settle(ObjectKey(name: "web"))
-        #expect(try ground.perNode(ObjectKey(name: "web"))["n3"] == 2)
+        try expectEqual(ground.perNode(ObjectKey(name: "web"))["n3"], 2)
         #expect(try plan(ground).isEmpty)
     }
 
@@ -73,8 +74,8 @@ import Testing
         for name in ["a", "b", "c", "d"] { try deploy(name, 1, &ground) }
         try add(2, nil, &ground)
         let moves = try plan(ground)
-        #expect(moves.count == 2)
-        #expect(moves.first?.why == "`node-1` has 4 tasks, `node-2` has 0")
+        expectEqual(moves.count, 2)
+        expectEqual(moves.first?.why, "`node-1` has 4 tasks, `node-2` has 0")
     }
 
     @Test func `what writes a volume, is global or goes nowhere better stays`() throws {
@@ -86,6 +87,6 @@ import Testing
         try ground.apply(.setNode(SetNode(node: "n2", availability: .cordoned)))
         #expect(try plan(ground).isEmpty)
         try ground.apply(.setNode(SetNode(node: "n2", availability: .active)))
-        #expect(Set(try plan(ground).map(\.app.name)) == ["web"])
+        expectEqual(Set(try plan(ground).map(\.app.name)), ["web"])
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Store
@@ -51,16 +52,16 @@ import Testing
 
     @Test func `numbers are the smallest ones: the highest go first, and what is lost is numbered again`() throws {
         var ground = try ground(spec(replicas: 5, volume: nil))
-        #expect(try numbers(ground) == [1, 2, 3, 4, 5])
+        try expectEqual(numbers(ground), [1, 2, 3, 4, 5])
         for (replicas, expected) in [(2, [1, 2]), (4, [1, 2, 3, 4])] {
             try ground.apply(scale(replicas))
             _ = try ground.settle(key)
-            #expect(try numbers(ground) == expected)
+            try expectEqual(numbers(ground), expected)
         }
         let lost = try home(of: 2, ground)
         try ground.apply(liveness(.down, of: lost))
         _ = try ground.settle(key)
-        #expect(try numbers(ground) == [1, 2, 3, 4])
+        try expectEqual(numbers(ground), [1, 2, 3, 4])
         #expect(try home(of: 2, ground) != lost)
     }
 
@@ -68,15 +69,15 @@ import Testing
         var ground = try ground(spec(replicas: 4, volume: nil))
         func isWhole(_ tasks: [TaskRow]) {
             let numbers = tasks.filter { $0.goal == .run }.compactMap(\.replica)
-            #expect(Set(numbers) == [1, 2, 3, 4], "\(numbers)")
+            expectEqual(Set(numbers), [1, 2, 3, 4], "\(numbers)")
         }
         try ground.deploy(key, [spec("db:2", replicas: 4, volume: nil)])
-        #expect(try ground.settle(key, check: isWhole).fewest == 4)
-        #expect(try numbers(ground) == [1, 2, 3, 4])
+        try expectEqual(ground.settle(key, check: isWhole).fewest, 4)
+        try expectEqual(numbers(ground), [1, 2, 3, 4])
         let node = try home(of: 3, ground)
         try ground.apply(.setNode(SetNode(node: node, availability: .drained)))
-        #expect(try ground.settle(key, check: isWhole).fewest == 4)
-        #expect(try numbers(ground) == [1, 2, 3, 4])
+        try expectEqual(ground.settle(key, check: isWhole).fewest, 4)
+        try expectEqual(numbers(ground), [1, 2, 3, 4])
         #expect(try home(of: 3, ground) != node)
     }
 
@@ -89,12 +90,12 @@ import Testing
             id: "second", app: key, service: "db", generation: 1, node: try home(of: 2, ground),
             address: IPv4Address(value: 7))
         try ground.apply(.assignTasks(AssignTasks(tasks: [second])))
-        #expect(try numbers(ground) == [1, 1, 2, 3])
+        try expectEqual(numbers(ground), [1, 1, 2, 3])
         try ground.apply(.setNode(SetNode(node: node, availability: .active)))
         let third = try #require(try wanted(ground).first { $0.replica == 3 })
         try ground.apply(.stopTasks(StopTasks(tasks: [third.id], reason: Reason(.stopped, "test"))))
         #expect(try ground.settle(key).fewest >= 2)
-        #expect(try numbers(ground) == [1, 2, 3])
+        try expectEqual(numbers(ground), [1, 2, 3])
     }
 
     // MARK: - Volumes
@@ -102,7 +103,7 @@ import Testing
     /// Of a replica only one task at a time has not ended.
     private func oneEach(_ tasks: [TaskRow]) {
         let living = tasks.filter { !$0.status.state.isTerminal }.compactMap(\.replica)
-        #expect(Set(living).count == living.count, "\(living)")
+        expectEqual(Set(living).count, living.count, "\(living)")
     }
 
     @Test func `a canary has the highest numbers, each with its volume, until somebody decides`() throws {
@@ -118,45 +119,45 @@ import Testing
         }
         #expect(throws: Problem.self) { try ground.apply(try put("db:2", volume: "other-{replica}")) }
         try ground.apply(try put("db:2"))
-        #expect(try ground.settle(key, check: oneEach).fewest == 2, "one at a time")
-        #expect(try images() == ["db:1", "db:1", "db:2"])
-        #expect(try ground.state.read { try $0.rolloutGuide(of: key) }?.rest == .canary)
+        try expectEqual(ground.settle(key, check: oneEach).fewest, 2, "one at a time")
+        try expectEqual(images(), ["db:1", "db:1", "db:2"])
+        try expectEqual(ground.state.read { try $0.rolloutGuide(of: key) }?.rest, .canary)
         // Without --canary, this deploy would inherit the canary and still replace every replica.
         let moved = AppSpec(key: key, services: [spec("db:3", volume: "other-{replica}")])
         #expect(throws: Problem.self) { try ground.apply(.putApp(PutApp(spec: moved))) }
         for (replicas, expected) in [(4, ["db:1", "db:1", "db:2", "db:1"]), (2, ["db:1", "db:2"])] {
             try ground.apply(scale(replicas))
             _ = try ground.settle(key, check: oneEach)
-            #expect(try images().sorted() == expected.sorted())
+            try expectEqual(images().sorted(), expected.sorted())
         }
         try ground.apply(scale(3))
         _ = try ground.settle(key, check: oneEach)
         try ground.apply(.guideRollout(GuideRollout(app: key, step: .take(.promote))))
         _ = try ground.settle(key, check: oneEach)
-        #expect(try images() == ["db:2", "db:2", "db:2"])
-        #expect(try (1...3).map { try home(of: $0, ground) } == homes)
+        try expectEqual(images(), ["db:2", "db:2", "db:2"])
+        try expectEqual((1...3).map { try home(of: $0, ground) }, homes)
     }
 
     @Test func `each replica finds its own volume again, after scaling and in a new release`() throws {
         var ground = try ground(spec())
         let before = try replicas(ground)
-        #expect(Set(before.values).count == 3, "one on each node: \(before)")
+        expectEqual(Set(before.values).count, 3, "one on each node: \(before)")
         for replicas in [1, 3] {
             try ground.apply(scale(replicas))
             _ = try ground.settle(key, check: oneEach)
-            #expect(try numbers(ground) == Array(1...replicas))
-            #expect(try ground.state.read { try $0.volumes() }.map(\.key.name) == ["data-1", "data-2", "data-3"])
+            try expectEqual(numbers(ground), Array(1...replicas))
+            try expectEqual(ground.state.read { try $0.volumes() }.map(\.key.name), ["data-1", "data-2", "data-3"])
         }
-        #expect(try replicas(ground) == before)
+        try expectEqual(replicas(ground), before)
         try ground.deploy(key, [spec("db:2")])
         let seen = try ground.settle(key, check: oneEach)
         #expect((seen.fewest, seen.most) == (2, 3), "one number at a time")
-        #expect(try replicas(ground) == before.mapValues { $0.replacing("db:1", with: "db:2") })
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+        try expectEqual(replicas(ground), before.mapValues { $0.replacing("db:1", with: "db:2") })
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
         // A new one goes anywhere.
         try ground.apply(scale(4))
-        #expect(try ground.settle(key, check: oneEach).refusal == nil)
-        #expect(try numbers(ground) == [1, 2, 3, 4])
+        try expectEqual(ground.settle(key, check: oneEach).refusal, nil)
+        try expectEqual(numbers(ground), [1, 2, 3, 4])
     }
 
     @Test func `a replica whose node is away is not started elsewhere, and gets the release when it is back`() throws {
@@ -164,14 +165,14 @@ import Testing
         let before = try replicas(ground), away = try home(of: 2, ground)
         try ground.apply(liveness(.down, of: away))
         _ = try ground.settle(key, check: oneEach)
-        #expect(try replicas(ground) == before)
+        try expectEqual(replicas(ground), before)
         try ground.deploy(key, [spec("db:2")])
         _ = try ground.settle(key, check: oneEach)
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
-        #expect(try wanted(ground).filter { $0.image == "db:1" }.map(\.replica) == [2])
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
+        try expectEqual(wanted(ground).filter { $0.image == "db:1" }.map(\.replica), [2])
         try ground.apply(liveness(.ready, of: away))
         _ = try ground.settle(key, check: oneEach)
-        #expect(try replicas(ground) == before.mapValues { $0.replacing("db:1", with: "db:2") })
+        try expectEqual(replicas(ground), before.mapValues { $0.replacing("db:1", with: "db:2") })
     }
 
     @Test func `a volume that had a plain name is another replica's only when its task has ended`() throws {
@@ -179,9 +180,9 @@ import Testing
         try ground.deploy(key, [spec("db:2", replicas: 3)])
         _ = try ground.settle(key) { tasks in
             let living = tasks.filter { !$0.status.state.isTerminal }.flatMap { $0.ownSpec.volumes(of: [Int]()) }
-            #expect(Set(living).count == living.count, "\(living)")
+            expectEqual(Set(living).count, living.count, "\(living)")
         }
-        #expect(try numbers(ground) == [1, 2, 3])
+        try expectEqual(numbers(ground), [1, 2, 3])
     }
 
     @Test func `a replica that is missing with its node holds up no release of the others`() throws {
@@ -194,9 +195,9 @@ import Testing
         _ = try ground.settle(key, check: oneEach)
         try ground.deploy(key, [spec("db:2")])
         _ = try ground.settle(key, check: oneEach)
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
-        #expect(try Set(wanted(ground).map(\.image)) == ["db:2"])
-        #expect(try numbers(ground) == [1, 2])
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
+        try expectEqual(Set(wanted(ground).map(\.image)), ["db:2"])
+        try expectEqual(numbers(ground), [1, 2])
     }
 
     @Test func `one that has no task yet says which node it waits for`() throws {
@@ -207,25 +208,25 @@ import Testing
         _ = try ground.settle(key, check: oneEach)
         try ground.apply(scale(3))
         let refusal = try #require(try ground.settle(key, check: oneEach).refusal)
-        #expect(try numbers(ground) == [1, 3])
-        #expect(refusal.code == .nodeDown && refusal.message.hasPrefix("replica 2 is waiting for node `node-"))
+        try expectEqual(numbers(ground), [1, 3])
+        expectEqual(refusal.code, .nodeDown)
+        #expect(refusal.message.hasPrefix("replica 2 is waiting for node `node-"))
         #expect(refusal.message.contains("`data-2` (is down)"), "\(refusal)")
         // Back again, its old task has yet to end.
         try ground.apply(liveness(.ready, of: away))
         let left = try #require(
             try ground.state.read { try $0.livingTasks(node: away) }.first { $0.replica == 2 && $0.goal == .stop })
-        #expect(try ground.settle(key).refusal == nil)
-        #expect(try numbers(ground) == [1, 3])
+        try expectEqual(ground.settle(key).refusal, nil)
+        try expectEqual(numbers(ground), [1, 3])
         let ended = TaskReport(task: left.id, status: TaskStatus(state: .stopped))
         try ground.apply(.recordTasks(RecordTasks(reports: [ended])))
-        #expect(try ground.settle(key, check: oneEach).refusal == nil)
-        #expect(try replicas(ground) == before)
+        try expectEqual(ground.settle(key, check: oneEach).refusal, nil)
+        try expectEqual(replicas(ground), before)
         // Gone for good, it is said how to go on.
         try ground.apply(.removeNode(NodeChange(node: away)))
         let lost = try #require(try ground.settle(key, check: oneEach).refusal)
-        #expect(
-            lost.code == .volumeElsewhere && lost.hint?.contains("hivemind volume restore data-2 --from latest") == true
-        )
+        expectEqual(lost.code, .volumeElsewhere)
+        expectEqual(lost.hint?.contains("hivemind volume restore data-2 --from latest"), true)
     }
 
     @Test func `a release stops nothing on a node that takes no new tasks`() throws {
@@ -234,7 +235,7 @@ import Testing
         try ground.apply(.setNode(SetNode(node: node, availability: .cordoned)))
         try ground.deploy(key, [spec("db:2")])
         _ = try ground.settle(key, check: oneEach)
-        #expect(try wanted(ground).filter { $0.image == "db:1" }.map(\.replica) == [3])
+        try expectEqual(wanted(ground).filter { $0.image == "db:1" }.map(\.replica), [3])
         try ground.apply(.setNode(SetNode(node: node, availability: .active)))
         _ = try ground.settle(key, check: oneEach)
         #expect(try wanted(ground).allSatisfy { $0.image == "db:2" })
@@ -247,9 +248,9 @@ import Testing
         try ground.deploy(key, [renamed])
         _ = try ground.settle(key) { tasks in
             let writers = tasks.filter { !$0.status.state.isTerminal }.map(\.ownSpec.mounts)
-            #expect(Set(writers).count == writers.count, "\(writers)")
+            expectEqual(Set(writers).count, writers.count, "\(writers)")
         }
-        #expect(try wanted(ground).map(\.service) == ["store", "store", "store"])
+        try expectEqual(wanted(ground).map(\.service), ["store", "store", "store"])
     }
 
     @Test func `a container gets the volume of its replica and knows its number`() throws {
@@ -265,7 +266,7 @@ import Testing
         let starts = reconciler.next(now: ground.now).actions.compactMap { action in
             if case .start(let request) = action { request.service } else { nil }
         }
-        #expect(starts.map(\.environment) == [["HIVEMIND_REPLICA": "1"]])
-        #expect(starts.first?.mounts == [MountSpec(source: .volume("data-1"), target: "/data")])
+        expectEqual(starts.map(\.environment), [["HIVEMIND_REPLICA": "1"]])
+        expectEqual(starts.first?.mounts, [MountSpec(source: .volume("data-1"), target: "/data")])
     }
 }

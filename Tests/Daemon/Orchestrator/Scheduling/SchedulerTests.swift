@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Orchestrator
 import Raft
@@ -53,14 +54,14 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
         node(1, zone: "eu"), node(2, zone: "eu"), node(3, zone: "eu"), node(4, zone: "us"), node(5, zone: "us"),
     ]
     let placed = place(service(), 6, on: nodes)
-    #expect(placed.refusal == nil)
-    #expect(perNode(placed) == ["n1001": 1, "n1002": 1, "n1003": 1, "n1004": 2, "n1005": 1])
+    expectEqual(placed.refusal, nil)
+    expectEqual(perNode(placed), ["n1001": 1, "n1002": 1, "n1003": 1, "n1004": 2, "n1005": 1])
 }
 
 @Test func `tasks of an earlier generation do not draw the new ones away`() {
     let running = [Scheduler.Generation(app: service().app, service: "web", number: 1): [node(1).id: 1, node(2).id: 1]]
     let placed = place(service(generation: 2), 2, on: [node(1), node(2)], running: running)
-    #expect(perNode(placed) == ["n1001": 1, "n1002": 1])
+    expectEqual(perNode(placed), ["n1001": 1, "n1002": 1])
 }
 
 @Test func `where most is left comes before where fewest tasks are`() {
@@ -68,7 +69,7 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
         node(1).id: Scheduler.Load(cpuMillis: 2000, memoryBytes: 0, tasks: 1),
         node(2).id: Scheduler.Load(cpuMillis: 100, memoryBytes: 0, tasks: 9),
     ]
-    #expect(perNode(place(service(), 1, on: [node(1), node(2)], loads: loads)) == ["n1002": 1])
+    expectEqual(perNode(place(service(), 1, on: [node(1), node(2)], loads: loads)), ["n1002": 1])
 }
 
 @Test func `a refusal names every node with its numbers and what would help`() {
@@ -78,29 +79,30 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
     ]
     let placed = place(service(resources: Resources(reservedMemoryBytes: 512 << 20)), 1, on: nodes)
     #expect(placed.tasks.isEmpty)
-    #expect(placed.refusals.map(\.reason.code) == [.memoryShort, .nodeCordoned, .nodeDown, .nodeTainted])
-    #expect(placed.refusals[0].reason.message == "not enough memory: 512 MiB requested, 300 MiB of 300 MiB free")
-    #expect(placed.refusals[1].reason.hint == "hivemind node uncordon node-002")
-    #expect(placed.refusal?.code == .noNode)
-    #expect(placed.refusal?.message.hasPrefix("none of the 4 nodes can run it: `node-001`: not enough memory") == true)
+    expectEqual(placed.refusals.map(\.reason.code), [.memoryShort, .nodeCordoned, .nodeDown, .nodeTainted])
+    expectEqual(placed.refusals[0].reason.message, "not enough memory: 512 MiB requested, 300 MiB of 300 MiB free")
+    expectEqual(placed.refusals[1].reason.hint, "hivemind node uncordon node-002")
+    expectEqual(placed.refusal?.code, .noNode)
+    expectEqual(
+        placed.refusal?.message.hasPrefix("none of the 4 nodes can run it: `node-001`: not enough memory"), true)
 }
 
 @Test func `many nodes that say the same are told together`() {
     let nodes = (1...20).map { node($0, cpuMillis: 1000) } + [node(21, availability: .drained)]
     let placed = place(service(resources: Resources(reservedCpuMillis: 1500)), 1, on: nodes)
-    #expect(
-        placed.refusal?.message
-            == "none of the 21 nodes can run it: `node-001`, `node-002` and 18 more: not enough CPU: "
+    expectEqual(
+        placed.refusal?.message,
+        "none of the 21 nodes can run it: `node-001`, `node-002` and 18 more: not enough CPU: "
             + "1.5 requested, 1 of 1 free; `node-021`: is drained")
 }
 
 @Test func `reservations are counted, limits are not`() {
     let nodes = [node(1, cpuMillis: 1000)]
     let reserved = place(service(resources: Resources(reservedCpuMillis: 400)), 3, on: nodes)
-    #expect(reserved.tasks.count == 2)
-    #expect(reserved.refusal?.code == .cpuShort)
-    #expect(reserved.refusal?.message == "node `node-001`: not enough CPU: 0.4 requested, 0.2 of 1 free")
-    #expect(place(service(resources: Resources(cpuMillis: 900)), 3, on: nodes).tasks.count == 3)
+    expectEqual(reserved.tasks.count, 2)
+    expectEqual(reserved.refusal?.code, .cpuShort)
+    expectEqual(reserved.refusal?.message, "node `node-001`: not enough CPU: 0.4 requested, 0.2 of 1 free")
+    expectEqual(place(service(resources: Resources(cpuMillis: 900)), 3, on: nodes).tasks.count, 3)
 }
 
 @Test func `what one service takes is gone for the next`() {
@@ -109,8 +111,8 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
     let want = Resources(reservedMemoryBytes: 600 << 20)
     let first = scheduler.assign(service("a", resources: want), count: 1, using: &random, addresses: free)
     let second = scheduler.assign(service("b", resources: want), count: 1, using: &random, addresses: free)
-    #expect(first.tasks.count == 1)
-    #expect(second.refusal?.code == .memoryShort)
+    expectEqual(first.tasks.count, 1)
+    expectEqual(second.refusal?.code, .memoryShort)
 }
 
 private let conditions: [(text: String, nodes: [String])] = [
@@ -124,7 +126,7 @@ private let conditions: [(text: String, nodes: [String])] = [
 func `a constraint picks its nodes`(text: String, expected: [String]) {
     let nodes = [node(1, labels: ["disk": "ssd"]), node(2, labels: ["disk": "hdd"]), node(3)]
     let placed = place(service(placement: Placement(constraints: [text], maxReplicasPerNode: 1)), 3, on: nodes)
-    #expect(placed.tasks.map(\.node.raw).sorted() == expected)
+    expectEqual(placed.tasks.map(\.node.raw).sorted(), expected)
 }
 
 @Test func `a platform is met only by nodes that have said theirs`() {
@@ -137,11 +139,11 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     ]
     for (text, ids) in expected {
         let wanted = service(placement: Placement(constraints: ["node.platform.\(text)"], maxReplicasPerNode: 1))
-        #expect(place(wanted, 3, on: nodes).tasks.map(\.node.raw).sorted() == ids, "\(text)")
-        #expect(wanted.spec.level == .level5)
+        expectEqual(place(wanted, 3, on: nodes).tasks.map(\.node.raw).sorted(), ids, "\(text)")
+        expectEqual(wanted.spec.level, .level5)
     }
     let linux = service(placement: Placement(constraints: ["node.platform.os==linux"]))
-    #expect(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not reported its platform") == true)
+    expectEqual(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not reported its platform"), true)
 }
 
 @Test func `a task goes only to a node that can run the images of all its containers`() {
@@ -152,33 +154,34 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     sidecar.imageArchitectures = ["arm64"]
     wanted.spec.add(sidecar, as: .sidecar)
     let placed = place(wanted, 2, on: nodes)
-    #expect(placed.tasks.map(\.node.raw) == ["n1002"] && wanted.spec.level == .level7)
-    #expect(placed.refusal?.message.contains("is linux/amd64, but the service's images run only on arm64") == true)
-    #expect(nodes.map { Scheduler.suits(wanted.spec, $0) } == [false, true])
+    expectEqual(placed.tasks.map(\.node.raw), ["n1002"])
+    expectEqual(wanted.spec.level, .level7)
+    expectEqual(placed.refusal?.message.contains("is linux/amd64, but the service's images run only on arm64"), true)
+    expectEqual(nodes.map { Scheduler.suits(wanted.spec, $0) }, [false, true])
     wanted.spec.imageArchitectures = ["amd64"]
-    #expect(place(wanted, 1, on: nodes).refusal?.message.contains("no architecture in common") == true)
+    expectEqual(place(wanted, 1, on: nodes).refusal?.message.contains("no architecture in common"), true)
 }
 
 @Test func `a tainted node takes only what tolerates every taint of it`() {
     let nodes = [node(1, taints: ["gpu", "spot"])]
-    #expect(place(service(placement: Placement(tolerations: ["gpu"])), 1, on: nodes).refusal?.code == .nodeTainted)
-    #expect(place(service(placement: Placement(tolerations: ["gpu", "spot"])), 1, on: nodes).tasks.count == 1)
+    expectEqual(place(service(placement: Placement(tolerations: ["gpu"])), 1, on: nodes).refusal?.code, .nodeTainted)
+    expectEqual(place(service(placement: Placement(tolerations: ["gpu", "spot"])), 1, on: nodes).tasks.count, 1)
 }
 
 @Test func `no node has more of a service than it may`() {
     let placed = place(service(placement: Placement(maxReplicasPerNode: 2)), 5, on: [node(1), node(2)])
-    #expect(perNode(placed) == ["n1001": 2, "n1002": 2])
-    #expect(placed.refusal?.code == .replicasPerNode)
+    expectEqual(perNode(placed), ["n1001": 2, "n1002": 2])
+    expectEqual(placed.refusal?.code, .replicasPerNode)
 }
 
 @Test func `tasks follow their volume, and the first binds one that lies nowhere`() {
     let spec = service(mounts: [MountSpec(source: .volume("data"), target: "/data")])
     let key = ObjectKey(namespace: "default", name: "data")
-    #expect(perNode(place(spec, 2, on: [node(1), node(2)], volumes: [key: node(2).id])) == ["n1002": 2])
-    #expect(perNode(place(spec, 3, on: [node(1), node(2)])) == ["n1001": 3])
+    expectEqual(perNode(place(spec, 2, on: [node(1), node(2)], volumes: [key: node(2).id])), ["n1002": 2])
+    expectEqual(perNode(place(spec, 3, on: [node(1), node(2)])), ["n1001": 3])
     let gone = place(spec, 1, on: [node(1), node(2, liveness: .down)], volumes: [key: node(2).id])
-    #expect(gone.refusals.map(\.reason.code) == [.volumeElsewhere, .nodeDown])
-    #expect(gone.refusals[0].reason.message == "volume `data` is on node `node-002`")
+    expectEqual(gone.refusals.map(\.reason.code), [.volumeElsewhere, .nodeDown])
+    expectEqual(gone.refusals[0].reason.message, "volume `data` is on node `node-002`")
 }
 
 @Test func `a node without free addresses is passed over, its addresses read once`() {
@@ -188,9 +191,9 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
         let all = AddressPool.containerOffsets(of: node.subnet).map { node.subnet[$0] }
         return node.id.raw == "n1001" ? (Set(all), [:]) : (Set(all.dropLast(3)), [:])
     }
-    #expect(perNode(placed) == ["n1002": 3])
-    #expect(placed.refusal?.code == .addressExhausted)
-    #expect(reads == ["n1001": 1, "n1002": 1])
+    expectEqual(perNode(placed), ["n1002": 3])
+    expectEqual(placed.refusal?.code, .addressExhausted)
+    expectEqual(reads, ["n1001": 1, "n1002": 1])
 }
 
 @Test(arguments: UInt64(1)...20)
@@ -218,8 +221,8 @@ func `nothing is placed where it may not run, no address twice, and what is not 
                 tolerations: number.isMultiple(of: 3) ? ["spot"] : [], maxReplicasPerNode: limit))
         let count = Int.random(in: 1...50, using: &random)
         let placed = scheduler.assign(spec, count: count, using: &random, addresses: free)
-        #expect((placed.tasks.count == count) == (placed.refusal == nil), "seed \(seed)")
-        if placed.tasks.count < count { #expect(placed.refusals.count == nodes.count, "seed \(seed)") }
+        expectEqual((placed.tasks.count == count), (placed.refusal == nil), "seed \(seed)")
+        if placed.tasks.count < count { expectEqual(placed.refusals.count, nodes.count, "seed \(seed)") }
         for (id, tasks) in perNode(placed) {
             #expect(tasks <= limit, "seed \(seed)")
             guard let node = known[NodeID(id)] else {
@@ -234,14 +237,14 @@ func `nothing is placed where it may not run, no address twice, and what is not 
         }
         for task in placed.tasks {
             #expect(taken.insert(task.address).inserted, "seed \(seed)")
-            #expect(known[task.node]?.subnet.contains(task.address) == true, "seed \(seed)")
+            expectEqual(known[task.node]?.subnet.contains(task.address), true, "seed \(seed)")
         }
     }
 }
 
 @Test func `the same picture gives the same tasks, in whatever order the nodes came`() {
     let nodes = (1...30).map { node($0, zone: "\($0 % 3)") }
-    #expect(place(service(), 40, on: nodes).tasks == place(service(), 40, on: nodes.reversed()).tasks)
+    expectEqual(place(service(), 40, on: nodes).tasks, place(service(), 40, on: nodes.reversed()).tasks)
 }
 
 @Test func `labels asked for come before zones, a group within a group`() {
@@ -251,9 +254,9 @@ func `nothing is placed where it may not run, no address twice, and what is not 
     ]
     let spread = Placement(spread: ["rack"])
     // Three groups: rack 1 with zones a and b, rack 2, and the node without a rack.
-    #expect(
-        perNode(place(service(placement: spread), 6, on: nodes))
-            == ["n1001": 1, "n1003": 1, "n1004": 2, "n1005": 2])
+    expectEqual(
+        perNode(place(service(placement: spread), 6, on: nodes)),
+        ["n1001": 1, "n1003": 1, "n1004": 2, "n1005": 2])
 }
 
 /// Every reason a node may have, with its numbers and the command that helps.
@@ -316,7 +319,7 @@ func `each refusal says what, with numbers, and which command helps`(index: Int)
         running: [Scheduler.Generation(app: wanted.app, service: wanted.name, number: 1): [refusing.id: 1]],
         volumes: [ObjectKey(namespace: "default", name: "data"): home.id], now: start)
     let verdict = scheduler.verdicts(on: wanted).first { $0.node.id == refusing.id }
-    #expect(verdict?.reason?.withoutCause == Reason(code, message, hint: hint))
-    if code == .volumeElsewhere { #expect(scheduler.refusal(of: wanted)?.subject == "data") }
+    expectEqual(verdict?.reason?.withoutCause, Reason(code, message, hint: hint))
+    if code == .volumeElsewhere { expectEqual(scheduler.refusal(of: wanted)?.subject, "data") }
     #expect(scheduler.refusal(of: wanted) != nil)
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Expectations
 import Model
 import Raft
 import Store
@@ -60,16 +61,16 @@ import Testing
             return spec
         }
         try ground.deploy(key, [service(1)])
-        #expect(try run(&ground, stops: true) == 3)
+        try expectEqual(run(&ground, stops: true), 3)
         for version in 2...4 {
             try ground.deploy(key, [service(version)])
-            #expect(try run(&ground, stops: false) == 4)
-            #expect(try ground.state.read { try $0.use(of: key.namespace) }.tasks == 3)
+            try expectEqual(run(&ground, stops: false), 4)
+            try expectEqual(ground.state.read { try $0.use(of: key.namespace) }.tasks, 3)
         }
         #expect(try run(&ground, stops: true) <= 4)
-        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
-        #expect(
-            try ground.state.read { try $0.tasks(app: key) }.count { $0.goal == .run && $0.spec.image == "web:4" } == 3)
+        try expectEqual(ground.state.read { try $0.rollout(app: key) }?.state, .succeeded)
+        try expectEqual(
+            ground.state.read { try $0.tasks(app: key) }.count { $0.goal == .run && $0.spec.image == "web:4" }, 3)
     }
 
     @Test func `a tenant's older policy does not widen an administrator's egress rule`() throws {
@@ -82,13 +83,13 @@ import Testing
         }
         let wide = try EgressPolicySpec(from: "web", to: ["0.0.0.0/0"])
         try ground.apply(.changeTenantPolicy(.putEgress(policy: ObjectKey(name: "wide"), spec: wide)))
-        #expect(try ranges() == ["0.0.0.0/0"])
+        try expectEqual(ranges(), ["0.0.0.0/0"])
         try ground.apply(.changeEgress(.setDefault(namespace: key.namespace, denies: true)))
-        #expect(try ranges() == [])
+        try expectEqual(ranges(), [])
         try ground.apply(.changeEgress(.setDefault(namespace: key.namespace, denies: false)))
         let narrow = try EgressPolicySpec(from: "web", to: ["192.0.2.0/24"])
         try ground.apply(.changeEgress(.put(policy: ObjectKey(name: "narrow"), spec: narrow)))
-        #expect(try ranges() == ["192.0.2.0/24"])
+        try expectEqual(ranges(), ["192.0.2.0/24"])
     }
 
     @Test func `a tenant's older policy does not widen an administrator's ingress rule`() throws {
@@ -102,12 +103,12 @@ import Testing
             let spec = try NetworkPolicySpec(to: "web", from: [caller])
             try ground.apply(.changeTenantPolicy(.putIngress(policy: ObjectKey(name: name), spec: spec)))
         }
-        #expect(try guarding() == ["inside", "outside"])
+        try expectEqual(guarding(), ["inside", "outside"])
         try ground.apply(.setNetworkDefault(SetNetworkDefault(namespace: key.namespace, denies: true)))
-        #expect(try guarding() == ["inside"])
+        try expectEqual(guarding(), ["inside"])
         let spec = try NetworkPolicySpec(to: "web", from: ["namespace:ops"])
         try ground.apply(.putNetworkPolicy(PutNetworkPolicy(policy: ObjectKey(name: "ops"), spec: spec)))
-        #expect(try guarding() == ["ops"])
+        try expectEqual(guarding(), ["ops"])
     }
 
     @Test func `the name table learns of a tenant when its token is made`() throws {
@@ -119,6 +120,6 @@ import Testing
         try ground.apply(.putAPIToken(token))
         #expect(try ground.state.read { try parts.update($0, apps: [], nodes: false, policies: true) })
         let joined = parts.joined(index: 1)
-        #expect(joined.names.tenants == ["team"])
+        expectEqual(joined.names.tenants, ["team"])
     }
 }
