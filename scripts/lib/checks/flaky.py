@@ -39,7 +39,7 @@ RULES = [
     ),
     Rule(
         ".swift",
-        rf"(\beventually\(.*|#expect\(.*\.wait(End)?\()within: {UNDER_30_SECONDS}|within limit: Duration = {UNDER_30_SECONDS}",
+        rf"(\beventually\(.*|(#expect|expectEqual)\(.*\.wait(End)?\()within: {UNDER_30_SECONDS}|within limit: Duration = {UNDER_30_SECONDS}",
         "a deadline only ends a test that hangs; use the default, or at least 30 seconds",
         exempt=MEASURING,
     ),
