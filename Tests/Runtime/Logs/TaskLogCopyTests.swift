@@ -67,7 +67,7 @@ struct TaskLogCopyTests {
             let first = try #require(try await pair.send())
             expectEqual(first.texts, ["a", "b"])
             #expect(first.isBeginning)
-            try await expectEqual(pair.send(), nil, "nothing was written")
+            #expect(try await pair.send() == nil, "nothing was written")
             pair.write(["c"])
             pair.rotate()
             pair.write(["d"])
