@@ -3,7 +3,7 @@ internal import APIClient
 package import ArgumentParser
 package import Console
 package import Model
-package import Parse
+internal import Parse
 
 /// The flags that make a service, but for those of `HealthOptions` and `DockerOptions`.
 package struct ServiceOptions: ParsableArguments {
