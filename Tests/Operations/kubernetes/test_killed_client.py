@@ -6,9 +6,9 @@ import subprocess
 import time
 
 from charts import ENV, HelmTest, chart, data, deployment, job
-from nodes import DEADLINE, eventually
+from nodes import DEADLINE, PROGRAMS, eventually, released
 
-KINDS = ("apps", "configs", "secrets", "crons", "routes", "network-policies", "volumes")
+KINDS = ("apps", "configs", "secrets", "crons", "routes", "network-policies", "egress-policies", "volumes")
 OTHERS = """---
 {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 8080}]} }
 ---
@@ -21,6 +21,14 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: db}
 spec: {podSelector: {matchLabels: {app: db} }, ingress: [{from: [{podSelector: {matchLabels: {app: web} } }]}]}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: out}
+spec:
+  podSelector: {matchLabels: {app: web} }
+  policyTypes: [Egress]
+  egress: [{to: [{podSelector: {matchLabels: {app: db} } }, {ipBlock: {cidr: 192.0.2.0/24} }], ports: [{port: 80}]}]
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
@@ -38,7 +46,7 @@ spec:
   jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "hivemind/hello:1.0"}]} } } }
 """
 # A number is the time in seconds until the kill, and a text is the output that precedes it.
-MOMENTS = (0.02, 0.3, "written", "created", "is running", "schedule")
+MOMENTS = (0.02, 0.3, "written", "created", "is running", "is saved")
 
 
 class KilledClient(HelmTest):
@@ -51,7 +59,7 @@ class KilledClient(HelmTest):
         return files + deployment("db", mount, claim) + deployment("web", env) + OTHERS % self.space
 
     def start(self, *words):
-        command = [*self.first.enter, self.first.programs / "hivemind", *words, "-n", self.space]
+        command = [*self.first.enter, PROGRAMS / "hivemind", *words, "-n", self.space]
         streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
         process = self.enterContext(subprocess.Popen(command, env=self.first.env | ENV, **streams))
         self.addCleanup(process.kill)
@@ -74,7 +82,7 @@ class KilledClient(HelmTest):
         counts = [len(self.get(kind)["items"]) for kind in KINDS]
         if not any(counts):
             return None
-        if counts != [2, 1, 1, 1, 1, 1, 1] or not self.get("apps/web/autoscale")["items"]:
+        if counts != [2, 1, 1, 1, 1, 1, 1, 1] or not self.get("apps/web/autoscale")["items"]:
             return names
         word = self.get("apps/web")["services"][0]["spec"]["environment"]["WORD"]
         return word if f"{word}.key" in names else names
@@ -109,6 +117,22 @@ class KilledClient(HelmTest):
         self.assertEqual((self.settled_states(), self.word()), (["superseded", "superseded", "deployed"], "one"))
         self.kill("deleted", "helm", "uninstall", "shop")
         eventually(lambda: not self.names("helm-releases", "apps", "secrets"), "the uninstall")
+
+    def test_the_same_command_completes_the_work_of_a_killed_daemon(self):
+        chart(self.path, {"a.yaml": self.manifests("one")})
+        process = self.start("helm", "install", "shop", self.path)
+        self.assertTrue(any("created" in line for line in process.stdout))
+        self.first.kill()
+        self.assertEqual(process.wait(DEADLINE), 3)
+        self.first.start()
+        self.helm("install", "shop", self.path)
+        self.assertEqual((self.settled_states(), self.word()), (["failed", "deployed"], "one"))
+
+    def test_the_client_takes_the_steps_for_an_older_daemon(self):
+        self.first = self.cluster(1, "--min-healthy", "100ms", programs=released("0.4.0"))[0]
+        chart(self.path, {"a.yaml": self.manifests("one")})
+        said = (process := self.start("helm", "install", "shop", self.path)).communicate(timeout=DEADLINE)[0]
+        self.assertEqual((process.returncode, self.settled_states(), self.word()), (0, ["deployed"], "one"), said)
 
     def test_import(self):
         for number, moment in enumerate(MOMENTS[2:]):
