@@ -142,6 +142,16 @@ class KilledClient(HelmTest):
                 self.kill(moment, "import", "kube", self.path)
                 eventually(lambda: self.word() == "one", "all objects")
 
+    def test_a_later_import_stops_that_of_a_killed_client(self):
+        """A simulated job never ends."""
+        self.path.write_text(self.manifests("one") + job("slow", "sleep 600", hook="pre-install"))
+        self.kill("runs as job", "import", "kube", self.path)
+        said = self.first.cli("import", "kube", "-", "-n", self.space, stdin=self.manifests("two")).stderr
+        self.assertIn("stopping an unfinished import of the same apps", said)
+        self.assertEqual(self.word(), "two")
+        said = self.first.cli("import", "kube", "-", "-n", self.space, stdin=self.manifests("two")).stderr
+        self.assertNotIn("stopping", said)
+
     def test_an_import_checks_the_quota_for_all_apps_first(self):
         self.first.cli("quota", "set", self.space, "--apps", "1")
         said = self.first.cli("import", "kube", "-", "-n", self.space, stdin=self.manifests("one"), code=7).stderr

@@ -21,7 +21,14 @@ package enum ManifestRoutes {
     private static let smallRuns: FairSlots = FairSlots(of: "imports and Helm operations", slots: 64, perShare: 16)
     private static let largeRuns: FairSlots = FairSlots(of: "large imports and Helm operations", slots: 8, perShare: 2)
     /// By the ID that only the run's client knows.
-    private static let running: Mutex<[String: RunReporter]> = Mutex([:])
+    private static let running: Mutex<[String: Running]> = Mutex([:])
+
+    private struct Running {
+        let reporter: RunReporter
+        /// Empty for a Helm operation, which holds the lock of its release instead.
+        let importedApps: Set<ObjectKey>
+        let task: Task<Void, Never>
+    }
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
         // The audit log has each write of the run.
@@ -29,7 +36,7 @@ package enum ManifestRoutes {
         apply.takesFile = true
         apply.archiveBytesMax = bytesMax
         let interrupt = Route(ManifestAPI.interrupt, isAudited: false) { request in
-            guard let reporter = running.withLock({ $0[request.names["id"] ?? ""] }) else {
+            guard let reporter = running.withLock({ $0[request.names["id"] ?? ""]?.reporter }) else {
                 throw Problem(.notFound, "this node has no such run")
             }
             guard reporter.interrupt() else { throw Problem(.conflict, "the run cannot be interrupted now") }
@@ -55,22 +62,48 @@ package enum ManifestRoutes {
         }
         host.isDaemon = true
         host.isDetached = { reporter.isDetached }
-        running.withLock { $0[run.id] = reporter }
-        // The task belongs to no request, so neither a closed connection nor a deadline cancels it.
-        Task.detached { [host] in
-            do {
-                try await caller.stream { try await run.perform(on: host) }
-                reporter.finish(.succeeded)
-            } catch {
-                let failure = error as? CLIError ?? CLIError(.general, "\(error)", hint: Hints.generic)
-                reporter.finish(.failed(exit: failure.exit.rawValue, message: failure.message, hint: failure.hint))
+        let apps = importedApps(of: run, in: namespace, by: caller)
+        await stopDetachedImports(of: apps, reporter)
+        running.withLock { [host] all in
+            // The task belongs to no request, so neither a closed connection nor a deadline cancels it.
+            let task = Task.detached {
+                reporter.finish(await result(of: run, on: host, as: caller))
+                running.withLock { $0[run.id] = nil }
+                slot.release()
             }
-            running.withLock { $0[run.id] = nil }
-            slot.release()
+            all[run.id] = Running(reporter: reporter, importedApps: apps, task: task)
         }
         var reply = HTTPAPI.APIReply(.ok)
         reply.body = .stream(reporter)
         return reply
+    }
+
+    private static func result(of run: ManifestRun, on host: ManifestHost, as caller: Caller) async -> ManifestEvent {
+        do {
+            try await caller.stream { try await run.perform(on: host) }
+            return .succeeded
+        } catch {
+            let failure = error as? CLIError ?? CLIError(.general, "\(error)", hint: Hints.generic)
+            return .failed(exit: failure.exit.rawValue, message: failure.message, hint: failure.hint)
+        }
+    }
+
+    /// Leaves out other namespaces for a caller who is limited to one, so that it cannot stop their imports.
+    private static func importedApps(of run: ManifestRun, in namespace: String?, by caller: Caller) -> Set<ObjectKey> {
+        guard case .import(let plan, _) = run.work else { return [] }
+        let standard = namespace ?? caller.namespace ?? ObjectKey.defaultNamespace
+        let apps = plan.apps.map { ObjectKey(namespace: $0.namespace ?? standard, name: $0.name) }
+        return Set(apps.filter { caller.namespace == nil || $0.namespace == caller.namespace })
+    }
+
+    /// An import whose client has gone would otherwise overwrite these apps later, with older manifests.
+    private static func stopDetachedImports(of apps: Set<ObjectKey>, _ reporter: RunReporter) async {
+        let others = running.withLock { Array($0.values) }
+        for other in others where other.reporter.isDetached && !other.importedApps.isDisjoint(with: apps) {
+            reporter.note("stopping an unfinished import of the same apps")
+            other.task.cancel()
+            await other.task.value
+        }
     }
 
     private static func read(_ path: String) throws -> ManifestRun {
