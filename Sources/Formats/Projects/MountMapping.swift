@@ -198,11 +198,15 @@ struct MountMapping: Sendable {
         let deployed = ground.present.flatMap(\.mounts).contains { $0.source == .volume(name) }
         guard deployed || ground.volumes.contains(name) else {
             unimported.insert(mount.target)
+            let isInUse = ground.present.flatMap(\.mounts).contains { present in
+                if case .bind = present.source { present.target == mount.target } else { false }
+            }
+            let first = isInUse ? "run `hivemind app stop \(app)` so that the copy misses no write, " : ""
             return (
                 .refused,
                 "the directory is unreadable or too large for a release (\(Self.filesMax) files, each up to "
                     + "\(Self.textBytesMax >> 10) KiB of text or \(Validation.secretBytesMax >> 10) KiB of other data); "
-                    + "copy it into a volume, then deploy again: `\(command)`"
+                    + "\(first)copy it into a volume, then deploy again: `\(command)`"
             )
         }
         volumes.append(name)

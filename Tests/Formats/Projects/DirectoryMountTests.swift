@@ -69,6 +69,10 @@ import Testing
         let files = ["media/film": String(repeating: "x", count: (1 << 20) + 1)]
         let message = try #require(try plan(Self.web, files: files).refused.first?.message)
         #expect(message.contains("`hivemind volume import shop-media /") && message.hasSuffix("/media`"))
+        #expect(!message.contains("app stop"))
+        let running = Self.old(MountSpec(source: .bind("/srv/media"), target: "/media"))
+        let inUse = try plan(Self.web, files: files) { $0.present = [running] }.refused.first?.message
+        expectEqual(inUse?.contains("run `hivemind app stop shop` so that"), true)
         let imported = try plan(Self.web, files: files) { $0.volumes = ["shop-media"] }
         #expect(imported.refused.isEmpty && imported.services[0].mounts == [Self.media] && imported.files.isEmpty)
     }
