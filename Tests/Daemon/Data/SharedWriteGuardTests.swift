@@ -137,6 +137,8 @@ import Testing
             try addDatabaseFile(to: directory)
             try await server.expect([("PUT", "/v1/apps/db", try json(spec), 202)])
             try await expectEqual(scale("db", to: 2, server).problem?.cause, .sharedWrites)
+            let second = try await server.request("PUT", "/v1/apps/second", body: try json(spec))
+            expectEqual(second.problem?.cause, .sharedWrites)
         }
     }
 

@@ -44,10 +44,10 @@ extension StateView {
         for case .volume(let volume) in Set(writers.map(\.directory.storage)) {
             apps.formUnion(try users(ofVolume: volume).map { ObjectKey(namespace: volume.namespace, name: $0) })
         }
-        // The state has no index of host paths and exports, so only a database server is worth reading all services.
+        // The state has no index of host paths and exports, so only a possible database server is worth reading all services.
         let needsAll: Bool = writers.contains { writer in
             if case .volume = writer.directory.storage { return false }
-            return writer.role != .unknown && writer.role != .harmless
+            return writer.role != .harmless
         }
         if needsAll { apps.formUnion(try services().filter(\.spec.writesSharedFiles).map(\.app)) }
         return try apps.subtracting(known).sorted().flatMap { try running(try writingServices(of: $0), of: $0) }

@@ -43,9 +43,13 @@ struct WriterConflict: Sendable {
         let unknown: [SharedDirectory: [FileWriter]] = Dictionary(
             grouping: writers.filter { $0.role == .unknown }, by: \.directory)
         var seen: Set<SharedDirectory> = []
-        return candidates.filter { writer in
-            let count: Int = (unknown[writer.directory] ?? []).map(\.count).reduce(0, +)
-            return writer.role == .unknown && count > 1 && seen.insert(writer.directory).inserted
+        return candidates.compactMap { writer in
+            let sharing = unknown[writer.directory] ?? []
+            guard writer.role == .unknown, tasks(of: sharing) > 1, seen.insert(writer.directory).inserted else {
+                return nil
+            }
+            // A new app has no task yet, so only the other app shows which node has the host path.
+            return writer.count > 1 ? writer : sharing.first { $0.app != writer.app } ?? writer
         }
     }
 
