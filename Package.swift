@@ -316,8 +316,11 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
         "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections",
         "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
     ]
-    if name == "DaemonExecutable" {
-        runtime += ["-Xlinker", "--script=\(Context.packageDirectory)/Sources/Executables/hot-functions.ld"]
+    // scripts/build generates these files with scripts/lib/function_order.py.
+    if name == "DaemonExecutable", Context.environment["HIVEMIND_CACHED_BUILD"] != nil {
+        let order = "\(Context.packageDirectory)/function-order"
+        let flags = ["--script=\(order).ld", "--symbol-ordering-file=\(order).txt", "--no-warn-symbol-ordering"]
+        runtime += flags.flatMap { ["-Xlinker", $0] }
     }
     if uses.contains("CConformances") {
         let functions = ["swift_conformsToProtocol", "swift_conformsToProtocolWithExecutionContext"]
