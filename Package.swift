@@ -249,7 +249,9 @@ let targets: [Target] = [
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
     module("FuzzGenerator", "../Tests/Fuzz/Generator", [.optimized], uses: "TestSupport"),
-    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Console Daemon FuzzGenerator HopsFeatures Projects GRPCCore"),
+    tests(
+        "FuzzTests", "Fuzz", [.loose], data: "Grammars",
+        uses: "Console Daemon FuzzGenerator HopsFeatures Projects GRPCCore"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.

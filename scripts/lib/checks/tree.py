@@ -46,7 +46,9 @@ class Tree:
 
 
 def is_generated(path: str) -> bool:
-    return path.startswith("Sources/Runtime/ContainerdAPI/") or path.endswith(("/hot-functions.xz", "/Server/Page/page.c"))
+    return path.startswith("Sources/Runtime/ContainerdAPI/") or path.endswith(
+        ("/hot-functions.xz", "/Server/Page/page.c")
+    )
 
 
 def cache_directory() -> Path:

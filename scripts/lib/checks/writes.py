@@ -64,9 +64,7 @@ def daemon_except(*exempt: str) -> Callable[[str], bool]:
 
 
 def serves_requests(path: str) -> bool:
-    is_handler = path.startswith(REQUEST_CODE) or (
-        path.startswith("Sources/Daemon/") and path.endswith("Routes.swift")
-    )
+    is_handler = path.startswith(REQUEST_CODE) or (path.startswith("Sources/Daemon/") and path.endswith("Routes.swift"))
     return is_handler and name_of(path) not in DUTIES_IN_REQUESTS
 
 
