@@ -41,7 +41,7 @@ let targets: [Target] = [
     // Specs, validation and the API that clients and the daemon share.
     module("Model", "Model", [.optimized], uses: "BaseText"),
     module("BackupFormat", "Model/BackupFormat", uses: "Model Crypto"),
-    module("APIModel", "API/Core", uses: "Model"),
+    module("APIModel", "API/Core", [.optimized], uses: "Model"),
     module("APIClient", "API/Client", [.optimized], uses: "APIModel HTTPClient Crypto"),
     module("Admission", "API/Admission", uses: "APIModel"),
     module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles"),
@@ -65,12 +65,13 @@ let targets: [Target] = [
     // Effects on one machine.
     module("ContainerdAPI", "Runtime/ContainerdAPI", [.generated], data: "protos", uses: "GRPCCore SwiftProtobuf"),
     module("TaskInspection", "Runtime/TaskInspection", uses: "Model"),
+    module("TaskLogs", "Runtime/TaskLogs", [.optimized, .loose], uses: "CUnpack Workers"),
     module("Workers", "Runtime/Workers", uses: "Model Programs"),
     module(
         "ContainerRuntime", "Runtime/ContainerRuntime", [.loose],
-        uses: "Archive CSeccomp ContainerdAPI HTTPClient TaskInspection Workers Crypto GRPCCore "
-            + "GRPCNIOTransportHTTP2 GRPCProtobuf Logging NIOCore SwiftProtobuf Yams"),
-    module("ContainerNetwork", "Network", uses: "CNetlink CNftables Model Programs"),
+        uses: "Archive CSeccomp ContainerdAPI HTTPClient TaskInspection TaskLogs Workers Crypto "
+            + "GRPCCore GRPCNIOTransportHTTP2 GRPCProtobuf Logging NIOCore SwiftProtobuf Yams"),
+    module("ContainerNetwork", "Network", [.optimized], uses: "CNetlink CNftables Model Programs"),
     module("Volumes", "Volumes", uses: "Model Programs"),
     module("Discovery", "Discovery", [.optimized, .loose], uses: "Model Programs NIOCore NIOPosix"),
 
@@ -98,7 +99,7 @@ let targets: [Target] = [
     module("Images", "Daemon/Node/Images", [.loose], uses: "ContainerRuntime Secrets"),
     module("NodeAgent", "Daemon/Node/Agent", [.loose], uses: "ClusterMembership ContainerRuntime Secrets"),
     module(
-        "WebRouting", "Daemon/Node/Web", [.loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
+        "WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
     module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "ClusterAdmin Discovery FeatureAPI"),
     module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "ClusterAdmin FeatureAPI"),
 

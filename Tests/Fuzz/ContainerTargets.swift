@@ -9,6 +9,7 @@ import Orchestrator
 @testable import ContainerRuntime
 @testable import DaemonSupport
 @testable import Discovery
+@testable import TaskLogs
 @testable import WebRouting
 
 /// The bytes that a container sends or prints, and the proxy's log of its requests.

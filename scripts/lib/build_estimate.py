@@ -5,8 +5,8 @@ import json
 import os
 from pathlib import Path
 
-# Measured on two cores of a Xeon at 2.6 GHz.
-CPU_MINUTES = {"programs": 70, "tests": 85}
+# For a Xeon at 2.6 GHz, scaled from a build on two cores of an EPYC.
+CPU_MINUTES = {"programs": 58, "tests": 78}
 # An EPYC and a Xeon at 2.0 GHz take this many times as long.
 FAST_CPU, SLOW_CPU = 0.6, 1.5
 # With more CPUs, the longest chain of modules decides.

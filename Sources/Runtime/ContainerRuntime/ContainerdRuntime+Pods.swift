@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Workers
 
 /// The mounts that pods add to a container, and the containers of a pod as one task.
 extension ContainerdRuntime {

@@ -4,6 +4,7 @@ internal import FoundationEssentials
 internal import GRPCCore
 public import Model
 internal import SwiftProtobuf
+internal import Workers
 
 extension ContainerdRuntime {
     /// Gives a running container these CPU and memory limits, unless its cgroup has them already. It never removes a limit.

@@ -8,6 +8,8 @@ public import Logging
 public import Model
 internal import SwiftProtobuf
 internal import Synchronization
+public import TaskLogs
+internal import Workers
 
 public struct ContainerdRuntimeConfiguration: Sendable {
     /// Absolute; containers, logs and the private containerd live below it.

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Logs
+@testable import TaskLogs
 
 /// The last words of nodes that are away.
 @Suite struct LogCopyTests {

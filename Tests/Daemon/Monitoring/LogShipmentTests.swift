@@ -13,6 +13,7 @@ import Testing
 
 @testable import DaemonSupport
 @testable import Logs
+@testable import TaskLogs
 
 /// Lines on their way from files to a target that breaks, refuses and comes back.
 @Suite struct LogShipmentTests {

@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import ContainerRuntime
+@testable import TaskLogs
 
 /// The end of a log, as another node keeps it.
 struct TaskLogCopyTests {

@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import ContainerRuntime
+@testable import TaskLogs
 
 /// Reading on from a place: what senders of logs do over restarts of the daemon.
 struct TaskLogPageTests {

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import ContainerRuntime
+@testable import TaskLogs
 
 /// Runs the real log writer with pipes on its descriptors.
 private struct Writer {

@@ -2,6 +2,7 @@
 package import ContainerRuntime
 package import Model
 internal import Store
+internal import TaskLogs
 
 /// The last line in which a copy of a job said how far it is.
 package struct SaidProgress: Hashable, Codable, Sendable {

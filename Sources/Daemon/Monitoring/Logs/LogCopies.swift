@@ -6,6 +6,7 @@ internal import Glibc
 package import Model
 internal import Replication
 package import Store
+internal import TaskLogs
 
 /// What tasks of other nodes wrote last, for whoever asks while their node is away. It goes with the tasks.
 package struct LogCopies: Sendable {

@@ -2,6 +2,7 @@
 internal import ContainerRuntime
 internal import FoundationEssentials
 package import Model
+internal import TaskLogs
 
 /// What tasks of the sender wrote last, to be kept for it.
 package struct LogCopyCall: Codable, Sendable {

@@ -4,6 +4,7 @@ package import Logging
 package import Model
 package import Replication
 internal import Store
+package import TaskLogs
 
 /// A runtime whose logs can be read from their ends.
 package protocol LogTailing: Sendable {

@@ -3,6 +3,7 @@ package import APIModel
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import Model
+internal import TaskLogs
 
 /// Lines as they are read, many at once. Of those that are followed, a batch without lines says that all there was when the
 /// reading began has come.

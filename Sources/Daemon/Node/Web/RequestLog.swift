@@ -3,6 +3,7 @@ internal import ContainerRuntime
 internal import Glibc
 package import Model
 package import NodeMetrics
+internal import TaskLogs
 
 /// What was asked of this node's web proxy, in files that take no more than `filesMax * fileBytesMax`. Read as logs of tasks are.
 package struct RequestLog: Sendable {

@@ -3,6 +3,7 @@ internal import FoundationEssentials
 internal import Glibc
 public import Model
 internal import Synchronization
+internal import Workers
 
 /// The devices of this node that can be reserved: what its CDI specifications name, each piece of hardware once.
 ///

@@ -3,6 +3,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 internal import Model
 internal import Programs
+internal import TaskLogs
 
 /// The empty directories of tasks: `<root>/<task>/<name>`, with a tmpfs on those that are in memory. Every call blocks.
 struct EmptyDirectories: Sendable {

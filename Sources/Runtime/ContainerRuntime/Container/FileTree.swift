@@ -4,6 +4,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 internal import Model
 internal import Programs
+internal import TaskLogs
 internal import Workers
 
 /// Copies a directory of an image into an empty volume. Blocks; works below open directories only.

@@ -5,6 +5,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Workers
 
 /// Looks into the file system of an image without changing it: mounts its layers read-only on a private thread and makes
 /// that the thread's root, so that a link in the image cannot lead outside.

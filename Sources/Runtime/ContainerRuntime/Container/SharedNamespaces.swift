@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Workers
 
 /// The namespaces that a container shares with its node or with another container, as paths on the node.
 struct SharedNamespaces: Sendable {

@@ -3,6 +3,7 @@ internal import CLinux
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import TaskLogs
 
 /// Makes a path below a volume safe to hand to runc.
 ///

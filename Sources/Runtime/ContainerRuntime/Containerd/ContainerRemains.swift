@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import FoundationEssentials
 internal import Glibc
+internal import Workers
 
 /// What containerd's shims and runc keep on the disk for a container that runs.
 ///

@@ -7,6 +7,7 @@ public import Logging
 public import Model
 internal import SwiftProtobuf
 internal import Synchronization
+internal import Workers
 
 /// The images of a node: found in registries and elsewhere, fetched, imported, unpacked, listed, removed.
 ///

@@ -5,6 +5,7 @@ internal import FoundationEssentials
 internal import GRPCCore
 internal import Glibc
 internal import Model
+internal import Workers
 
 /// How an image gets into containerd: blobs with the labels that keep them, snapshots, then the name, all under a
 /// lease, so that a garbage collection in between takes nothing.

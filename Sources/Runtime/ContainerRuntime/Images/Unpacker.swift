@@ -5,6 +5,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import GRPCCore
 internal import Glibc
 internal import Model
+internal import Workers
 
 /// Makes snapshots out of layers, one on top of the other. Layers another image has unpacked already are shared.
 struct Unpacker: Sendable {

@@ -9,6 +9,7 @@ package import Model
 internal import Programs
 internal import Synchronization
 package import TaskInspection
+internal import Workers
 
 extension ContainerdRuntime {
     private static let sampleTime: Duration = .milliseconds(500)

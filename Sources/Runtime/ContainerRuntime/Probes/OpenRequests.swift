@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import Workers
 
 /// What the servers of a network namespace were asked and have not answered, as the kernel's connections tell: the last bytes of
 /// such a connection came in, or an answer has not wholly left or still comes piece by piece. Nothing of the program is touched.

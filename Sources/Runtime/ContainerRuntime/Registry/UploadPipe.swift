@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import Synchronization
+internal import Workers
 
 /// Bytes that come in pieces, as a file that can be read while they come: what an upload needs. In memory is one piece and
 /// what a socket holds.

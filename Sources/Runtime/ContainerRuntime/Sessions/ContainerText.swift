@@ -3,6 +3,7 @@ internal import CLinux
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 public import Model
+internal import Workers
 
 /// The end of a file of a running container.
 public struct ContainerText: Hashable, Sendable {

@@ -3,6 +3,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 internal import Model
 internal import Programs
+internal import Workers
 
 /// `hivemind-log` for a container whose output comes by way of the daemon. containerd starts it for all others, but those have no
 /// input, unless by a terminal.

@@ -3,6 +3,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 public import Model
 internal import Programs
+internal import TaskLogs
 
 // The standard streams of standalone containers. Any number of clients come and go, and the container outlives the daemon.
 extension ContainerdRuntime {

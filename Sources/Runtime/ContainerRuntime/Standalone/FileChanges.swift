@@ -4,6 +4,8 @@ internal import ContainerdAPI
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 public import Model
+internal import TaskLogs
+internal import Workers
 
 /// A difference between a container's files and its image.
 public struct FileChange: Hashable, Sendable {

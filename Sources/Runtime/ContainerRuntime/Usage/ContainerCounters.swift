@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 public import Model
+internal import Workers
 
 /// What the container of a task has used since it began. Two of these, some time apart, tell how much it uses.
 public struct ContainerCounters: Hashable, Sendable {

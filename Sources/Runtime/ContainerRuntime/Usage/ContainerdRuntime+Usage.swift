@@ -4,6 +4,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import GRPCCore
 internal import Glibc
 public import Model
+internal import Workers
 
 /// What containers use. Nothing is kept between two questions.
 extension ContainerdRuntime {

@@ -4,6 +4,7 @@ internal import ContainerRuntime
 internal import FoundationEssentials
 package import Model
 internal import Synchronization
+internal import TaskLogs
 
 /// How far this node is with each log target, for whoever asks.
 package final class LogProgress: Sendable {

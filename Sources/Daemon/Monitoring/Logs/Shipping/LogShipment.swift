@@ -6,6 +6,7 @@ internal import Glibc
 internal import Logging
 internal import Model
 internal import Store
+internal import TaskLogs
 
 /// Sends what tasks of this node write to one target, for as long as the cluster has it.
 ///

@@ -4,6 +4,7 @@ internal import Dispatch
 internal import Glibc
 public import Model
 internal import Synchronization
+internal import Workers
 
 /// The logs of all tasks of a node, as `hivemind-log` writes them: `<directory>/<task>/<attempt>.log[.n]`.
 public struct TaskLogStore: Sendable {
@@ -69,7 +70,7 @@ public struct TaskLogStore: Sendable {
     }
 
     /// Bytes of each task's logs. Blocks.
-    func sizes() -> [TaskID: Int64] {
+    package func sizes() -> [TaskID: Int64] {
         var sizes: [TaskID: Int64] = [:]
         for task in Self.entries(of: directory) ?? [] {
             sizes[TaskID(task)] = (Self.entries(of: "\(directory)/\(task)") ?? []).reduce(0) { sum, name in
@@ -109,7 +110,7 @@ public struct TaskLogStore: Sendable {
         return TaskLogDirectory(path: "\(directory)/\(task.raw)")
     }
 
-    static func entries(of path: String, countMax: Int = .max) -> [String]? {
+    package static func entries(of path: String, countMax: Int = .max) -> [String]? {
         guard let directory = opendir(path) else { return nil }
         defer { closedir(directory) }
         var names: [String] = []

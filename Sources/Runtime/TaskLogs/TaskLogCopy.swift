@@ -3,6 +3,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 public import Model
 internal import Programs
+internal import Workers
 
 /// Copies of the ends of other nodes' logs, in files like those of the tasks themselves: they are read in the same way.
 extension TaskLogStore {

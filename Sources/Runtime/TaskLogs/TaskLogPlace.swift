@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
+internal import Workers
 
 /// How far a reader has come in the log of a task. Good in another life of the process, too, as long as that file is kept.
 public struct TaskLogPlace: Hashable, Codable, Sendable {

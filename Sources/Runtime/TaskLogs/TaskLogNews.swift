@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 public import Model
+internal import Workers
 
 /// Up to where somebody has a copy of the end of a task's log. It means nothing to another life of the process.
 public struct TaskLogMark: Hashable, Sendable {
