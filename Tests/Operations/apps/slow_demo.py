@@ -92,7 +92,9 @@ class Demo(unittest.TestCase):
         self.assertEqual(run(*self.enter, "nft", "list", "tables").stdout, "")
 
     def test_it_fails_if_a_request_fails_during_the_update(self):
-        outage = '"up --build") "$real" app stop shop && "$real" app start shop'
+        # The proxy holds requests during a short outage, so this one lasts until a request has failed.
+        failure = 'until grep -qv "from Hivemind" ../responses; do sleep 0.1; done'
+        outage = f'"up --build") "$real" app stop shop && {failure} && "$real" app start shop'
         output = self.demo(code=1, HIVEMIND_BIN=self.programs_with(outage))
         self.assertIn("error: requests failed during the update", output)
         self.assert_removed(output)
