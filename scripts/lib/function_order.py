@@ -37,6 +37,8 @@ def prepare(directory: Path) -> None:
 
 def update(directory: Path, daemon: Path) -> bool:
     """Writes the order for the functions that `daemon` has. Returns whether it must be linked again."""
+    if not (directory / PROFILE).exists():
+        return False
     listing = subprocess.check_output(["nm", "--defined-only", "--no-sort", daemon], text=True, errors="replace")
     lines = (line.split(" ", 2) for line in listing.splitlines())
     symbols = [name for _, kind, name in lines if kind in "tTW"]
