@@ -52,6 +52,18 @@ class OnlineContract:
             self.hops("fg", "materialize", "g")
         self.assertEqual([row["id"] + row["v"] for row in self.rows("g")], ["a0", "b1", "c2", "c3"])
 
+    def test_an_erasure_by_value_finds_deleted_and_online_only_rows(self):
+        self.create()
+        first = self.insert("g", [{"id": key, "at": 1, "v": v} for key, v in zip("abcdef", "xxxxyy")])["commit"]
+        self.hops("fg", "delete-rows", "g", "--entry=id=a", "--yes")
+        self.insert("g", [{"id": "c", "at": 1, "v": "new"}, {"id": "e", "at": 1, "v": "x"}])
+        rows = [{"id": "d", "at": 1, "v": "new"}, {"id": "f", "at": 2, "v": "x"}, {"id": "g", "at": 1, "v": "x"}]
+        self.insert("g", rows, "--online-only")
+        self.assertEqual(self.json("fg", "delete-rows", "g", "--where=v=x", "--erase", "--yes")["rows"], 7)
+        self.assertEqual(self.get(*"abcdefg"), [None, None, "new", "new", None, "y", None])
+        self.assertEqual([row["id"] for row in self.rows("g")], ["c", "f"])
+        self.assertEqual([row["id"] for row in self.rows("g", "--commit", first)], ["f"])
+
     def test_rows_older_than_the_ttl_are_not_served(self):
         self.create("--ttl=1d")
         now = int(time.time())

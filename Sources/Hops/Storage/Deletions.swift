@@ -3,7 +3,7 @@ internal import GRDB
 internal import HopsFiles
 public import HopsModel
 
-/// Chooses rows by their values in some columns of the identity.
+/// Chooses rows by their values in some columns.
 public struct RowSelection {
     /// A Parquet file with the columns.
     public let path: String
@@ -11,9 +11,9 @@ public struct RowSelection {
 
     public init(path: String, columns: [String]) { (self.path, self.columns) = (path, columns) }
 
-    /// A query for the rows of `table` that are selected, or for those that are not.
-    public func rows(in table: String, matching: Bool = true) -> String {
-        "SELECT * FROM \(table) _hops_old \(matching ? "SEMI" : "ANTI") JOIN \(Engine.parquet([path])) _hops_new ON "
+    /// A query for the selected rows of `table`.
+    public func rows(in table: String) -> String {
+        "SELECT * FROM \(table) _hops_old SEMI JOIN \(Engine.parquet([path])) _hops_new ON "
             + StoreContext.sameSQL(columns)
     }
 }
@@ -35,11 +35,11 @@ extension StoreContext {
     }
 
     /// Saves the distinct identities of the selected rows of some tables.
-    func identities(_ selection: RowSelection, in tables: [String], of group: FeatureGroup) throws -> Batch {
-        let names = group.identity.sqlNames
+    private func identities(_ selection: RowSelection, in tables: [String], of group: FeatureGroup) throws -> Batch {
+        let names = (group.identity + selection.columns.filter { !group.identity.contains($0) }).sqlNames
         let all = tables.map { "SELECT \(names) FROM \($0)" }.joined(separator: " UNION ALL ")
         let path = try scratchPath(".parquet")
-        let query = "SELECT DISTINCT * FROM (\(selection.rows(in: "(\(all))")))"
+        let query = "SELECT DISTINCT \(group.identity.sqlNames) FROM (\(selection.rows(in: "(\(all))")))"
         return Batch(path: path, rows: try engine.copy(query, to: path).rows)
     }
 

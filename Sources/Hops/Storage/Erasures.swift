@@ -67,27 +67,33 @@ extension StoreContext {
         try replaceErasedFiles(of: group)
         try rewindOnlineStore(group)
         let files = try historyFiles(of: group)
-        var tables = [try onlineOnlyRows(of: group), Self.resolve(GroupFiles(), of: group)].compactMap { $0 }
-            .map { "(\($0))" }
-        var affected: Set<String> = []
-        if !files.isEmpty {
-            let all = Engine.parquet(files.map(\.path), options: "union_by_name = true, filename = '_hops_file'")
-            let found = try engine.run("SELECT DISTINCT _hops_file AS path FROM (\(selection.rows(in: all)))")
-            affected = Set(found.compactMap { $0["path"]?.plainText })
+        let versions = try allVersions(of: group, in: files.map(\.path))
+        let limits = try erasureLimits(selection, in: versions, of: group)
+        guard limits.rows > 0 else { return Erasure() }
+        func joined(_ table: String, _ kind: String, commit: String = "_hops_old." + commitColumn) -> String {
+            "FROM \(table) _hops_old \(kind) JOIN \(Engine.parquet([limits.path])) _hops_new "
+                + "ON \(Self.sameSQL(group.identity)) AND \(commit) < _hops_new._hops_kept"
         }
-        if !affected.isEmpty { tables.append(Engine.parquet(affected.sorted(), options: "union_by_name = true")) }
-        let keys = try identities(selection, in: tables, of: group)
-        guard keys.rows > 0 else { return Erasure() }
+        let found = try engine.run("SELECT DISTINCT _hops_file AS path \(joined(versions, "SEMI"))")
+        let affected = Set(found.compactMap { $0["path"]?.plainText })
 
         let staged = try scratchPath()
         try Files.ensureDirectory(staged + "/files")
-        try Files.move(keys.path, to: staged + "/keys.parquet")
+        // The online store loads the committed rows again, so only an online-only row that stays needs protection.
+        try engine.copy(
+            """
+            SELECT \(group.identity.sqlNames) FROM \(Engine.parquet([limits.path])) _hops_old
+            ANTI JOIN (SELECT * \(joined("(FROM \(versions) WHERE _hops_file IS NULL)", "ANTI"))) _hops_new
+            ON \(Self.sameSQL(group.primaryKey + [group.eventTime].compactMap { $0 }))
+            """, to: staged + "/keys.parquet")
         var sizes: [(id: Int64, rows: Int64, bytes: Int64)] = []
         for (index, file) in files.enumerated() where affected.contains(file.path) {
             progress(0.2 + 0.6 * Double(index) / Double(files.count), "rewriting the files")
             let copy = staged + "/files" + file.path.dropFirst(store.directory(of: group).count)
-            let rows = try engine.copy(selection.rows(in: Engine.parquet([file.path]), matching: false), to: copy).rows
-            if file.path == store.commitPath(group.id, file.id) { sizes.append((file.id, rows, Files.size(copy))) }
+            let (isCommit, table) = (file.path == store.commitPath(group.id, file.id), Engine.parquet([file.path]))
+            let kept = isCommit ? joined(table, "ANTI", commit: "\(file.id)") : joined(table, "ANTI")
+            let rows = try engine.copy("SELECT * \(kept)", to: copy).rows
+            if isCommit { sizes.append((file.id, rows, Files.size(copy))) }
         }
         try Files.sync(staged)
         let marker = try emptyBatch(for: group)
@@ -103,7 +109,37 @@ extension StoreContext {
             try Files.move(staged, to: store.erasurePath(group.id, id))
             return id
         }
-        return Erasure(commit: commit, rows: keys.rows, firstCommit: sizes.first?.id)
+        return Erasure(commit: commit, rows: limits.rows, firstCommit: sizes.first?.id)
+    }
+
+    /// A table of all rows in the files, with `commitColumn` and the path `_hops_file`. Online-only rows have no path,
+    /// and come after the newest commit.
+    private func allVersions(of group: FeatureGroup, in paths: [String]) throws -> String {
+        var tables = ["SELECT *, NULL::VARCHAR AS _hops_file FROM (\(Self.resolve(GroupFiles(), of: group)))"]
+        if !paths.isEmpty {
+            tables.append("FROM " + Engine.parquet(paths, options: "union_by_name = true, filename = '_hops_file'"))
+        }
+        if let rows = try onlineOnlyRows(of: group) {
+            tables.append("SELECT *, \(try store.head(of: group) + 1)::BIGINT AS \(commitColumn) FROM (\(rows))")
+        }
+        let commit = "coalesce(\(commitColumn), TRY_CAST(parse_filename(_hops_file, true) AS BIGINT))"
+        return "(SELECT * REPLACE (\(commit) AS \(commitColumn)) "
+            + "FROM (\(tables.joined(separator: " UNION ALL BY NAME "))))"
+    }
+
+    /// Saves the identities that have a selected version, each with `_hops_kept`: the first commit that keeps it.
+    /// The versions before a selected one are erased too, because they would take its place. Later ones stay.
+    private func erasureLimits(_ selection: RowSelection, in versions: String, of group: FeatureGroup) throws -> Batch {
+        let deletions = try [0] + store.commits(of: group).filter { $0.kind == .delete }.map(\.id)
+        let (names, path) = (group.identity.sqlNames, try scratchPath(".parquet"))
+        let query = """
+            SELECT \(names), coalesce(min(\(commitColumn)) FILTER (\(commitColumn) > _hops_last
+                AND \(commitColumn) NOT IN (\(deletions.map { String($0) }.joined(separator: ", ")))), \(Int64.max)) AS _hops_kept
+            FROM (SELECT _hops_old.*, _hops_last FROM \(versions) _hops_old JOIN (
+                SELECT \(names), max(\(commitColumn)) AS _hops_last FROM (\(selection.rows(in: versions))) GROUP BY \(names)
+            ) _hops_new ON \(Self.sameSQL(group.identity))) GROUP BY \(names)
+            """
+        return Batch(path: path, rows: try engine.copy(query, to: path).rows)
     }
 
     /// The files of all commits and the snapshot, oldest first. It removes all other files that can hold values: old

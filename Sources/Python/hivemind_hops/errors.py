@@ -27,6 +27,7 @@ ARGUMENTS = {
     "td-version": "training_dataset_version",
     "time-column": "time_column",
     "version": "version",
+    "where": "where",
 }
 INPUT_FLAGS = "time-unit truncate-times ignore-unknown-columns delimiter decimal date-format encoding null".split()
 DEPLOYMENT_ARGUMENTS = {

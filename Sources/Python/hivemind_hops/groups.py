@@ -75,11 +75,24 @@ class FeatureGroup:
         return self.read(limit=n)
 
     def delete_rows(
-        self, keys: Source, write_options: InputOptions | None = None, *, erase: bool = False, partial_key: bool = False
+        self,
+        keys: Source | None = None,
+        write_options: InputOptions | None = None,
+        *,
+        where: Mapping[str, Any] | Sequence[Mapping[str, Any]] | None = None,
+        erase: bool = False,
+        partial_key: bool = False,
     ) -> Record:
-        """Deletes offline and online. `erase` also removes the history, and lists the `datasets` that hold the keys."""
+        """Deletes offline and online. `erase` also removes the history, and lists the `datasets` that hold the keys.
+
+        `where` selects rows by any columns instead of `keys`, as `{"user_id": 7}` or a list of such alternatives.
+        """
+        if (keys is None) == (where is None):
+            raise HopsError("invalid", "give either `keys` or `where`")
         options, file = tables.input_options(write_options), tables.upload(self._connection, keys)
-        return self._call("POST", "delete-rows", file=file, input=options, erase=erase, partialKey=partial_key)
+        return self._call(
+            "POST", "delete-rows", file=file, where=where, input=options, erase=erase, partialKey=partial_key
+        )
 
     def append_features(self, features: Mapping[str, str]) -> None:
         """Existing rows get nulls."""

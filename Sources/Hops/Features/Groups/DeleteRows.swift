@@ -24,7 +24,9 @@ func deleteRows(_ request: DeleteRowsRequest, _ context: StoreContext) throws ->
     } else if let commit = try context.deleteRows(selection, from: group) {
         (reply.rows, reply.commit) = (commit.rows, commit.id)
     }
-    if reply.rows == 0 { context.warn("no row of \(group.reference) has these keys") }
+    if reply.rows == 0 {
+        context.warn("no row of \(group.reference) has these \(request.where == nil ? "keys" : "values")")
+    }
     let others = try store.list(FeatureGroup.self, name: group.name).filter { $0.id != group.id } + derived
     if !others.isEmpty {
         context.warn(
@@ -42,12 +44,27 @@ private func readSelection(_ request: DeleteRowsRequest, for group: FeatureGroup
     -> RowSelection
 {
     let entries = try request.entries.map { try stage($0, named: "--entry", in: context) }
-    guard let file = request.file ?? entries, (request.file == nil) != (entries == nil) else {
-        throw HopsError(.invalid, "give exactly one of `entries` and `file`")
+    let values = try request.where.map { try stage($0, named: "--where", in: context) }
+    let sources = [request.file, entries, values].compactMap { $0 }
+    guard let file = sources.first, sources.count == 1 else {
+        throw HopsError(.invalid, "give exactly one of `entries`, `file` and `where`")
     }
     let table = try readTable(file, fields: group.fields, options: request.input, in: context)
     // An empty JSON list has no columns of its own.
     let given = table.rows == 0 && table.fields == group.fields ? group.identity : table.fields.map(\.name)
+    func selection(_ columns: [String], required: [String], hint: String) throws -> RowSelection {
+        let nulls = required.map { "CASE WHEN \($0.sqlName) IS NULL THEN \($0.sqlText) END" }
+        let query = "SELECT max(coalesce(\(nulls.joined(separator: ", ")))) AS name FROM \(Engine.parquet([table.path]))"
+        if let name = try context.engine.run(query).first?["name"], !name.isNull {
+            throw HopsError(.invalid, "`\(file.name)` has a row without a value for `\(name.plainText)`", hint: hint)
+        }
+        return RowSelection(path: table.path, columns: columns)
+    }
+    if values != nil {
+        // A null would also select the rows from before the feature was added.
+        let columns = try given.map { try group.feature($0).name }
+        return try selection(columns, required: columns, hint: "give the same columns in every row, and no null")
+    }
     let columns = group.identity.filter(given.contains)
     let keys = "the keys are: " + group.identity.joined(separator: ", ")
     // A condition that is ignored would delete more rows than the user expects.
@@ -56,7 +73,8 @@ private func readSelection(_ request: DeleteRowsRequest, for group: FeatureGroup
     {
         throw HopsError(
             .invalid, "`\(other)` is not a key of `\(group.name)`",
-            hint: keys + (entries == nil ? "; to skip other columns, add --ignore-unknown-columns" : ""))
+            hint: keys + "; to select rows by another column, use --where"
+                + (entries == nil ? "; to skip other columns, add --ignore-unknown-columns" : ""))
     }
     let missing = group.entityKey.filter { !columns.contains($0) }
     guard columns.contains(where: group.primaryKey.contains) else {
@@ -68,15 +86,8 @@ private func readSelection(_ request: DeleteRowsRequest, for group: FeatureGroup
             hint: "write --entry a=1,b=2 for several keys; to match every `\(missing[0])`, add --partial-key")
     }
     // Only a partition key can be null in a stored row.
-    let nulls = columns.filter { group.primaryKey.contains($0) || $0 == group.eventTime }
-        .map { "CASE WHEN \($0.sqlName) IS NULL THEN \($0.sqlText) END" }
-    let query = "SELECT max(coalesce(\(nulls.joined(separator: ", ")))) AS name FROM \(Engine.parquet([table.path]))"
-    if let name = try context.engine.run(query).first?["name"], !name.isNull {
-        throw HopsError(
-            .invalid, "`\(file.name)` has a row without a value for `\(name.plainText)`",
-            hint: "give the same keys in every row")
-    }
-    return RowSelection(path: table.path, columns: columns)
+    let required = columns.filter { group.primaryKey.contains($0) || $0 == group.eventTime }
+    return try selection(columns, required: required, hint: "give the same keys in every row")
 }
 
 /// The groups that are derived from a group, directly or not.

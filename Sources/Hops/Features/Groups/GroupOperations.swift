@@ -16,7 +16,7 @@ public enum GroupOperations {
     public static let update = Operation<UpdateGroupRequest, GroupReply>(
         .post, "/v1/groups/{name}/update", "Add features to a feature group, or change its checks and settings")
     public static let deleteRows = Operation<DeleteRowsRequest, DeleteRowsReply>(
-        .post, "/v1/groups/{name}/delete-rows", "Delete or erase the rows of some keys", job: "DELETE")
+        .post, "/v1/groups/{name}/delete-rows", "Delete or erase the rows of some keys or values", job: "DELETE")
     public static let commits = Operation<Reference, [Commit]>(
         .get, "/v1/groups/{name}/commits", "List the commits of a feature group")
     public static let compact = Operation<Reference, Reference>(
@@ -78,13 +78,15 @@ public struct GroupReply: Codable, Sendable {
     public var warnings: [String]
 }
 
-/// Exactly one of `entries` and `file` must be set. Each row has the primary key, and can have the event time and the
-/// partition key.
+/// Exactly one of `entries`, `file` and `where` must be set. Each row of the first two has the primary key, and can have
+/// the event time and the partition key.
 public struct DeleteRowsRequest: Codable, Sendable {
     public var name: String
     /// Required if the group has several versions.
     public var version: Int?
     public var entries: [Value]?
+    /// Objects with the values of any features. A row is selected if it has all values of one object.
+    public var `where`: [Value]?
     public var file: FileReference?
     public var input: InputOptions?
     /// Accepts a part of the primary key.

@@ -6,19 +6,26 @@ internal import HopsTerminal
 
 struct GroupDeleteRows: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete-rows", abstract: "Delete the rows of some keys, offline and online.",
+        commandName: "delete-rows", abstract: "Delete the rows of some keys or values, offline and online.",
         discussion: """
             An entry has the primary key. With the event time or the partition key, it deletes only the rows that match \
             those too. Earlier commits and training datasets keep the rows. --erase rewrites the earlier commits, and \
             lists the training datasets that still hold the keys.
 
-            Example:
+            Examples:
               hops fg delete-rows users --entry id=7 --erase --yes
+              hops fg delete-rows payments --where user_id=7 --erase --yes
             """)
     @Argument(help: "Name.") var name: String
     @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
     @Option(help: .init("One key, or a JSON object with it. Repeat for more keys.", valueName: "key=value,..."))
     var entry: [String] = []
+    @Option(
+        name: .customLong("where"),
+        help: .init(
+            "Select rows by any column. If repeated, a row needs one of the values of each column.",
+            valueName: "column=value"))
+    var conditions: [String] = []
     @Option(help: .init("CSV, Parquet or JSON file with the keys.", valueName: "path")) var file: String?
     @Flag(help: "Accept a part of the primary key, and delete all rows that match it.") var partialKey = false
     @Flag(help: "Also remove the rows from the history. This cannot be undone.") var erase = false
@@ -27,11 +34,15 @@ struct GroupDeleteRows: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        guard entry.isEmpty != (file == nil) else { throw HopsError(.invalid, "give either --entry or --file") }
+        guard [!entry.isEmpty, !conditions.isEmpty, file != nil].count(where: { $0 }) == 1 else {
+            throw HopsError(.invalid, "give either --entry, --where or --file")
+        }
         var request = DeleteRowsRequest(Reference(name, version: version))
         request.entries = entry.isEmpty ? nil : try entry.map { try Value(entry: $0) }
+        request.where = conditions.isEmpty ? nil : try combinations()
         (request.input, request.partialKey, request.erase) = (input.options, partialKey, erase)
-        let keys = file.map { "the keys in \($0)" } ?? counted(entry.count, "key")
+        let values = conditions.isEmpty ? nil : conditions.joined(separator: ", ")
+        let keys = values ?? file.map { "the keys in \($0)" } ?? counted(entry.count, "key")
         guard try yes || Output.confirm("\(erase ? "Erase" : "Delete") the rows of \(keys) from \(name)?") else {
             throw HopsError(.invalid, "the deletion is not confirmed", hint: "add --yes")
         }
@@ -54,5 +65,18 @@ struct GroupDeleteRows: ParsableCommand {
                     $0.confirmed ? "yes" : "possibly (it has no key columns)",
                 ]
             })
+    }
+
+    /// One object for each combination of the values of different columns.
+    private func combinations() throws -> [Value] {
+        let parsed = try conditions.map { try Value(entry: $0).members ?? [] }
+        var rows: [[Value.Member]] = [[]]
+        for choices in Dictionary(grouping: parsed, by: { Set($0.map(\.name)) }).values {
+            guard rows.count * choices.count <= 1_000_000 else {
+                throw HopsError(.invalid, "--where has over a million combinations", hint: "use several commands")
+            }
+            rows = rows.flatMap { row in choices.map { row + $0 } }
+        }
+        return rows.map { .object($0) }
     }
 }
