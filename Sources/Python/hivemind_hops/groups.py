@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
@@ -29,6 +29,8 @@ class FeatureGroup:
     def __init__(self, connection: Connection, info: Record) -> None:
         self._connection = connection
         self.info: Record = info
+        # Finds the group if another process creates it before the first insert.
+        self._find_existing: Callable[[], Record | None] = lambda: None
 
     def __repr__(self) -> str:
         return f"FeatureGroup({self.name!r}, {self.version})"
@@ -58,8 +60,9 @@ class FeatureGroup:
                 )
             table = tables.to_arrow(features)
             types = {field.name: tables.feature_type(field.type, field.name) for field in table.schema}
-            self.info = self._connection.call("POST", "/v1/groups", **self.info, features=fields(types))
             features = table
+            if reply := self._create(fields(types), features, input=options, onlineOnly=online_only):
+                return reply
         file = tables.upload(self._connection, features)
         return self._call("POST", "rows", file=file, input=options, onlineOnly=online_only)
 
@@ -132,6 +135,20 @@ class FeatureGroup:
         if unknown := excluded - set(self.features):
             raise HopsError("invalid", f"there is no feature `{min(unknown)}` in `{self.name}`")
         return self.select([name for name in self.features if name not in excluded])
+
+    def _create(self, features: list[Record], rows: Source, **request: Any) -> Record | None:
+        """Creates the group with its first rows. None if it adopts the group of another process instead."""
+        path, definition = route("groups", self.name), self.info | {"features": features}
+        try:
+            file = tables.upload(self._connection, rows)
+            reply = self._connection.call("POST", path + "/rows", create=definition, file=file, **request)
+        except HopsError as error:
+            if error.code != "conflict" or not (existing := self._find_existing()):
+                raise
+            self.info = existing
+            return None
+        self.info = self._connection.call("GET", path, version=reply["version"])
+        return dict(reply)
 
     def _update(self, **request: object) -> None:
         self.info = self._call("POST", "update", **request)["group"]

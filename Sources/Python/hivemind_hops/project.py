@@ -115,7 +115,7 @@ class FeatureStore:
             "description": description,
         }
         if features is not None:
-            request = self._connection.call("POST", "/v1/groups", **request, features=fields(features))
+            request = self._create("groups", request | {"features": fields(features)})
         return FeatureGroup(self._connection, request)
 
     def get_feature_group(self, name: str, version: int | None = None) -> FeatureGroup:
@@ -123,15 +123,17 @@ class FeatureStore:
         return FeatureGroup(self._connection, self._connection.call("GET", route("groups", name), version=version))
 
     def get_or_create_feature_group(self, name: str, version: int = 1, **definition: Any) -> FeatureGroup:
-        """Takes the arguments of `create_feature_group`. An existing group stays as it is."""
-        info = self._find("groups", name, version)
-        if not info:
-            return self.create_feature_group(name, version, **definition)
-        key = [feature["name"] for feature in info["features"] if feature["primary"]]
-        for argument, stored in {"primary_key": key, "event_time": names(info.get("eventTime")) or []}.items():
-            if set(folded(definition.get(argument)) or stored) != set(stored):
-                warn([f"feature group `{name}` exists with another `{argument}`: {', '.join(stored) or 'none'}"])
-        return FeatureGroup(self._connection, info)
+        """Takes the arguments of `create_feature_group`. An existing group stays as it is; a difference is a warning."""
+        store = ReusingStore(self._connection)
+        if not definition and (info := store.find("groups", name, version)):
+            return FeatureGroup(self._connection, info)
+        definition.setdefault("primary_key", ())
+        group = store.create_feature_group(name, version, **definition)
+        if "id" not in group.info:
+            request = group.info
+            group._find_existing = lambda: store.existing("groups", request)
+            group.info = group._find_existing() or request
+        return group
 
     def get_feature_groups(self) -> list[FeatureGroup]:
         return [FeatureGroup(self._connection, info) for info in self._connection.call("GET", "/v1/groups")]
@@ -150,33 +152,26 @@ class FeatureStore:
         description: str | None = None,
     ) -> FeatureView:
         """The strings are those of `hops fv create`. `features` replaces the selection of `query`."""
-        info = self._connection.call(
-            "POST",
-            "/v1/views",
-            name=name,
-            version=version,
-            featureGroup={"name": query.group.name, "version": query.group.version},
-            joins=[join.clause() for join in query.joins],
-            features=names(features) or query.columns(),
-            labels=names(labels),
-            transformations=names(transformation_functions),
-            windows=names(windows),
-            requestValues=names(request_values),
-            description=description,
-        )
-        return FeatureView(self._connection, info)
+        request = {
+            "name": name,
+            "version": version,
+            "featureGroup": {"name": query.group.name, "version": query.group.version},
+            "joins": [join.clause() for join in query.joins],
+            "features": names(features) or query.columns(),
+            "labels": names(labels),
+            "transformations": names(transformation_functions),
+            "windows": names(windows),
+            "requestValues": names(request_values),
+            "description": description,
+        }
+        return FeatureView(self._connection, self._create("views", request))
 
     def get_feature_view(self, name: str, version: int = 1) -> FeatureView:
         return FeatureView(self._connection, self._connection.call("GET", route("views", name), version=version))
 
     def get_or_create_feature_view(self, name: str, query: Query, version: int = 1, **definition: Any) -> FeatureView:
-        """Takes the arguments of `create_feature_view`. An existing view stays as it is."""
-        info = self._find("views", name, version)
-        return (
-            FeatureView(self._connection, info)
-            if info
-            else self.create_feature_view(name, query, version, **definition)
-        )
+        """Takes the arguments of `create_feature_view`. An existing view stays as it is; a difference is a warning."""
+        return ReusingStore(self._connection).create_feature_view(name, query, version, **definition)
 
     def get_feature_views(self) -> list[FeatureView]:
         return [FeatureView(self._connection, info) for info in self._connection.call("GET", "/v1/views")]
@@ -192,7 +187,49 @@ class FeatureStore:
     def apply(self, path: str | os.PathLike[str]) -> Record:
         return dict(self._connection.program.run("apply", f"--file={os.fspath(path)}"))
 
-    def _find(self, kind: str, name: str, version: int) -> Record | None:
+    def _create(self, kind: str, request: Record) -> Record:
+        return dict(self._connection.call("POST", route(kind), **request))
+
+
+class ReusingStore(FeatureStore):
+    """Returns an existing group or view instead of creating it, also if another process has just created it."""
+
+    def _create(self, kind: str, request: Record) -> Record:
+        try:
+            return self.existing(kind, request) or super()._create(kind, request)
+        except HopsError as error:
+            if error.code != "conflict" or not (info := self.existing(kind, request)):
+                raise
+            return info
+
+    def existing(self, kind: str, request: Record) -> Record | None:
+        """Warns about all that `apply` would change or reject."""
+        if not (info := self.find(kind, request["name"], request["version"])):
+            return None
+        subject = f"feature {kind[:-1]} `{info['name']}`"
+        wanted = request | {"version": info["version"], "description": request["description"] or info["description"]}
+        if kind == "groups":
+            key = [feature["name"] for feature in info["features"] if feature["primary"]]
+            if set(folded(request["primaryKey"]) or key) != set(key):
+                warn([f"{subject} exists with another `primary_key`: {', '.join(key)}"])
+                return info
+            wanted.setdefault("features", info["features"])
+            wanted |= {"primaryKey": key, "embeddings": info.get("embeddingIndex", {}).get("features")}
+        definitions: Record = {kind: [wanted]}
+        try:
+            plan = self._connection.call("POST", "/v1/definitions/plan", **definitions)
+        except HopsError as error:
+            if error.code not in ("conflict", "invalid"):
+                raise
+            difference = f"{error.message}; to change it, choose a new `version`"
+        else:
+            difference = ", ".join(plan["changes"][0]["details"])
+            difference = difference and f"`apply` would {difference}"
+        if difference:
+            warn([f"the existing {subject} is used, although its definition differs: {difference}"])
+        return info
+
+    def find(self, kind: str, name: str, version: int) -> Record | None:
         try:
             return dict(self._connection.call("GET", route(kind, name), version=version))
         except HopsError as error:

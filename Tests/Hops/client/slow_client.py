@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 import uuid
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
@@ -137,6 +138,68 @@ class Cases:
         self.raises("notFound", "not created yet", group.read)
         self.raises("notFound", "nothing", self.fs.get_feature_view, "nothing")
         self.assertEqual(self.fs.get_feature_groups(), [])
+
+    def test_a_rejected_first_insert_creates_nothing(self):
+        group = self.fs.create_feature_group("g", primary_key="id", event_time="at", checks="age >= 0")
+        row = {"id": 1, "at": 1_700_000_000, "age": 1}
+        self.raises("invalid", "age >= 0", group.insert, [row | {"age": -1}])
+        self.raises("invalid", "must not be null", group.insert, [row, row | {"id": None}])
+        self.raises("invalid", "ambiguous", group.insert, [row | {"at": 20240101}])
+        self.raises("invalid", "not online", group.insert, [row], online_only=True)
+        self.assertEqual(self.fs.get_feature_groups(), [])
+        self.assertEqual(group.insert([row], {"time_unit": "s"})["commit"], 1)
+        self.assertEqual((group.info["timeUnit"], len(group.read())), ("s", 1))
+        self.raises("conflict", "already exists", self.group, "g", [row])
+        self.assertEqual(self.group("empty", pa.table({"id": [1]})[:0]).commit_details(), [])
+        online = self.fs.create_feature_group("Online", primary_key="id", online_enabled=True)
+        online.insert([row], online_only=True)
+        self.assertEqual(self.fs.create_feature_view("v", online.select("age")).get_feature_vector({"id": 1}), [1])
+
+    def test_loaders_that_race_all_store_their_rows(self):
+        def load(n):
+            group = groups[n]
+            group.insert([{"id": n, "x": n}])
+            self.fs.get_or_create_feature_group("typed", primary_key="id", features={"id": "int"}).insert([{"id": n}])
+            return self.fs.get_or_create_feature_view("v", group.select("x")).info["id"]
+
+        groups = [self.fs.get_or_create_feature_group("g", primary_key="id") for _ in range(6)]
+        with ThreadPoolExecutor(6) as pool:
+            self.assertEqual(len(set(pool.map(load, range(6)))), 1)
+        self.assertEqual([len(group.read()) for group in self.fs.get_feature_groups()], [6, 6])
+
+    def test_get_or_create_warns_about_each_difference(self):
+        features = {"id": "int", "at": "timestamp", "x": "int", "y": "int"}
+        same = {"primary_key": "ID", "event_time": "at", "ttl": "1d", "checks": "x > 0", "online_enabled": True}
+        options = {"labels": "y", "windows": "g id 1d count", "transformation_functions": "log_transform:x"}
+        with warnings.catch_warnings(action="error"):
+            for given in (features, features, None):
+                group = self.fs.get_or_create_feature_group("g", features=given, **same)
+                view = self.fs.get_or_create_feature_view("v", group.select(["x", "y"]), **options)
+            self.assertEqual(self.fs.get_or_create_feature_group("g").info, group.info)
+        for change, text in [
+            ({"ttl": None}, "the TTL"),
+            ({"event_time": "when"}, "no feature `when`"),
+            ({"partition_key": "y"}, "the partition key"),
+            ({"online_enabled": False}, "online"),
+            ({"checks": "x > 1"}, "add the check `x > 1`"),
+            ({"features": features | {"x": "double"}}, "x:int"),
+            ({"features": features | {"z": "int"}}, "add the feature z"),
+        ]:
+            with self.assertWarnsRegex(HopsWarning, text):
+                self.assertEqual(self.fs.get_or_create_feature_group("g", **same | change).info, group.info)
+        for selected, change in [(["x", "id"], {}), *((["x", "y"], {name: None}) for name in options)]:
+            with self.assertWarnsRegex(HopsWarning, "view `v` is used, although its definition differs"):
+                found = self.fs.get_or_create_feature_view("v", group.select(selected), **options | change)
+            self.assertEqual(found.info, view.info)
+
+    def test_rows_are_erased_by_any_column(self):
+        users = self.users()
+        self.raises("invalid", "either `keys` or `where`", users.delete_rows)
+        self.raises("invalid", "use `where`", users.delete_rows, [{"city": "a"}])
+        self.assertEqual(users.delete_rows(where={"city": "a"}, erase=True)["rows"], 100)
+        self.assertEqual(users.delete_rows(where=[{"age": np.int8(1)}, {"age": 3}])["rows"], 2)
+        self.assertEqual(users.delete_rows(where={"seen": START + 5 * DAY})["rows"], 1)
+        self.assertEqual(users.delete_rows(where=[], erase=True)["rows"], 0)
 
     def test_checks_new_features_and_deletions(self):
         users = self.users(checks=["age >= 0"], warn="city not null")

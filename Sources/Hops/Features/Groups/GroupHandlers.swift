@@ -25,9 +25,9 @@ public let groupHandlers: [Handler] = [
     Handler(GroupOperations.preview, perform: preview),
     Handler(
         GroupOperations.insert,
-        jobName: {
-            try $1.jobName(
-                "offline_fg_materialization", for: FeatureGroup.self, Reference($0.name, version: $0.version))
+        jobName: { request, store in
+            let group = try target(of: request, in: store)
+            return "\(group.name)_\(group.version)_offline_fg_materialization"
         },
         perform: insert),
     Handler(GroupOperations.commits) { request, context in
@@ -150,12 +150,23 @@ private func readBatch(
     return batch
 }
 
+/// The stored group, or the one that the insert creates.
+private func target(of request: InsertRequest, in store: FeatureStore) throws -> FeatureGroup {
+    guard let group = try request.create.map(makeGroup) else {
+        return try store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    }
+    guard group.name == Name.folded(request.name), group.version == request.version ?? group.version else {
+        throw HopsError(.invalid, "`create` defines another group", hint: "give it the name and version of the insert")
+    }
+    return group
+}
+
 private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> WriteReply {
-    var stored = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    var stored = try target(of: request, in: context.store)
     var group = stored
     if group.hasIntegerEventTime { try group.setTimeUnit(request.input?.timeUnit) }
     let versions = try context.store.list(FeatureGroup.self, name: group.name).map { String($0.version) }
-    if request.version == nil, versions.count > 1 {
+    if request.version == nil, request.create == nil, versions.count > 1 {
         context.warn(
             "`\(group.name)` has the versions \(versions.joined(separator: ", ")), and only version \(group.version) "
                 + "gets these rows; choose one with --version")
@@ -178,8 +189,17 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
             try file.map { try readBatch($0, for: group, request, in: context) }
             ?? context.prepare(
                 query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
-        guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }
         if file == nil { try context.check(rows: batch.path, for: group) }
+        if request.create != nil {
+            guard isOnlineOnly || batch.rows == 0 else {
+                let created = try context.create(group, parents: [], rows: batch)
+                let first = try context.store.commits(of: created).first
+                return WriteReply(created, rows: batch.rows, commit: first?.id, in: context)
+            }
+            group = try context.store.create(group)
+            stored = group
+        }
+        guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }
         if stored.timeUnit != group.timeUnit {
             stored = try context.update(stored) { try $0.setTimeUnit(group.timeUnit) }
         }

@@ -135,6 +135,8 @@ public struct InsertRequest: Codable, Sendable {
     public var rows: [Value]?
     public var generate: Int?
     public var onlineOnly: Bool?
+    /// Creates the group together with its rows. A rejected insert creates nothing.
+    public var create: CreateGroupRequest?
     public var input: InputOptions?
 
     public init(_ group: Reference) { (name, version) = (group.name, group.version) }
