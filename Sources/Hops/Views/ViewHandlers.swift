@@ -35,7 +35,8 @@ private func create(_ request: CreateViewRequest, _ context: StoreContext) throw
     }
     let plan = try JoinPlan(
         base: base, joins: groups.joins, windows: groups.windows,
-        features: Name.list(request.features ?? [], of: "feature"), selection: .withJoinedGroups, required: labels,
+        features: Name.list(request.features ?? [], of: "feature"),
+        selection: request.exactJoins == true ? .withWindows : .withJoinedGroups, required: labels,
         requested: requested.map(\.name))
     _ = try Name.list(requested.map(\.name), of: "request value")
     let values = try requested.map { try requestValue($0.name, $0.type, in: plan, labels: labels) }

@@ -29,6 +29,8 @@ public struct CreateViewRequest: Codable, Sendable {
     /// `NAME` for a feature of a group, and `NAME:TYPE` for a value that no group has.
     public var requestValues: [String]?
     public var features: [String]?
+    /// Joined groups add only what `features` names, even if it names none of their features.
+    public var exactJoins: Bool?
     public var labels: [String]?
     /// As `--transform` takes them.
     public var transformations: [String]?

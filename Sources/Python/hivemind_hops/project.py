@@ -158,6 +158,7 @@ class FeatureStore:
             "featureGroup": {"name": query.group.name, "version": query.group.version},
             "joins": [join.clause() for join in query.joins],
             "features": names(features) or query.columns(),
+            "exactJoins": any(join.query.selected for join in query.joins) or None,
             "labels": names(labels),
             "transformations": names(transformation_functions),
             "windows": names(windows),

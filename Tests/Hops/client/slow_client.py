@@ -302,6 +302,24 @@ class Cases:
         with self.assertWarnsRegex(HopsWarning, "another `primary_key`: id"):
             self.fs.get_or_create_feature_group("shops", primary_key="rent")
 
+    def test_a_join_adds_only_the_selected_features(self):
+        users = self.users()
+        cohort = self.group("cohort", [{"id": 1, "seen": START, "churned": True}], event_time="seen")
+        for index, (joined, options, expected) in enumerate(
+            [
+                (cohort.select("id"), {}, ["age"]),
+                (cohort.select_except(["churned", "seen"]), {"windows": "users id 1d count"}, ["age", "users_count_1d"]),
+                (cohort.select_except("churned"), {}, ["age", "seen"]),
+                (cohort.select("id"), {"features": "city"}, ["city"]),
+                (cohort.select("id"), {"labels": "churned"}, ["age"]),
+            ]
+        ):
+            query = users.select("age").join(joined, join_type="inner")
+            view = self.fs.create_feature_view(f"v{index}", query, **options)
+            x, _ = view.training_data()
+            self.assertEqual(([*x], len(x)), (expected, 4))
+            self.assertEqual([*view.get_feature_vector({"id": 1}, return_type="dict")], expected)
+
     def test_models_keep_their_files_and_aliases(self):
         (self.directory / "m/a b").mkdir(parents=True)
         self.write("m/a b/ü&.bin", b"\0" * 3_000_000)

@@ -36,6 +36,8 @@ extension JoinPlan {
         case exactly
         /// The joined groups add all their columns unless a name belongs to one of them, and so do the windows.
         case withJoinedGroups
+        /// Only the windows do so.
+        case withWindows
     }
 
     public static let joinsMax = 100
@@ -57,8 +59,9 @@ extension JoinPlan {
         var selected = features.isEmpty ? columns : []
         let unstored = Set(requested).subtracting(knownColumns.map(\.name))
         for name in features where !unstored.contains(name) { selected.append(try find(name)) }
-        for added in [1..<1 + joins.count, 1 + joins.count..<tables.count]
-        where selection == .withJoinedGroups && !selected.contains(where: { added.contains($0.source.table) }) {
+        var implied: [Range<Int>] = selection == .withJoinedGroups ? [1..<1 + joins.count] : []
+        if selection != .exactly { implied.append(1 + joins.count..<tables.count) }
+        for added in implied where !selected.contains(where: { added.contains($0.source.table) }) {
             selected += columns.filter { added.contains($0.source.table) }
         }
         for name in required + requested
