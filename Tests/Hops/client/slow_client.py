@@ -199,7 +199,8 @@ class Cases:
         self.assertEqual(users.delete_rows(where={"city": "a"}, erase=True)["rows"], 100)
         self.assertEqual(users.delete_rows(where=[{"age": np.int8(1)}, {"age": 3}])["rows"], 2)
         self.assertEqual(users.delete_rows(where={"seen": START + 5 * DAY})["rows"], 1)
-        self.assertEqual(users.delete_rows(where=[], erase=True)["rows"], 0)
+        with self.assertWarnsRegex(HopsWarning, "no row"):
+            self.assertEqual(users.delete_rows(where=[], erase=True)["rows"], 0)
 
     def test_checks_new_features_and_deletions(self):
         users = self.users(checks=["age >= 0"], warn="city not null")
@@ -308,7 +309,11 @@ class Cases:
         for index, (joined, options, expected) in enumerate(
             [
                 (cohort.select("id"), {}, ["age"]),
-                (cohort.select_except(["churned", "seen"]), {"windows": "users id 1d count"}, ["age", "users_count_1d"]),
+                (
+                    cohort.select_except(["churned", "seen"]),
+                    {"windows": "users id 1d count"},
+                    ["age", "users_count_1d"],
+                ),
                 (cohort.select_except("churned"), {}, ["age", "seen"]),
                 (cohort.select("id"), {"features": "city"}, ["city"]),
                 (cohort.select("id"), {"labels": "churned"}, ["age"]),

@@ -54,7 +54,8 @@ private func readSelection(_ request: DeleteRowsRequest, for group: FeatureGroup
     let given = table.rows == 0 && table.fields == group.fields ? group.identity : table.fields.map(\.name)
     func selection(_ columns: [String], required: [String], hint: String) throws -> RowSelection {
         let nulls = required.map { "CASE WHEN \($0.sqlName) IS NULL THEN \($0.sqlText) END" }
-        let query = "SELECT max(coalesce(\(nulls.joined(separator: ", ")))) AS name FROM \(Engine.parquet([table.path]))"
+        let query =
+            "SELECT max(coalesce(\(nulls.joined(separator: ", ")))) AS name FROM \(Engine.parquet([table.path]))"
         if let name = try context.engine.run(query).first?["name"], !name.isNull {
             throw HopsError(.invalid, "`\(file.name)` has a row without a value for `\(name.plainText)`", hint: hint)
         }
