@@ -33,6 +33,7 @@ class SkewTest(HopsTest):
         create = ("fv", "create", "v", "--feature-group=pay", "--labels=fraud")
         for option, message in {
             "--window=pay user 1d": "invalid window",
+            "--window=pay user 1D,3M count": "months or minutes",
             "--window=pay user 0s count": "between 1 second",
             "--window=pay user 1d median:amount": "median",
             "--window=pay user 1d sum:at": "cannot compute the sum",

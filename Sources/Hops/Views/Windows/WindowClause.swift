@@ -23,6 +23,11 @@ struct WindowClause: Sendable {
         }
         self.join = join
         self.join.spec.prefix = join.spec.prefix ?? join.spec.group.name + "_"
+        guard !words[2].containsBytes("M") else {
+            throw HopsError(
+                .invalid, "invalid period `\(words[2].prefix(200))`: `M` could mean months or minutes",
+                hint: "write months as days, such as 90d, and minutes as 3m")
+        }
         for period in words[2].lowercased().splitBytes(at: ",", omittingEmpty: false) {
             let seconds = try parseSeconds(period)
             guard (1...31_536_000_000).contains(seconds) else {
