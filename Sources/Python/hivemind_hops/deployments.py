@@ -4,7 +4,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from . import tables
+from . import conversions
 from .connection import Record
 from .errors import DEPLOYMENT_ARGUMENTS, HopsError
 from .program import Program
@@ -38,7 +38,7 @@ class Deployment:
         """`data` is a whole request, and `inputs` is a list or a table of instances. The reply has `predictions`."""
         if inputs is not None:
             is_table = hasattr(inputs, "columns")
-            data = {"instances": tables.to_arrow(inputs).to_pylist() if is_table else inputs}
+            data = {"instances": conversions.to_rows(inputs) if is_table else inputs}
         words = ["deployment", "predict", self.name, "--client-session", *flags(options)]
         try:
             return dict(self._program.ask(*words, request=to_json(data)))

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from . import tables
+from . import conversions, tables
 from .connection import Connection, Record, route
 from .errors import HopsError
 from .tables import Frame, FrameType, InputOptions, Source, folded, names
@@ -58,12 +58,12 @@ class FeatureGroup:
                 raise HopsError(
                     "invalid", "a file cannot define a group", "give the group `features`, or insert a table"
                 )
-            table = tables.to_arrow(features)
-            types = {field.name: tables.feature_type(field.type, field.name) for field in table.schema}
+            table = conversions.to_arrow(features)
+            types = conversions.feature_types(table)
             features = table
-            if reply := self._create(fields(types), features, input=options, onlineOnly=online_only):
+            if reply := self._create(types, features, input=options, onlineOnly=online_only):
                 return reply
-        file = tables.upload(self._connection, features)
+        file = tables.upload(self._connection, features, self.features.get)
         return self._call("POST", "rows", file=file, input=options, onlineOnly=online_only)
 
     def read(
@@ -92,7 +92,7 @@ class FeatureGroup:
         """
         if (keys is None) == (where is None):
             raise HopsError("invalid", "give either `keys` or `where`")
-        options, file = tables.input_options(write_options), tables.upload(self._connection, keys)
+        options, file = tables.input_options(write_options), tables.upload(self._connection, keys, self.features.get)
         return self._call(
             "POST", "delete-rows", file=file, where=where, input=options, erase=erase, partialKey=partial_key
         )
@@ -136,11 +136,12 @@ class FeatureGroup:
             raise HopsError("invalid", f"there is no feature `{min(unknown)}` in `{self.name}`")
         return self.select([name for name in self.features if name not in excluded])
 
-    def _create(self, features: list[Record], rows: Source, **request: Any) -> Record | None:
+    def _create(self, types: Mapping[str, str], rows: Source, **request: Any) -> Record | None:
         """Creates the group with its first rows. None if it adopts the group of another process instead."""
-        path, definition = route("groups", self.name), self.info | {"features": features}
+        path, definition = route("groups", self.name), self.info | {"features": fields(types)}
         try:
-            file = tables.upload(self._connection, rows)
+            known = {name.strip().lower().replace(" ", "_"): kind for name, kind in types.items()}
+            file = tables.upload(self._connection, rows, known.get)
             reply = self._connection.call("POST", path + "/rows", create=definition, file=file, **request)
         except HopsError as error:
             if error.code != "conflict" or not (existing := self._find_existing()):

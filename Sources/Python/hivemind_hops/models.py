@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from . import pickles
 from .connection import Connection, Record, route
 from .deployments import Deployment, ModelServing
 from .errors import HopsError
@@ -49,7 +50,7 @@ class Model:
 
     def load(self) -> Any:
         """Loads the model's only pickle or joblib file, or the one named `model`. That runs its code."""
-        files = [file for file in self.info["files"] if file["path"].endswith((".pkl", ".pickle", ".joblib"))]
+        files = [file for file in self.info["files"] if file["path"].endswith(pickles.SUFFIXES)]
         if len(files) > 1:
             files = [file for file in files if Path(file["path"]).stem == "model"]
         if len(files) != 1:
@@ -121,8 +122,10 @@ class NewModel:
         with tempfile.TemporaryDirectory() as scratch:
             path = Path(model) if isinstance(model, str | os.PathLike) else Path(scratch, "model.pkl")
             if not isinstance(model, str | os.PathLike):
-                path.write_bytes(pickle.dumps(model))
-            for name, source in list_files(path).items():
+                path.write_bytes(pickles.pickled(model))
+            sources = list_files(path)
+            pickles.warn_of_missing_code(sources)
+            for name, source in sources.items():
                 with source.open("rb") as stream:
                     files.append({"path": name, "upload": self._connection.upload(stream, source.name)})
         return Model(self._connection, self._connection.call("POST", "/v1/models", **self._request, files=files))

@@ -42,10 +42,12 @@ def plain(value: Any) -> Any:
         return str(value)
     if isinstance(value, bytes):
         return "".join(f"\\x{byte:02X}" for byte in value)
-    if hasattr(value, "tolist"):
-        # NumPy would turn a time in nanoseconds into an integer.
-        is_time = getattr(value.dtype, "kind", None) == "M"
-        return plain((value.astype("datetime64[us]") if is_time else value).tolist())
+    # NumPy would turn a time or a duration in nanoseconds into an integer.
+    kind = getattr(getattr(value, "dtype", None), "kind", None)
+    if kind == "M" and not value.ndim and value == value != value.astype("datetime64[us]"):
+        return str(value)
+    if hasattr(value, "tolist") and kind != "m":
+        return plain((value.astype("datetime64[us]") if kind == "M" else value).tolist())
     raise HopsError("invalid", f"cannot send a value of the type {type(value).__name__}")
 
 

@@ -9,7 +9,7 @@ from typing import Any, Literal, overload
 
 import pyarrow as pa
 
-from . import tables
+from . import conversions, tables
 from .connection import Connection, Record, route
 from .errors import HopsError
 from .tables import Frame, FrameType, InputOptions, Rows, Source, names
@@ -37,6 +37,7 @@ class FeatureView:
         self._vectors_path: str = route("views", self.name, "vectors")
         # The types of online vectors, by the names of their columns. Another dataset can give other columns.
         self._types: dict[tuple[str, ...], list[str]] = {}
+        self._input_types: dict[str, str] = {}
 
     def __repr__(self) -> str:
         return f"FeatureView({self.name!r}, {self.version})"
@@ -83,7 +84,7 @@ class FeatureView:
         self, entry: Rows, *, return_type: Literal["list", "dict"] | FrameType = "list", allow_missing: bool = True
     ) -> Any:
         """One vector for each row of keys and request values, as a list of vectors or as a table."""
-        entries = entry if isinstance(entry, (list, tuple)) else tables.to_entries(entry)
+        entries = conversions.to_entries(entry, self._input_type)
         rows: list[list[Any]] = []
         for start in range(0, len(entries) or 1, ENTRIES_MAX):
             reply, columns = self._read_online(entries[start : start + ENTRIES_MAX])
@@ -95,7 +96,7 @@ class FeatureView:
         if return_type == "dict":
             return [dict(zip(columns, row, strict=True)) for row in rows]
         arrays = {
-            name: pa.array([row[index] for row in rows], tables.arrow_type(kind))
+            name: pa.array([row[index] for row in rows], conversions.arrow_type(kind))
             for index, (name, kind) in enumerate(zip(columns, self._types[columns], strict=True))
         }
         return tables.to_frame(pa.table(arrays), return_type)
@@ -252,7 +253,7 @@ class FeatureView:
 
     def verify(self, *, spine: Source | None = None, limit: int | None = None) -> Record:
         """Compares online and offline values. `ok` is false if the report has `differences` or `leaks`."""
-        entities = tables.upload(self._connection, spine)
+        entities = tables.upload(self._connection, spine, self._input_type)
         report = self._call("POST", "verify", tdVersion=self._serving_dataset, entities=entities, limit=limit)
         return {"ok": not report["numDifferent"] and not report["leaks"], **report}
 
@@ -286,9 +287,24 @@ class FeatureView:
         """Deletes this version and its training datasets."""
         self._call("DELETE")
 
+    def _input_type(self, column: str) -> str:
+        """The type of a key, a label or a request value. It is empty for any other column."""
+        if not self._input_types:
+            info, types = self.info, dict[str, str]()
+            joined = [key["left"] for join in info["joins"] for key in join["keys"]]
+            prefixes = ["", *(join.get("prefix") or "" for join in info["joins"])]
+            for index, (group, prefix) in enumerate(zip(info["featureGroups"], prefixes, strict=True)):
+                record = self._connection.call("GET", route("groups", group["name"]), version=group["version"])
+                for feature in record["features"]:
+                    if feature["primary"] or {"table": index, "feature": feature["name"]} in joined:
+                        types.setdefault(prefix + feature["name"], feature["type"])
+            labels = [feature for feature in info["features"] if feature["name"] in info["label"]]
+            self._input_types = types | {item["name"]: item["type"] for item in labels + info.get("requestValues", [])}
+        return self._input_types.get(column, "")
+
     def _spine(self, spine: Source | None, time_column: str | None, options: InputOptions | None) -> Record:
         settings = {"timeColumn": time_column, "inputOptions": tables.input_options(options)}
-        return {**settings, "entities": tables.upload(self._connection, spine)}
+        return {**settings, "entities": tables.upload(self._connection, spine, self._input_type)}
 
     def _call(self, method: str, *path: str, **request: Any) -> Any:
         return self._connection.call(method, route("views", self.name, *path), version=self.version, **request)

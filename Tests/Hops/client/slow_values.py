@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Values and models pass through the Python client unchanged, or it says what to change."""
+
+import datetime as dt
+import itertools
+import math
+import random
+import subprocess
+import sys
+from decimal import Decimal
+
+import numpy as np
+import pandas as pd
+import polars as pl
+import pyarrow as pa
+from support import CHECKOUT
+
+from client.slow_client import ClientTest, HopsWarning
+
+
+def samples(rng):
+    """Arrow types, each with its extreme values and a random one."""
+    for name in "int8 int16 int32 int64 uint8 uint16 uint32 uint64".split():
+        ends = np.iinfo(name)
+        yield pa.type_for_alias(name), [ends.min, ends.max, rng.randint(ends.min, ends.max)]
+    for name in ("float16", "float32", "float64"):
+        ends = np.finfo(name)
+        values = [ends.min, ends.smallest_subnormal, math.inf, rng.random()]
+        yield pa.type_for_alias(name), np.array(values, name).tolist()
+    yield pa.bool_(), [True, False]
+    for kind in (pa.string(), pa.large_string(), pa.dictionary(pa.int32(), pa.string())):
+        yield kind, ["", "NA", " 1.0 ", '\0å"\\x41\n%20', chr(rng.randrange(0x10000, 0x10FFFF))]
+    yield pa.binary(), [b"", b"\\x41", rng.randbytes(9)]
+    for kind in (pa.date32(), pa.date64()):
+        yield kind, [dt.date.min, dt.date.max, dt.date.fromordinal(rng.randrange(1, 10**6))]
+    for unit, zone in itertools.product(("s", "ms", "us"), (None, "Asia/Tokyo")):
+        scale = 1000 ** ("s", "ms", "us").index(unit)
+        yield pa.timestamp(unit, zone), [-62135510400 * scale, 253402214400 * scale - 1, rng.randrange(10**9 * scale)]
+    yield pa.timestamp("ns", "CET"), [-(2**63 // 1000) * 1000, rng.randrange(10**15) * 1000]
+    for kind in (pa.decimal128(38, 0), pa.decimal128(38, 37), pa.decimal128(5, 2), pa.decimal256(50, 10)):
+        limit = 10 ** min(kind.precision, 38) - 1
+        yield kind, [Decimal(f"{digits}e-{kind.scale}") for digits in (limit, -limit, 1, rng.randrange(limit))]
+    yield pa.list_(pa.int64()), [[], [2**63 - 1, None], [rng.getrandbits(62)]]
+    yield pa.list_(pa.float32(), 2), [[0.5, None], [-math.inf, 2.0**100]]
+    yield pa.struct({"a": pa.int64(), "b": pa.list_(pa.date32())}), [{"a": 2**53 + 1, "b": [dt.date.max]}, {"b": []}]
+
+
+def comparable(table):
+    """Times return in UTC without a zone."""
+    fields = [f.with_type(pa.timestamp("us")) if pa.types.is_timestamp(f.type) else f for f in table.schema]
+    return table.cast(pa.schema(fields)).to_pydict()
+
+
+class ValuesTest(ClientTest):
+    def test_each_type_of_each_library_returns_equal(self):
+        rng, columns = random.Random(1), {"id": pa.array(range(8))}
+        for index, (kind, values) in enumerate(samples(rng)):
+            columns[f"c{index}"] = pa.array(rng.sample([*values, *[None] * 8][:8], 8), kind)
+        table = pa.table(columns)
+        # Polars has no decimals of 256 bits, and reads date64 as a time.
+        narrow = table.select([f.name for f in table.schema if not str(f.type).startswith(("decimal256", "date64"))])
+        for name, given, rows in [
+            ("arrow", table, table),
+            ("polars", narrow, pl.from_arrow(narrow)),
+            ("pandas", table, table.to_pandas(types_mapper=pd.ArrowDtype)),
+        ]:
+            expected, group = comparable(given), self.group(name, rows)
+            view = self.fs.create_feature_view(name, group.select_all())
+            keys = self.fs.create_feature_view(f"{name}_keys", group.select("id"))
+            results = {"online": view.get_feature_vectors(given.select(["id"]), return_type="arrow")}
+            results["labels"] = keys.get_batch_data(spine=rows, dataframe_type="arrow")
+            for library in ("arrow", "polars", "pandas"):
+                results[f"before {library}"] = group.read(dataframe_type="arrow")
+                group.insert(group.read(dataframe_type=library))
+            results["last"] = group.read(dataframe_type="arrow")
+            for (step, result), column in itertools.product(results.items(), expected):
+                with self.subTest(name, step=step, type=given[column].type):
+                    self.assertEqual(result[column].to_pylist(), expected[column])
+
+    def test_values_that_would_change_are_rejected_everywhere(self):
+        moment, hour = pd.Timestamp("2024-01-01 00:00:00.000000001", tz="UTC"), dt.timedelta(hours=1)
+        cases = [
+            ("bigint", pd.Series([hour]), "total_seconds"),
+            ("bigint", [np.timedelta64(1, "ns")], "total_seconds"),
+            ("array<bigint>", [[hour]], "total_seconds"),
+            ("bigint", pd.period_range("2024-01", periods=1, freq="M"), "to_timestamp"),
+            ("string", pd.cut([1], [0, 2]), "astype"),
+            ("binary", pl.Series([object()]), "pl.String"),
+            ("bigint", [2.0**53], "Int64"),
+            ("string", np.array([2**24], "float32"), "Int64"),
+            ("struct<a:array<bigint>>", [{"a": [1e18]}], "Int64"),
+            ("string", [b"\xff"], "decode"),
+            ("timestamp", pd.Series([moment]), "000000001"),
+            ("timestamp", [moment], "000000001"),
+            ("timestamp", [np.datetime64(1, "ns")], "000000001"),
+            ("date", [dt.date(2024, 1, 1), dt.datetime(2024, 1, 1, 12)], "to_datetime|valid date"),
+            ("decimal(38,0)", [Decimal(10**40)], "38 digits|valid decimal"),
+            ("bigint", [2**64], "Decimal|valid bigint"),
+        ]
+        keys = self.group("keys", [{"id": 1}]).select_all()
+        for index, (kind, values, hint) in enumerate(cases):
+            group = self.fs.create_feature_group(f"g{index}", primary_key="id", features={"id": "int", "x": kind})
+            view = self.fs.create_feature_view(f"v{index}", keys, request_values=f"x:{kind}")
+            table = {"id": range(len(values)), "x": values}
+            calls = [(group.insert, {"features": table}), (view.get_batch_data, {"spine": table})]
+            calls.append((view.get_feature_vectors, {"entry": table}))
+            if isinstance(values, list):
+                calls.append((view.get_feature_vector, {"entry": {"id": 1, "x": values[-1]}}))
+            for call, arguments in calls:
+                with self.subTest(call.__name__, kind=kind, values=values):
+                    if kind == "timestamp" and "entry" in arguments:
+                        self.assertWarnsRegex(HopsWarning, "`x`.*nanoseconds.*floor", call, **arguments)
+                        continue
+                    self.raises("invalid", f"(?s)(?=.*`x`).*({hint})", call, **arguments)
+
+    def test_floats_and_bytes_become_the_text_that_they_stand_for(self):
+        types = {"id": "string", "tags": "array<string>", "name": "string"}
+        group = self.fs.create_feature_group("g", primary_key="id", features=types)
+        rows = {"ID": [1.0, 1.5], "tags": [None, [2.0, None]], "name": ["å".encode(), None], "wait": dt.timedelta(1)}
+        group.insert(pd.DataFrame(rows), {"ignore_unknown_columns": True})
+        group.delete_rows([{"id": 1.5}, {"id": 3.0}])
+        group.insert(pd.DataFrame(rows)[1:].drop(columns="wait").assign(ID=2.5))
+        expected = {"id": ["1", "2.5"], "tags": [None, ["2", None]], "name": ["å", None]}
+        self.assertEqual(group.read(dataframe_type="arrow").to_pydict(), expected)
+        query = self.group("shops", [{"id": 1, "area": "1"}]).select("area")
+        view = self.fs.create_feature_view("v", query.join(group.select("name"), left_on="area", prefix="a_"))
+        self.assertEqual(view.get_batch_data(spine={"area": [1.0, None]}).a_name[0], "å")
+        with self.assertWarnsRegex(HopsWarning, "`at`.*text"):
+            view.get_batch_data(spine={"id": [1], "at": [dt.time(1)]})
+
+    def test_the_first_decimals_leave_room_for_later_ones(self):
+        for index, first in enumerate(["9.99", "5", "0.00", "1E+3", "-0.001"]):
+            group = self.group(f"g{index}", [{"id": 1, "x": Decimal(first), "xs": [Decimal(first)]}])
+            group.insert([{"id": 2, "x": Decimal("123456.7891"), "xs": [Decimal("12.5")]}])
+            self.assertEqual(group.read().x.tolist(), [Decimal(first), Decimal("123456.7891")])
+        declared = pa.table({"id": [1], "x": pa.array([Decimal("9.99")], pa.decimal128(10, 2))})
+        self.assertEqual(self.group("declared", declared).features["x"], "decimal(10,2)")
+
+
+NOTEBOOK = """
+import pickle, warnings, joblib, numpy, hivemind_hops, mine
+from sklearn.preprocessing import FunctionTransformer
+def twice(x): return x * 2
+new = hivemind_hops.login().get_model_registry().python.create_model("m")
+step = [numpy.ones(9), FunctionTransformer(twice)]
+joblib.dump(step, "a.joblib"); joblib.dump(step, "b.joblib", compress=3)
+open("c.pkl", "wb").write(pickle.dumps(step, 2))
+for model in (step, "a.joblib", "b.joblib", "c.pkl", mine.Double()):
+    with warnings.catch_warnings(record=True) as seen:
+        warnings.simplefilter("always")
+        new.save(model)
+    print(*(str(warning.message).split(",")[0].split(" needs ")[1] for warning in seen))
+warnings.simplefilter("error", hivemind_hops.HopsWarning)
+new.save(FunctionTransformer(numpy.log))
+joblib.dump(mine.Double(), "model/model.pkl")
+new.save("model")
+"""
+
+
+class ModelCodeTest(ClientTest):
+    def test_save_names_the_code_that_a_deployment_lacks_and_its_advice_works(self):
+        (self.directory / "model").mkdir()
+        self.write("model/mine.py", "class Double:\n    def predict(self, rows): return [2 * row[0] for row in rows]")
+        script = f"import sys; sys.path += ['model', {str(CHECKOUT / 'Sources/Python')!r}]\n{NOTEBOOK}"
+        output = subprocess.check_output([sys.executable, "-B", "-c", script], cwd=self.directory, text=True)
+        self.assertEqual(output.splitlines(), ["`twice` from `__main__`"] * 4 + ["`Double` from `mine`"])
+        deployment = self.registry.get_model("m").deploy()
+        self.addCleanup(deployment.delete)
+        self.assertEqual(deployment.predict(inputs=[[21]])["predictions"], [42])
+        self.raises("invalid", "(?s)lambda.*module", self.registry.python.create_model("m").save, lambda: 1)
