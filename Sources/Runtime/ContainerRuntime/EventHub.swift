@@ -36,7 +36,8 @@ final class EventHub: Sendable {
             }
             guard let token else { return continuation.finish() }
             continuation.onTermination = { [weak self] _ in
-                _ = self?.state.withLock { $0.subscribers.removeValue(forKey: token) }
+                // A cancellation calls this under the lock of its task, which a `yield` under our lock also takes.
+                Task { [weak self] in _ = self?.state.withLock { $0.subscribers.removeValue(forKey: token) } }
             }
         }
     }

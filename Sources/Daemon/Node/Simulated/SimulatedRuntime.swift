@@ -415,7 +415,8 @@ package final class SimulatedRuntime: Runtime {
             return state.nextReader
         }
         continuation.onTermination = { [weak self] _ in
-            _ = self?.state.withLock { $0.eventReaders.removeValue(forKey: reader) }
+            // A cancellation calls this under the lock of its task, which a `yield` under our lock also takes.
+            Task { [weak self] in _ = self?.state.withLock { $0.eventReaders.removeValue(forKey: reader) } }
         }
         return stream
     }
@@ -476,7 +477,8 @@ package final class SimulatedRuntime: Runtime {
         }
         if let reader {
             continuation.onTermination = { [weak self] _ in
-                _ = self?.state.withLock { $0.logReaders.removeValue(forKey: reader)?.lines }
+                // A cancellation calls this under the lock of its task, which a `yield` under our lock also takes.
+                Task { [weak self] in _ = self?.state.withLock { $0.logReaders.removeValue(forKey: reader)?.lines } }
             }
         }
         return stream
