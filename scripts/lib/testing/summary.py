@@ -7,7 +7,7 @@ from .results import Result
 
 PART_SECONDS_AIM = 3600
 # For all parts of `make test` together, on an EPYC. It is only reported, because other CPUs need up to twice as long.
-CPU_SECONDS_BUDGET = 900
+CPU_SECONDS_BUDGET = 1000
 
 
 def counts(results: list[Result]) -> str:
