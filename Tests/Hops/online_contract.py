@@ -54,7 +54,8 @@ class OnlineContract:
 
     def test_an_erasure_by_value_finds_deleted_and_online_only_rows(self):
         self.create()
-        first = self.insert("g", [{"id": key, "at": 1, "v": v} for key, v in zip("abcdef", "xxxxyy")])["commit"]
+        rows = [{"id": key, "at": 1, "v": v} for key, v in zip("abcdef", "xxxxyy", strict=True)]
+        first = self.insert("g", rows)["commit"]
         self.hops("fg", "delete-rows", "g", "--entry=id=a", "--yes")
         self.insert("g", [{"id": "c", "at": 1, "v": "new"}, {"id": "e", "at": 1, "v": "x"}])
         rows = [{"id": "d", "at": 1, "v": "new"}, {"id": "f", "at": 2, "v": "x"}, {"id": "g", "at": 1, "v": "x"}]

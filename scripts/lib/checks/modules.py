@@ -32,6 +32,8 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     "Sources/Runtime/ContainerdAPI/": {"Foundation", "FoundationEssentials"},
     # gRPC loads CoreFoundation anyway, which declares C structs. Dispatch runs a bounded pool of threads for file trees.
     "Sources/Runtime/ContainerRuntime/": USUAL | {"CoreFoundation", "Dispatch"},
+    "Sources/Runtime/TaskLogs/": USUAL | {"CoreFoundation", "Dispatch"},
+    "Sources/Runtime/Workers/": USUAL | {"Dispatch"},
     "Sources/Executables/hivemind-log/": {"Glibc"},
     # Dispatch delivers Ctrl-C as an event, because a signal handler may not call our code.
     "Sources/CLI/": USUAL | {"Dispatch"},
