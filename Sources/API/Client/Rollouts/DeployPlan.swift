@@ -7,7 +7,7 @@ package protocol LoginOffer: Sendable {
     func retrying<Value: Sendable>(_ request: () async throws -> Value, clearing: () -> Void) async throws -> Value
 }
 
-/// What a deploy would do. `CommandSupport` shows it.
+/// The changes that a deploy would make. `CommandSupport` prints them.
 package struct DeployPlan: Sendable {
     package let app: String
     package private(set) var request: PutAppRequest
