@@ -8,6 +8,8 @@ public struct RegistrySettings: Hashable, Sendable {
     public var authorities: [String: String]
     /// Addresses, `https://host[:port]`, that are asked before a registry, by its host, in that order.
     public var mirrors: [String: [String]]
+    /// Docker credential programs, by the `ScopedName` of a host. The owner `*` stands for all namespaces and the cluster.
+    public var credentialHelpers: [String: String] = [:]
 
     public init(
         insecure: Set<String> = [], authorities: [String: String] = [:], mirrors: [String: [String]] = [:]
@@ -55,6 +57,13 @@ public struct RegistrySettings: Hashable, Sendable {
         var source = Source(host: name, scheme: isChecked(name) ? .https : nil)
         source.owner = scoped.owner
         return source
+    }
+
+    /// The program that gives logins for a host, or for a `ScopedName` of one. It acts with the node's identity, so a
+    /// namespace may use it only if the administrator has said so.
+    public func credentialHelper(for registry: String) -> String? {
+        let shared: String = ScopedName(owner: "*", name: ScopedName(registry).name).description
+        return credentialHelpers[registry] ?? credentialHelpers[shared]
     }
 
     /// A namespace may not make the node call its own loopback or link-local addresses, except for a registry that the

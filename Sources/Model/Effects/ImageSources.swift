@@ -55,6 +55,8 @@ public struct ImageSurvey: Sendable {
     public var sources: [ImageSource]
     /// Sources that did not answer: they may have it.
     public var silent: [String]
+    /// The manifest or index with the reference's digest, from a node that has only that. It is not verified yet.
+    public var manifest: [UInt8]?
 
     public init(sources: [ImageSource] = [], silent: [String] = []) {
         self.sources = sources

@@ -5,6 +5,9 @@ public struct RegistryLogin: Hashable, Codable, Sendable {
     /// Stands for the user where the secret is an identity token, as in the files of Docker.
     public static let tokenUser = "<token>"
 
+    /// True while a `LoginSource` is asked on behalf of a push.
+    @TaskLocal public static var isForPush: Bool = false
+
     public var username: String
     public var secret: Secret
 

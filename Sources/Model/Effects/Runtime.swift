@@ -49,6 +49,14 @@ public protocol Runtime: Sendable {
     /// Images on their way here, in the order they were asked for.
     func pulls() async -> [PullProgress]
 
+    /// Deletes the data of interrupted pulls that has expired or exceeds the limits. Running pulls keep theirs.
+    /// - Parameter all: also deletes the data that is still within the limits.
+    /// - Returns: the downloaded bytes that were deleted.
+    @discardableResult func discardPartialPulls(all: Bool) async throws -> Int64
+
+    /// A manifest or index that this node has fetched recently, by `name@digest`. Other nodes then need not fetch it.
+    func cachedManifest(_ reference: String) -> [UInt8]?
+
     /// What others may take of an image, by its full reference: nil when nothing of it is here.
     func held(image reference: String) async throws -> HeldImage?
 
@@ -134,6 +142,9 @@ public protocol Runtime: Sendable {
 }
 
 extension Runtime {
+    public func discardPartialPulls(all: Bool) async throws -> Int64 { 0 }
+    public func cachedManifest(_ reference: String) -> [UInt8]? { nil }
+
     /// Imports the images under the names that the archive gives them.
     public func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
         try await importImages(archive: path, name: name) { $0 }

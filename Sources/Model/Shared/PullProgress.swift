@@ -21,6 +21,8 @@ public struct PullProgress: Hashable, Codable, Sendable {
     public var image: String
     /// Empty until its manifest is there.
     public var layers: [Layer]
+    /// True if it has advanced in the last seconds. That includes work which adds no bytes, such as unpacking.
+    public var isAdvancing: Bool?
 
     public init(node: String? = nil, image: String, layers: [Layer] = []) {
         self.node = node

@@ -222,7 +222,8 @@ extension Applier {
                 // At level 4 once a task, as 0.1.0 does: rows know the versions of their changes.
                 if keepsHealth { endedApps.insert(task.app) } else { try updateVolumeUsers(task.app) }
             }
-            if task.status.state < status.state || keepsHealth && status.ready && !task.status.ready {
+            let isPulling = level >= .level8 && task.goal == .run && status.reason?.cause == .pulling
+            if task.status.state < status.state || keepsHealth && status.ready && !task.status.ready || isPulling {
                 try db.run(
                     "UPDATE rollouts SET progress_at = ? WHERE namespace = ? AND app = ? AND state = 'running'",
                     [now.milliseconds, task.app.namespace, task.app.name])

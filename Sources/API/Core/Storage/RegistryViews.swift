@@ -8,6 +8,8 @@ public struct RegistryLoginRequest: Hashable, Codable, Sendable {
     /// `<token>` where the password is an identity token.
     public var username: String
     public var password: Secret
+    /// Keeps a stored login that the registry still accepts, and fails with `conflict` then.
+    public var keepsValid: Bool?
 
     public init(username: String, password: Secret) {
         self.username = username
