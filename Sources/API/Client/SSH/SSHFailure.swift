@@ -19,7 +19,8 @@ enum SSHFailure {
             let sudo: String = Client.processEnvironment("SUDO_USER") == nil ? "" : "sudo "
             return CLIError(
                 .connection, "unknown SSH host key for \(destination.host); nothing was sent",
-                hint: "run `\(sudo)\(login)` once, verify the fingerprint and accept it, which adds it to known_hosts")
+                hint: "run `\(sudo)\(login)` once, verify the fingerprint and accept it, which adds it to known_hosts",
+                code: SSHSettings.unknownHostKey)
         }
         if output.containsBytes("Permission denied (") || output.containsBytes("Too many authentication failures") {
             let sudo: String = "; under sudo, ssh uses root's keys unless you add --preserve-env=SSH_AUTH_SOCK"
