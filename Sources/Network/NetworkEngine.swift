@@ -114,7 +114,7 @@ actor NetworkEngine {
     private func expectedMTU(_ handles: Handles, _ node: NodeNetwork) throws(NetworkError) -> Int? {
         let links = try handles.socket.links()
         guard let end = node.overlay else { return Uplink.mtu(routes: try handles.socket.routes(), links: links) }
-        let underlay = try OverlayDevice.underlay(end.address, links: links, addresses: try handles.socket.addresses())
+        let underlay = try OverlayDevice.underlay(of: end, links: links, addresses: try handles.socket.addresses())
         return try OverlayDevice.mtu(end, underlay: underlay)
     }
 
@@ -351,7 +351,7 @@ actor NetworkEngine {
     func makeKnock(from own: OverlayEnd) throws(NetworkError) -> OverlayKnock {
         let handles = try handles()
         let link = try OverlayDevice.underlay(
-            own.address, links: try handles.socket.links(), addresses: try handles.socket.addresses())
+            of: own, links: try handles.socket.links(), addresses: try handles.socket.addresses())
         return try OverlayKnock(from: own.address, port: own.port, mtu: link.mtu)
     }
 

@@ -42,6 +42,9 @@ public protocol Networking: Sendable {
     /// What of `ranges` something of this machine has already, with what to do about it; empty when both are free.
     func conflicts(_ ranges: AddressRanges) async throws -> [Reason]
 
+    /// Replaces each range that this machine already uses with a free one of the same size, if there is one.
+    func freeRanges(insteadOf ranges: AddressRanges) async throws -> AddressRanges
+
     /// Sends datagrams of both sizes to the overlay's port of machines that do the same at the same time.
     /// - Parameters:
     ///   - own: an address of this machine, and the port of the overlay.
@@ -102,6 +105,7 @@ public protocol Networking: Sendable {
 
 extension Networking {
     public func twins() async -> IPv6Twins? { nil }
+    public func freeRanges(insteadOf ranges: AddressRanges) async throws -> AddressRanges { ranges }
     public func handshakes() async throws -> [NodeID: Timestamp] { [:] }
     public func portTraffic() async -> [PortTraffic] { [] }
     public func silence(task: TaskID) async throws {}
@@ -141,6 +145,10 @@ public struct OverlayEnd: Hashable, Codable, Sendable {
     public var port: UInt16
     /// Nil: what is sent can be read on the way.
     public var encryption: OverlayEncryption?
+    /// In bytes, the smallest MTU of all nodes' interfaces. Nil if only this node's interface limits packets.
+    public var mtuLimit: Int?
+    /// Some nodes are reached from another address than `address`, so the kernel must choose each packet's source.
+    public var usesSeveralAddresses: Bool = false
 
     public init(address: IPv4Address, port: UInt16 = Self.standardPort, encryption: OverlayEncryption? = nil) {
         self.address = address
@@ -155,8 +163,10 @@ public struct OverlayEnd: Hashable, Codable, Sendable {
 /// Another node as the overlay knows it.
 public struct RemoteNode: Hashable, Codable, Sendable {
     public var id: NodeID
-    /// Where it receives: the address of its `OverlayEnd`.
+    /// Where this node reaches it: on a private network that they share, or else at its cluster address.
     public var address: IPv4Address
+    /// This node's address on that private network.
+    public var source: IPv4Address?
     /// Of its containers.
     public var subnet: IPv4Subnet
     /// What people call it.

@@ -10,6 +10,8 @@ public struct NodePatch: Hashable, Codable, Sendable {
     public var labels: [String: String?]?
     public var addTaints: [String]?
     public var removeTaints: [String]?
+    /// The addresses for DNS records and URLs. An empty list lets the node detect them again.
+    public var publicAddresses: [String]?
 
     public init(
         availability: String? = nil, role: String? = nil, labels: [String: String?]? = nil,

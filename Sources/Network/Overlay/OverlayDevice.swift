@@ -25,6 +25,7 @@ struct OverlayDevice: Hashable, Sendable {
         tunnel = Tunnel(
             identifier: Self.identifier, port: end.port, local: encrypted == nil ? end.address : subnet.network,
             underlay: (encrypted ?? underlay).index)
+        if encrypted == nil, end.usesSeveralAddresses { (tunnel.local, tunnel.underlay) = (nil, 0) }
         hardware = .overlay(subnet)
         mtu = try Self.mtu(end, underlay: underlay)
     }
@@ -41,6 +42,13 @@ struct OverlayDevice: Hashable, Sendable {
             )
         }
         return mtu
+    }
+
+    /// The link that has the node's address, with the MTU that all nodes support.
+    static func underlay(of end: OverlayEnd, links: [Link], addresses: [LinkAddress]) throws(NetworkError) -> Link {
+        var link: Link = try underlay(end.address, links: links, addresses: addresses)
+        link.mtu = min(link.mtu, end.mtuLimit ?? link.mtu)
+        return link
     }
 
     /// The link other nodes are reached through.

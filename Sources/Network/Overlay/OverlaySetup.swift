@@ -16,7 +16,7 @@ struct OverlaySetup {
             return nil
         }
         let underlay = try OverlayDevice.underlay(
-            end.address, links: try socket.links(), addresses: try socket.addresses())
+            of: end, links: try socket.links(), addresses: try socket.addresses())
         let encrypted = try ensureEncryption(socket, end, underlay)
         // Read now: the device goes with the link it sends through.
         let links = try socket.links()
@@ -165,7 +165,7 @@ struct OverlaySetup {
                 .invalid, "this node is not connected to the overlay network, so there is nothing to test")
         }
         let links = try socket.links()
-        let underlay = try OverlayDevice.underlay(end.address, links: links, addresses: try socket.addresses())
+        let underlay = try OverlayDevice.underlay(of: end, links: links, addresses: try socket.addresses())
         let encrypted = encryptedLink(links)
         let wanted = try OverlayDevice(end, subnet: node.subnet, underlay: underlay, encrypted: encrypted)
         let conditions = OverlayDiagnosis.Conditions(

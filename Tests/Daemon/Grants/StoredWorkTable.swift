@@ -39,7 +39,7 @@ enum StoredWorkTable {
         ("APITokenRow.rotationKind oidc_session oidc_used", .inert("it authenticates a caller, and runs nothing")),
         (
             "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "
-                + "model_license model_status model_traits resize_failures resource_change "
+                + "model_license model_status model_traits node_addresses resize_failures resource_change "
                 + "resource_large_change resource_ownership service_roles volume_origin weights_use",
             report
         ),

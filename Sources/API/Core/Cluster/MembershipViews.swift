@@ -5,7 +5,7 @@ public import Model
 
 /// `POST /v1/cluster/init`.
 public struct ClusterInitRequest: Hashable, Codable, Sendable {
-    /// IPv4 address of this machine at which the others reach it; nil takes that of its default route.
+    /// The IPv4 address at which other nodes reach this machine, also through NAT. Nil takes that of its default route.
     public var advertise: String?
     /// Nil: 4484.
     public var peerPort: Int?
@@ -30,6 +30,8 @@ public struct ClusterInitView: Hashable, Codable, Sendable {
     /// `host:port` of the API.
     public var address: String
     public var recoveryCode: String
+    /// The machine's own address, if NAT has to map `address` to it.
+    public var localAddress: String?
 
     public init(id: String, node: String, address: String, recoveryCode: String) {
         self.id = id
@@ -64,6 +66,8 @@ public struct ClusterJoinView: Hashable, Codable, Sendable {
     public var id: String
     public var node: String
     public var member: UInt64
+    /// The cluster address that the node has joined with.
+    public var address: String?
 
     public init(id: String, node: String, member: UInt64) {
         self.id = id

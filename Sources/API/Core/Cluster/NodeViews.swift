@@ -6,7 +6,18 @@ public import Model
 public struct NodeView: Hashable, Codable, Sendable {
     public var id: NodeID
     public var name: String
+    /// The cluster address, at which other nodes reach it.
     public var address: String
+    /// The address for DNS records and URLs; null if the node knows none.
+    @OrNull public var publicAddress: String?
+    /// All public addresses, IPv4 first; left out when there are none.
+    public var publicAddresses: [String]?
+    /// The private addresses at which it also accepts other nodes; left out when there are none.
+    public var privateAddresses: [String]?
+    /// The nodes that it reaches through a private network instead of their cluster addresses.
+    public var privatePeers: [String]?
+    /// In bytes, of the interfaces through which it reaches other nodes.
+    public var mtu: Int?
     /// ready, suspect, down or drained.
     public var state: String
     /// active, cordoned (no new tasks) or drained (no tasks). Nodes of 0.1.0 leave it out.

@@ -144,8 +144,10 @@ public struct DomainCheckView: Hashable, Codable, Sendable {
     public var addresses: [String]
     /// Whether one of them is the address of a node.
     public var reachesNode: Bool
-    /// The addresses of up to three nodes, for a DNS record.
+    /// The addresses of up to three nodes, for a DNS record. They are public ones, if any node has one.
     public var nodeAddresses: [String]
+    /// True if no node knows a public address. Behind NAT, a domain is then correct although it names no node.
+    public var lacksPublicAddress: Bool?
 
     public init(addresses: [String], reachesNode: Bool, nodeAddresses: [String]) {
         (self.addresses, self.reachesNode, self.nodeAddresses) = (addresses, reachesNode, nodeAddresses)

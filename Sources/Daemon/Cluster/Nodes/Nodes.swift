@@ -22,7 +22,8 @@ package struct Nodes: Sendable {
             let index = try state.meta().appliedIndex
             let devices = try state.devices(), held = try state.heldDevices()
             let keys = try state.nodeKeys()
-            return try state.nodes().map { node in
+            let (rows, book) = (try state.nodes(), try state.addressBook())
+            return try rows.map { node in
                 let mine: [TaskRow] = try state.livingTasks(node: node.id)
                 var view = NodeView(
                     id: node.id, name: node.name, address: node.address, state: node.state, role: node.role.rawValue,
@@ -38,6 +39,7 @@ package struct Nodes: Sendable {
                     taints: node.taints.isEmpty ? nil : node.taints, availability: node.availability.rawValue)
                 let all = Views.devices(devices[node.id] ?? [], held.filter { $0.node == node.id })
                 view.platform = node.platform
+                Self.addAddresses(of: node, to: &view, book, rows)
                 view.devices = all.isEmpty ? nil : all
                 view.encryption = keys[node.id].map {
                     NodeEncryptionView(publicKey: "\($0.key)", port: Int($0.port))
@@ -45,6 +47,17 @@ package struct Nodes: Sendable {
                 return view
             }
         }
+    }
+
+    private static func addAddresses(of node: NodeRow, to view: inout NodeView, _ book: AddressBook, _ all: [NodeRow]) {
+        let outside: [String] = book.publicAddresses(of: node).map(\.description)
+        let inside: [String] = (book.records[node.id]?.local ?? []).map(\.description).filter { $0 != node.address }
+        let peers: [String] = all.filter { book.path(from: node.id, to: $0.id) != nil }.map(\.name)
+        view.publicAddress = outside.first
+        view.publicAddresses = outside.isEmpty ? nil : outside
+        view.privateAddresses = inside.isEmpty ? nil : inside
+        view.privatePeers = peers.isEmpty ? nil : peers
+        view.mtu = book.records[node.id]?.mtu
     }
 
     package func node(_ nameOrID: String) async throws -> NodeView {
@@ -111,8 +124,38 @@ package struct Nodes: Sendable {
             throw Problem(.badRequest, "node `\(node.name)` cannot have more than \(Validation.nodeTaintsMax) taints")
                 .at("add_taints")
         }
+        if let texts = patch.publicAddresses { try await setPublicAddresses(texts, of: node) }
         try await backend.write(.setNode(change))
         return try await self.node(node.id.raw)
+    }
+
+    private func setPublicAddresses(_ texts: [String], of node: NodeRow) async throws {
+        let addresses: [IPAddress] = try Problem.at("public_addresses", Self.publicAddresses(texts))
+        try await backend.updateRecords(of: "the addresses of node `\(node.name)`") {
+            let old = try await backend.state.read { try $0.get(NodeAddresses.records, node.id) }
+            var record: NodeAddresses = old?.value ?? NodeAddresses()
+            record.chosenPublic = addresses
+            return (ChangeRecords([try NodeAddresses.records.put(node.id, record, over: old)]), ())
+        }
+    }
+
+    /// A private address is allowed, because the clients may be in a company's network.
+    private static func publicAddresses(_ texts: [String]) throws(Problem) -> [IPAddress] {
+        guard texts.count <= NodeAddresses.addressesMax else {
+            throw Problem(.badRequest, "a node can have at most \(NodeAddresses.addressesMax) public addresses")
+        }
+        var addresses: Set<IPAddress> = []
+        for text in texts {
+            let address: IPAddress? = IPAddress(text)
+            let isUniqueLocal: Bool = address?.v6.map { $0.high >> 57 == 0x7e } ?? false
+            guard let address, address.isPublic || address.v4?.isPrivate == true || isUniqueLocal else {
+                throw Problem(
+                    .badRequest, "invalid public address `\(Validation.shown(text))`",
+                    hint: "specify the IP address at which clients reach the node, without a port, such as 203.0.113.5")
+            }
+            addresses.insert(address)
+        }
+        return addresses.sorted()
     }
 
     package func removeNode(_ nameOrID: String) async throws -> UInt64 {

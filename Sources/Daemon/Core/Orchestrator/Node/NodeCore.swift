@@ -297,7 +297,7 @@ public struct NodeCore {
         effects.append(.applied(applied))
         effects.append(.touched(touched))
         effects += touched.pictures.map(Effect.compare)
-        if touched.nodes { effects.append(.nodes) }
+        if touched.nodes || !touched.keys(NodeAddresses.records).isEmpty { effects.append(.nodes) }
         if isCaughtUp { try follow(touched, now: now, &effects) } else { try catchUp(now: now, &effects) }
         if sinceCheckpoint >= Self.checkpointEntries {
             sinceCheckpoint = 0

@@ -61,6 +61,8 @@ package struct NodeFile: Codable, Hashable {
     package struct JoinedCluster: Codable, Hashable {
         /// Host at which other nodes reach this one.
         package var advertise: String
+        /// The machine's own address, if NAT maps `advertise` to it.
+        package var mappedTo: String?
         package var peerPort: Int
         package var apiPort: Int
         package var subnet: IPv4Subnet
@@ -87,6 +89,9 @@ package struct NodeFile: Codable, Hashable {
             self.isEncrypted = isEncrypted
             self.seeds = seeds
         }
+
+        /// The address to listen on.
+        package var localAddress: String { mappedTo ?? advertise }
 
         /// With ports that nobody can listen on the node would never start again.
         /// - Throws: `badRequest`.

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+public import Model
+
+/// The addresses that a node has besides its cluster address, and its MTU. The record's name is the node's ID.
+public struct NodeAddresses: Hashable, Codable, Sendable {
+    public static let records: RecordType<NodeID, NodeAddresses> = RecordType(
+        "node_addresses", coding: .snakeCase, level: .level8, owner: { .node($0) })
+    /// For each list of addresses.
+    public static let addressesMax: Int = 4
+
+    /// The machine's own addresses at which it accepts other nodes. The first is its cluster address, or the one to
+    /// which NAT maps that.
+    public var local: [IPv4Address] = []
+    /// The public addresses that the node has found itself.
+    public var detectedPublic: [IPAddress] = []
+    /// The public addresses that a user has set. They replace the detected ones.
+    public var chosenPublic: [IPAddress] = []
+    /// In bytes, the smallest of the interfaces through which it reaches other nodes.
+    public var mtu: Int?
+    /// The private networks that this node has tested. One record of each pair of nodes has their path.
+    public var paths: [PrivatePath] = []
+
+    public init() {}
+}
+
+/// Two addresses at which a pair of nodes reach each other, instead of their cluster addresses.
+public struct PrivatePath: Hashable, Codable, Sendable {
+    /// The other node.
+    public var node: NodeID
+    public var local: IPv4Address
+    public var remote: IPv4Address
+
+    public init(node: NodeID, local: IPv4Address, remote: IPv4Address) {
+        self.node = node
+        self.local = local
+        self.remote = remote
+    }
+}
+
+/// The address records of all nodes. Pure.
+public struct AddressBook: Hashable, Sendable {
+    public var records: [NodeID: NodeAddresses]
+
+    public init(_ records: [NodeID: NodeAddresses]) { self.records = records }
+
+    /// The smallest MTU of all nodes; nil if none has reported one.
+    public var mtu: Int? { records.values.compactMap(\.mtu).min() }
+
+    /// Both nodes get the same path, so each sends from the address that the other accepts.
+    /// - Returns: nil if they use their cluster addresses.
+    public func path(from own: NodeID, to other: NodeID) -> PrivatePath? {
+        guard let here = records[own], let there = records[other] else { return nil }
+        let ours: [PrivatePath] = here.paths.filter { $0.node == other }
+        let theirs: [PrivatePath] = there.paths.filter { $0.node == own }.map {
+            PrivatePath(node: other, local: $0.remote, remote: $0.local)
+        }
+        let ordered: [PrivatePath] = own < other ? ours + theirs : theirs + ours
+        return ordered.first { here.local.contains($0.local) && there.local.contains($0.remote) }
+    }
+
+    public func paths(from own: NodeID) -> [PrivatePath] {
+        records.keys.sorted().compactMap { path(from: own, to: $0) }
+    }
+
+    /// Adds what the other nodes require of this node's end of the overlay.
+    public func adjust(_ end: OverlayEnd, of own: NodeID) -> OverlayEnd {
+        var adjusted: OverlayEnd = end
+        adjusted.mtuLimit = mtu
+        adjusted.usesSeveralAddresses = paths(from: own).contains { $0.local != end.address }
+        return adjusted
+    }
+
+    /// IPv4 first; empty if none is known.
+    public func publicAddresses(of node: NodeRow) -> [IPAddress] {
+        let record: NodeAddresses = records[node.id] ?? NodeAddresses()
+        guard record.chosenPublic.isEmpty else { return record.chosenPublic.sorted() }
+        guard let address = IPAddress(node.address), address.isPublic else { return record.detectedPublic.sorted() }
+        return [address] + record.detectedPublic.filter { $0.v4 == nil }
+    }
+
+    /// The host for a URL that leads to the node.
+    public func publicHost(of node: NodeRow) -> String { publicAddresses(of: node).first?.host ?? node.address }
+}
+
+extension StateView {
+    /// Leaves out the record of a machine that is still joining.
+    public func addressBook() throws -> AddressBook {
+        var records: [NodeID: NodeAddresses] = [:]
+        for record in try list(NodeAddresses.records) where try node(record.key) != nil {
+            records[record.key] = record.value
+        }
+        return AddressBook(records)
+    }
+
+    /// For one node. Use `addressBook` for several.
+    public func publicAddresses(of node: NodeRow) throws -> [IPAddress] {
+        try addressBook(of: node.id).publicAddresses(of: node)
+    }
+
+    public func publicHost(of node: NodeRow) throws -> String { try addressBook(of: node.id).publicHost(of: node) }
+
+    private func addressBook(of node: NodeID) throws -> AddressBook {
+        AddressBook(try get(NodeAddresses.records, node).map { [node: $0.value] } ?? [:])
+    }
+
+    /// The node's end of the overlay, at an address that its machine has. Nil for an unknown node.
+    public func overlayEnd(of own: NodeID, port: UInt16) throws -> OverlayEnd? {
+        let book: AddressBook = try addressBook()
+        guard let row = try node(own), let address = book.records[own]?.local.first ?? IPv4Address(row.address) else {
+            return nil
+        }
+        return book.adjust(OverlayEnd(address: address, port: port), of: own)
+    }
+}
