@@ -10,6 +10,8 @@ public struct WebTable: Hashable, Sendable {
     public var accountThumbprint: String?
     /// Who is believed when it says for whom it asks.
     public var fronts: WebFronts
+    /// A name that no wildcard route may answer for.
+    public var reservedHost: String?
 
     public init(
         targets: [WebTarget] = [], certificates: [String: SecretBytes] = [:], accountThumbprint: String? = nil,
@@ -20,6 +22,10 @@ public struct WebTable: Hashable, Sendable {
         self.accountThumbprint = accountThumbprint
         self.fronts = fronts
     }
+
+    /// Below the data directory. Only the proxy can reach it: its parent is closed to other users, and the proxy has
+    /// the socket's folder as its root directory.
+    public static let daemonSocket: (folder: String, name: String) = ("web/ui", "api.sock")
 
     public static let empty = WebTable()
     public var isEmpty: Bool { targets.isEmpty }
@@ -64,6 +70,8 @@ public struct WebTarget: Hashable, Sendable {
     public var namespace: String = ObjectKey.defaultNamespace
     /// Lines `name:hash`; nil: nobody is asked who he is.
     public var users: SecretBytes?
+    /// The requests go to this node's daemon, at `WebTable.daemonSocket`, instead of to `servers`.
+    public var isDaemon: Bool = false
 
     public init(
         address: WebAddress, spec: WebRouteSpec, servers: [IPv4Address], port: UInt16, isSecured: Bool = false,

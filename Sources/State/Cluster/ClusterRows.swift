@@ -39,6 +39,7 @@ public struct ClusterSettings: Hashable, Sendable {
     public var overlayPort = OverlayEnd.standardPort
     /// Nodes encrypt what containers say to those of others.
     public var isEncrypted = false
+    public var domain: ClusterDomain?
 
     public init() {}
 

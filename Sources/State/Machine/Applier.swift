@@ -131,6 +131,7 @@ final class Applier {
             try followManualRoute(change.address, nil, in: change.namespace, after: try removeWebRoute(change))
         case .putWebCertificate(let change): try putWebCertificate(change)
         case .setACME(let change): try setACME(change)
+        case .setDomain(let change): try setDomain(change)
         case .setWebFronts(let change): try setWebFronts(change)
         case .putAutoscaler(let change): try putAutoscaler(change)
         case .recordScalingFault(let change): try recordScalingFault(change)

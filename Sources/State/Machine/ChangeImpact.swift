@@ -223,7 +223,8 @@ extension Change {
         case .initializeCluster, .succeedCluster, .setCluster, .setNetwork, .raiseLevel, .putNode, .admitNode, .setNode,
             .removeNode, .giveMember, .putAuthority, .changeAuthority, .changeCertificates, .putJoinToken,
             .rotateJoinToken, .removeJoinToken, .putAPIToken, .removeAPIToken, .putQuota, .removeQuota, .setACME,
-            .setWebFronts, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget, .putLogTarget, .removeLogTarget:
+            .setWebFronts, .setDomain, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget, .putLogTarget,
+            .removeLogTarget:
             ChangeImpact()
         // The leader and the nodes carry out, or report on, what was already admitted.
         case .assignTasks, .stopTasks, .recordTasks, .removeTasks, .reloadTasks, .removeApp, .endRollout,

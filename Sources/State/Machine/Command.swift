@@ -104,6 +104,7 @@ public indirect enum Change: Hashable, Sendable {
     case putWebCertificate(WebCertificateRow)
     case setACME(SetACME)
     case setWebFronts(SetWebFronts)
+    case setDomain(SetDomain)
     case putAutoscaler(PutAutoscaler)
     case recordScalingFault(RecordScalingFault)
     case putNetworkPolicy(PutNetworkPolicy)
@@ -162,6 +163,7 @@ public indirect enum Change: Hashable, Sendable {
         case .putWebCertificate(let body): body.level
         case .setACME(let body): body.settings?.eabKeyId == nil ? .level5 : .level6
         case .setWebFronts, .recordScalingFault: .level5
+        case .setDomain: .level8
         case .putNetworkPolicy, .removeNetworkPolicy, .setNetworkDefault, .changeEgress: .level5
         case .putExternalService, .removeExternalService: .level5
         case .pauseTasks, .changeService, .removeQuota: .level5

@@ -18,6 +18,8 @@ extension Command {
     private static let headBytes = 14
     /// A command with an audit record. Its body is `record | kind u16 | body of that kind`.
     private static let auditedKind: UInt16 = 215
+    /// The same with the client's address. From feature level 8 on.
+    private static let addressedKind: UInt16 = 261
     /// A user's edit. Its body is `object | condition | kind u16 | body of that kind`, which may be `auditedKind`.
     private static let editKind: UInt16 = 216
 
@@ -116,6 +118,7 @@ extension Command {
         case .putWebCertificate(let body): try encoded(102, body)
         case .setACME(let body): try encoded(103, body)
         case .putAutoscaler(let body): try encoded(104, body)
+        case .setDomain(let body): try encoded(260, body)
         case .setWebFronts(let body): try encoded(133, body)
         case .recordScalingFault(let body): try encoded(134, body)
         case .putNetworkPolicy(let body): try encoded(105, body)
@@ -168,8 +171,9 @@ extension Command {
                 }
                 (edit, changeKind) = (found, inner)
             }
-            if changeKind == Self.auditedKind {
-                guard let record = reader.act(), let inner = reader.number(UInt16.self) else {
+            if changeKind == Self.auditedKind || changeKind == Self.addressedKind {
+                let hasAddress: Bool = changeKind == Self.addressedKind
+                guard let record = reader.act(hasAddress: hasAddress), let inner = reader.number(UInt16.self) else {
                     throw Unknown(version: version, kind: kind, detail: "audit record")
                 }
                 (act, changeKind) = (record, inner)
@@ -271,6 +275,7 @@ extension Command {
         case 102: return try json(WebCertificateRow.self, Change.putWebCertificate)
         case 103: return try json(SetACME.self, Change.setACME)
         case 104: return try json(PutAutoscaler.self, Change.putAutoscaler)
+        case 260: return try json(SetDomain.self, Change.setDomain)
         case 133: return try json(SetWebFronts.self, Change.setWebFronts)
         case 134: return try json(RecordScalingFault.self, Change.recordScalingFault)
         case 105: return try json(PutNetworkPolicy.self, Change.putNetworkPolicy)
@@ -321,7 +326,7 @@ extension Command {
         let actBytes: Int = act.map { 96 + $0.name.utf8.count } ?? 0
         writer.bytes.reserveCapacity(Self.headBytes + requestBytes + actBytes + bodyBytes)
         writer.put(Self.formatVersion)
-        let innerKind: UInt16 = act == nil ? kind : Self.auditedKind
+        let innerKind: UInt16 = act == nil ? kind : act?.address == nil ? Self.auditedKind : Self.addressedKind
         writer.put(edit == nil ? innerKind : Self.editKind)
         writer.put(Self.clamped(at))
         writer.put(UInt16(requestBytes))
@@ -404,6 +409,7 @@ private struct CommandWriter {
             put(text: text)
         }
         put(UInt16(clamping: act.times))
+        if let address = act.address { put(text: address) }
     }
 
     mutating func put(condition: Precondition) {
@@ -463,7 +469,7 @@ private struct CommandReader {
         }
     }
 
-    mutating func act() -> Act? {
+    mutating func act(hasAddress: Bool) -> Act? {
         guard let actor = text(), let what = text(), let kind = text(), let namespace = text(), let name = text(),
             let app = text(), let source = text(), let times = number(UInt16.self)
         else { return nil }
@@ -471,7 +477,9 @@ private struct CommandReader {
             at: Timestamp(milliseconds: 0), actor: actor, what: what, kind: kind, namespace: namespace, name: name,
             app: app.isEmpty ? nil : app, times: Int(times))
         act.source = source.isEmpty ? nil : source
-        return act
+        guard hasAddress else { return act }
+        act.address = text()
+        return act.address == nil ? nil : act
     }
 
     mutating func condition() -> Precondition? {

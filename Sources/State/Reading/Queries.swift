@@ -16,6 +16,7 @@ public struct StateView {
             settings.overlayPort = number
         }
         settings.isEncrypted = try db.row("SELECT value FROM settings WHERE name = 'encryption'") != nil
+        settings.domain = try clusterDomain()
         return settings
     }
 

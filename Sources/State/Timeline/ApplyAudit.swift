@@ -36,7 +36,9 @@ extension Applier {
             max(act.at.milliseconds - Self.repeatMilliseconds, now.milliseconds - AuditPosition.finalMilliseconds))
         for text in [act.kind, act.namespace, act.name, act.actor, what, detail] { repeated.bind(text) }
         // From level 7 on the detail of a refusal is prose, so it cannot tell whether this one is a repeat.
-        let mayRepeat = try act.refusal == nil || StateMachine.level(db) < .level7
+        let isPlain = try act.refusal == nil || StateMachine.level(db) < .level7
+        // Another client's request is no repeat.
+        let mayRepeat = try isPlain && (act.address == nil || lastAddress(in: share) == act.address)
         if mayRepeat, try repeated.run() > 0 { return }
 
         let app = try app(of: act) ?? ""
@@ -48,6 +50,12 @@ extension Applier {
             """)
         for number in [version, Int64(sub), act.at.milliseconds, Int64(act.times)] { insert.bind(number) }
         for text in [act.kind, act.namespace, act.name, app, act.actor, what, detail, share] { insert.bind(text) }
-        _ = try insert.run()
+        guard try insert.run() > 0, let address = act.address, try StateMachine.level(db) >= .level8 else { return }
+        try db.run("UPDATE audit_records SET address = ? WHERE log_index = ? AND sub = ?", [address, version, sub])
+    }
+
+    private func lastAddress(in share: String) throws -> String? {
+        let sql: String = "SELECT * FROM audit_records WHERE share = ? ORDER BY log_index DESC, sub DESC LIMIT 1"
+        return try db.row(sql, [share]).flatMap { TimelineRow(row: $0).address }
     }
 }

@@ -21,6 +21,8 @@ public struct TimelineRow: Hashable, Sendable {
     public var detail: String?
     /// So often in a row.
     public var times: Int
+    /// See `Act.address`.
+    public var address: String?
 
     init(row: Row) {
         index = row.index("log_index")
@@ -34,6 +36,7 @@ public struct TimelineRow: Hashable, Sendable {
         what = row.text("what")
         detail = row.optionalText("detail")
         times = row.integer("times")
+        address = row.hasColumn("address") ? row.optionalText("address") : nil
     }
 }
 
@@ -54,6 +57,8 @@ public struct Act: Hashable, Codable, Sendable {
     public var source: String?
     /// Why the request was refused; nil for one that succeeded. From feature level 6 on.
     public var refusal: String?
+    /// The client's IP address, for a request that came through the web proxy. From feature level 8 on.
+    public var address: String?
 
     public init(
         at: Timestamp, actor: String, what: String, kind: String, namespace: String, name: String, app: String? = nil,

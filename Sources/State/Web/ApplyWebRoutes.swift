@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import GRDB
-internal import Model
+public import Model
 
 // Web routes and their certificates. Kept from feature level 5 on.
 extension Applier {
@@ -124,21 +124,22 @@ extension Applier {
 
     /// Those of domains without a route. What an authority gave stays until it ends, since the route may come back and authorities
     /// give few in a week; so does one whose name server still shows a proof, until that is taken away.
-    private func forgetCertificates() throws {
+    func forgetCertificates() throws {
+        let uiHost: String = try StateView(db: db).servedUIHost() ?? ""
         let canWithdraw = try StateView(db: db).acme()?.dnsHook != nil
         try db.run(
             """
-            DELETE FROM web_certificates WHERE source IN ('local', 'acme')
+            DELETE FROM web_certificates WHERE source IN ('local', 'acme') AND name <> ?
                 AND name NOT IN (SELECT domain FROM web_routes) AND (open IS NULL OR ? = 0)
                 AND (source = 'local' OR sealed IS NULL OR coalesce(ends_at, 0) <= ?)
-            """, [canWithdraw ? 1 : 0, now.milliseconds])
+            """, [uiHost, canWithdraw ? 1 : 0, now.milliseconds])
         try db.run(
             """
             DELETE FROM web_certificates WHERE name IN (
                 SELECT name FROM web_certificates
-                WHERE source = 'acme' AND name NOT IN (SELECT domain FROM web_routes)
+                WHERE source = 'acme' AND name <> ? AND name NOT IN (SELECT domain FROM web_routes)
                 ORDER BY ends_at DESC, name LIMIT -1 OFFSET ?)
-            """, [Self.restingCertificatesMax])
+            """, [uiHost, Self.restingCertificatesMax])
         try db.run(
             """
             DELETE FROM web_certificates WHERE source = 'given' AND name NOT IN (
@@ -156,6 +157,7 @@ extension Applier {
         // Its last route may have gone while it was made, or while its name server showed a proof.
         let isResting =
             try isOfDomain && db.row("SELECT 1 FROM web_routes WHERE domain = ? LIMIT 1", [row.name]) == nil
+            && StateView(db: db).servedUIHost() != row.name
         let isOfUse = row.source == .acme && row.sealed != nil && (row.endsAt ?? now) > now
         if isResting, row.open == nil, !isOfUse {
             try db.run("DELETE FROM web_certificates WHERE name = ?", [row.name])
@@ -222,7 +224,8 @@ extension Applier {
 }
 
 extension StateView {
-    func refusal(ofDomain address: WebAddress, in namespace: String) throws -> Problem? {
+    public func refusal(ofDomain address: WebAddress, in namespace: String) throws -> Problem? {
+        if let problem = try refusal(ofReserved: address) { return problem }
         guard let other = try owner(of: address, besides: namespace) else { return nil }
         let isSame = other.domain == address.domain
         return Problem(

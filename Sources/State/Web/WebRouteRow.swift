@@ -12,6 +12,17 @@ public struct WebRouteRow: Hashable, Sendable {
     public var createdAt: Timestamp
 
     public var app: ObjectKey { ObjectKey(namespace: namespace, name: spec.app) }
+    /// True for the row that `servedRoutes` adds for the web UI. It has no namespace and no app.
+    public var isUI: Bool { namespace.isEmpty }
+
+    public init(uiHost: String) {
+        address = WebAddress(domain: uiHost, path: "/")
+        namespace = ""
+        spec = WebRouteSpec(app: "")
+        spec.https = .only
+        version = 0
+        createdAt = Timestamp(milliseconds: 0)
+    }
 
     init(row: Row) throws {
         address = WebAddress(domain: row.text("domain"), path: row.text("path"))

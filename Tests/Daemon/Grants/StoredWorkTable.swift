@@ -82,7 +82,7 @@ enum StoredWorkTable {
             "initializeCluster putNode putAuthority putJoinToken removeJoinToken admitNode removeNode setNode "
                 + "rotateJoinToken changeCertificates changeAuthority putAPIToken removeAPIToken setCluster giveMember "
                 + "succeedCluster raiseLevel setNetwork switchAlertRule putNotifyTarget removeNotifyTarget setACME "
-                + "setWebFronts putQuota removeQuota putLogTarget removeLogTarget",
+                + "setWebFronts setDomain putQuota removeQuota putLogTarget removeLogTarget",
             adminOnly
         ),
         (

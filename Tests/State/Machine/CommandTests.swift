@@ -161,6 +161,7 @@ import Testing
                     triedAt: Timestamp(milliseconds: 1))),
             .setACME(SetACME(settings: ACMESettings(email: "a@example.com"))),
             .importState(ImportState(id: "ü", step: .stage(attempt: 7, part: 1, data: Data([0, 10, 255])))),
+            .setDomain(SetDomain(name: "apps.example.com", servesUI: true, servesDNS: false)),
             .setWebFronts(SetWebFronts(fronts: WebFronts(trustedIps: IPSubnet.everywhere))),
             .changeServiceSize(
                 ChangeServiceSize(

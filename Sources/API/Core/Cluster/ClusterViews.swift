@@ -149,6 +149,16 @@ public struct ClusterView: Hashable, Codable, Sendable {
     @OrNull public var overlayPort: Int?
     /// Of what containers of different nodes say: `wireguard` or `none`. Nil from 0.1.0.
     public var encryption: String?
+    /// The cluster domain. This and the next fields are absent without one.
+    public var domain: String?
+    /// Whether the web UI is served at `hivemind.DOMAIN`.
+    public var serveUi: Bool?
+    /// Whether the nodes answer DNS queries for the domain.
+    public var serveDns: Bool?
+    /// Absent unless `serveUi` is true.
+    public var uiUrl: String?
+    /// Why browsers reject the certificate of `uiUrl`, with the missing step.
+    public var uiWarning: Reason?
 
     public init(
         id: String, leader: String?, term: UInt64, commitIndex: UInt64, members: [MemberView], nodes: Int,
@@ -175,6 +185,10 @@ public struct ClusterPatch: Hashable, Codable, Sendable {
     public var downAfter: String?
     /// UDP.
     public var overlayPort: Int?
+    /// An empty text removes the cluster domain.
+    public var domain: String?
+    public var serveUi: Bool?
+    public var serveDns: Bool?
 
     public init(downAfter: String? = nil, overlayPort: Int? = nil) {
         self.downAfter = downAfter

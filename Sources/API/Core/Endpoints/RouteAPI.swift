@@ -19,6 +19,9 @@ public enum RouteAPI {
     public static let checkDomain = Endpoint<NoBody, DomainCheckView>(
         .get, "/v1/domain-checks/{name}", access: .write(.route), group: .network,
         summary: "Test the DNS records of a domain that has no route yet")
+    public static let appDomain = Endpoint<NoBody, AppDomainView>(
+        .get, "/v1/app-domains/{name}", access: .read(.route), group: .network,
+        summary: "Show the name that an app would get below the cluster domain")
     public static let logs = Endpoint<NoBody, RawBody>(
         .get, "/v1/route-logs", access: .read(.route), group: .network, summary: "Read the request logs of routes",
         query: ["route", "follow", "tail", "since", "until", "grep"], replyType: "application/x-ndjson")

@@ -29,5 +29,5 @@ public enum TokenAPI {
     public static let createPageLink = Endpoint<NoBody, PageLinkView>(
         .post, "/v1/page/links", access: .read(.identity), group: .access,
         summary: "Create a one-time login link for the web UI",
-        statuses: [201])
+        query: ["public"], statuses: [201])
 }

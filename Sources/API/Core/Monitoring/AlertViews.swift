@@ -136,6 +136,8 @@ public struct JobEndView: Hashable, Codable, Sendable {
 public struct PageLinkView: Hashable, Codable, Sendable {
     public var url: String
     public var expiresAt: Timestamp
+    /// Why browsers reject the certificate of `url`, with the missing step.
+    public var warning: Reason?
 
     public init(url: String, expiresAt: Timestamp) {
         self.url = url

@@ -19,6 +19,8 @@ public struct TimelineView: Hashable, Codable, Sendable {
     public var times: Int
     /// Of the log.
     public var index: UInt64
+    /// The client's IP address, for a request to `hivemind.DOMAIN`.
+    public var address: String?
 
     public init(
         at: Timestamp, kind: String, namespace: String?, name: String, app: String?, actor: String?, what: String,

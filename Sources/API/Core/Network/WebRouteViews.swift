@@ -33,6 +33,8 @@ public struct WebRouteView: Hashable, Sendable {
     public var certificateEndsAt: Timestamp?
     /// Why the public authority is not asked for a better one.
     public var certificateReason: Reason?
+    /// Why browsers reject the certificate of `url`, with the missing step.
+    public var certificateWarning: Reason?
     /// Nil if the route is not traced.
     public var traceState: TraceState?
     /// True if the route is part of its app's release; nil for a route that was created manually.
@@ -67,7 +69,7 @@ public struct WebRouteView: Hashable, Sendable {
 extension WebRouteView: Codable {
     private enum Key: String, CodingKey {
         case domain, path, match, namespace, url, state, reason, certificateSource, certificateEndsAt
-        case certificateReason, traceState, declared, warnings, createdAt, version
+        case certificateReason, certificateWarning, traceState, declared, warnings, createdAt, version
     }
 
     public init(from decoder: any Decoder) throws {
@@ -83,6 +85,7 @@ extension WebRouteView: Codable {
         certificateSource = try values.decodeIfPresent(String.self, forKey: .certificateSource)
         certificateEndsAt = try values.decodeIfPresent(Timestamp.self, forKey: .certificateEndsAt)
         certificateReason = try values.decodeIfPresent(Reason.self, forKey: .certificateReason)
+        certificateWarning = try values.decodeIfPresent(Reason.self, forKey: .certificateWarning)
         traceState = try values.decodeIfPresent(TraceState.self, forKey: .traceState)
         declared = try values.decodeIfPresent(Bool.self, forKey: .declared)
         warnings = try values.decodeIfPresent([String].self, forKey: .warnings)
@@ -103,6 +106,7 @@ extension WebRouteView: Codable {
         try values.encodeIfPresent(certificateSource, forKey: .certificateSource)
         try values.encodeIfPresent(certificateEndsAt, forKey: .certificateEndsAt)
         try values.encodeIfPresent(certificateReason, forKey: .certificateReason)
+        try values.encodeIfPresent(certificateWarning, forKey: .certificateWarning)
         try values.encodeIfPresent(traceState, forKey: .traceState)
         try values.encodeIfPresent(declared, forKey: .declared)
         try values.encodeIfPresent(warnings, forKey: .warnings)
@@ -136,6 +140,14 @@ public struct WebRouteCheckView: Hashable, Codable, Sendable {
         self.route = route
         self.steps = steps
     }
+}
+
+/// `GET /v1/app-domains/{name}`
+public struct AppDomainView: Hashable, Codable, Sendable {
+    /// The name below the cluster domain that the app has, or that is free for it.
+    public var domain: String
+
+    public init(domain: String) { self.domain = domain }
 }
 
 /// `GET /v1/domain-checks/{name}`

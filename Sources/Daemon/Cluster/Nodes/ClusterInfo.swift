@@ -40,7 +40,7 @@ package struct ClusterInfo: Sendable {
                 lastContactMs: known.map { $0.silentTicks * Int(ConsensusOwner.tickMilliseconds) },
                 lag: known.map { last - $0.match }, refusal: links.first { $0.id == member }?.refusal)
         }
-        return ClusterView(
+        var view: ClusterView = ClusterView(
             id: meta.clusterID, leader: leaderName(status), term: status.term, commitIndex: status.commitIndex,
             members: views.sorted { $0.name < $1.name }, nodes: nodes.count,
             downAfter: DurationText.text(milliseconds: meta.downAfterMilliseconds),
@@ -49,15 +49,20 @@ package struct ClusterInfo: Sendable {
                 ? nil
                 : Dictionary(nodes.map { ($0.name, $0.version) }, uniquingKeysWith: { first, _ in first }),
             overlayPort: Int(settings.overlayPort), encryption: settings.encryption)
+        try await DomainSettings(backend: backend).describe(in: &view)
+        return view
     }
 
     package func patchCluster(_ patch: ClusterPatch) async throws -> ClusterView {
-        guard patch.downAfter != nil || patch.overlayPort != nil else {
+        guard patch != ClusterPatch() else {
             throw Problem(
                 .badRequest, "the request changes no setting",
-                hint: "specify `down_after` (for example 10s) or `overlay_port`")
+                hint: "specify a setting, such as `down_after`, `overlay_port` or `domain`")
         }
         let milliseconds = try patch.downAfter.map(Self.downAfter)
+        if let change = try DomainSettings.change(in: patch) {
+            try await DomainSettings(backend: backend).apply(change)
+        }
         if let number = patch.overlayPort { try await setOverlayPort(number) }
         if let milliseconds {
             do {

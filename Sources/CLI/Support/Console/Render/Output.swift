@@ -2,6 +2,7 @@
 package import APIClient
 package import APIModel
 internal import ArgumentParser
+package import Model
 
 package enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
     case table, wide, json, yaml, name
@@ -139,5 +140,14 @@ package struct Output: Sendable {
     /// Something worth knowing beside the data, on standard error.
     package func note(_ text: String) {
         if DryRun.current == nil, !format.isForPrograms { terminal.note(text) }
+    }
+}
+
+extension Output {
+    /// Prints a warning with its hint, if there is one.
+    package func warn(_ reason: Reason?) {
+        guard let reason else { return }
+        note("warning: \(reason.message)")
+        if let hint = reason.hint { note("hint: \(hint)") }
     }
 }

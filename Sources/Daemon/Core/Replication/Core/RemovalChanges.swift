@@ -52,7 +52,7 @@ extension Change {
             .beginVolumeMove, .putWeights, .putVolumeProof, .putConfig, .compareState, .putAuthority, .putJoinToken,
             .admitNode, .changeCertificates, .moveTasks, .putAPIToken, .setCluster, .giveMember, .succeedCluster,
             .raiseLevel, .setNetwork, .putRegistryLogin, .putSecret, .putJob, .startJob, .putCron, .fireCron,
-            .putNotifyTarget, .putWebRoute, .putWebCertificate, .setACME, .setWebFronts, .putNetworkPolicy,
+            .putNotifyTarget, .putWebRoute, .putWebCertificate, .setACME, .setWebFronts, .setDomain, .putNetworkPolicy,
             .setNetworkDefault, .changeEgress, .putExternalService, .pauseTasks, .putQuota, .renameApp, .recordDevices,
             .recordNodeKey, .passReleaseCommand, .switchTraffic, .putLogTarget, .reloadTasks:
             false

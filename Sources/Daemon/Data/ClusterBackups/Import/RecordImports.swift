@@ -42,6 +42,7 @@ enum RecordImport: Sendable {
         ("discovery_node node_addresses resize_failures container-exit service_roles model_status", .leftOut),
         // These follow the old log. Users of single sign-on log in again.
         ("audit audit_target event horizon resource_change resource_large_change oidc_session", .leftOut),
+        ("ui_login", .leftOut),
         // The new cluster finds these out for itself.
         ("declaration_failure volume_backup_test", .leftOut),
         // The restore writes the backup rule when it takes the target over.

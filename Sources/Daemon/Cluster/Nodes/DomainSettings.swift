@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import HTTPAPI
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// Shows and changes the cluster domain.
+struct DomainSettings: Sendable {
+    let backend: NodeBackend
+
+    /// Nil if the patch does not concern the domain.
+    static func change(in patch: ClusterPatch) throws(Problem) -> SetDomain? {
+        guard patch.domain != nil || patch.serveUi != nil || patch.serveDns != nil else { return nil }
+        var change: SetDomain = SetDomain(name: patch.domain, servesUI: patch.serveUi, servesDNS: patch.serveDns)
+        if let text = patch.domain, !text.isEmpty {
+            change.name = try Problem.at("domain", ClusterDomain.validated(text))
+        }
+        return change
+    }
+
+    /// Routes keep their names, because links, cookies and the settings of apps contain them.
+    func apply(_ change: SetDomain) async throws {
+        let old: ClusterDomain? = try await backend.state.read { try $0.clusterDomain() }
+        try await backend.write(.setDomain(change))
+        guard let old, let name = change.name, name != old.name else { return }
+        let domains: [String] = try await backend.state.read { try $0.webRoutes().map(\.address.domain) }
+        let count: Int = domains.count { $0.hasSuffix(".\(old.name)") }
+        guard count > 0 else { return }
+        RequestContext.current?.warn(
+            "\(plural(count, "route keeps its name", "routes keep their names")) below `\(old.name)`; a route that a "
+                + "Compose file names only by its host changes with the next deploy")
+    }
+
+    func describe(in cluster: inout ClusterView) async throws {
+        guard let domain = try await backend.state.read({ try $0.clusterDomain() }) else { return }
+        (cluster.domain, cluster.serveUi, cluster.serveDns) = (domain.name, domain.servesUI, domain.servesDNS)
+        guard domain.servesUI else { return }
+        cluster.uiUrl = "https://\(domain.uiHost)"
+        cluster.uiWarning = try await backend.state.read { try CertificateTrust.warning(for: domain.uiHost, in: $0) }
+    }
+}
