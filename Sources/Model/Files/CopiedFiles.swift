@@ -2,6 +2,16 @@
 
 extension ServiceSpec {
     var hasCopiedFiles: Bool { (self[.secret] + self[.config]).contains { $0.copied == true } }
+    var hasWritableFiles: Bool { (self[.secret] + self[.config]).contains { mount(ofWritable: $0) != nil } }
+
+    /// The mount that shows a copied file alone: it has the file's target, and its subpath is the file's place in the volume.
+    public func mount(ofWritable file: FileSpec) -> MountSpec? {
+        guard file.copied == true else { return nil }
+        return mounts.first { mount in
+            guard case .volume = mount.source else { return false }
+            return mount.target == file.target && mount.container == file.container && mount.subPath != nil
+        }
+    }
 }
 
 extension FileSpec {
@@ -15,7 +25,7 @@ extension FileSpec {
 extension Validation {
     /// A copied file must end up in a volume, never in a directory of the node.
     static func checkCopiedFiles(of spec: ServiceSpec, _ field: String, _ faults: inout SpecFaults) {
-        for file in spec[.secret] + spec[.config] where file.copied == true {
+        for file in spec[.secret] + spec[.config] where file.copied == true && spec.mount(ofWritable: file) == nil {
             let above = spec.mounts.filter { $0.container == file.container && file.path(below: $0.target) != nil }
             if case .volume? = above.max(by: { $0.target.utf8.count < $1.target.utf8.count })?.source { continue }
             faults.add(

@@ -113,6 +113,7 @@ extension Validation {
         checkCopiedFiles(of: spec, field, &faults)
         let targets = files.compactMap(\.target), directories = targets.map { "\($0)/" }
         var taken = Set(spec.mounts.map(\.target)), variables: Set<String> = []
+        taken.subtract(files.compactMap { spec.mount(ofWritable: $0)?.target })
         for target in targets {
             if ["/", "/proc", "/sys", "/dev"].contains(where: {
                 target == $0 || $0 != "/" && target.hasPrefix("\($0)/")

@@ -20,8 +20,8 @@ public struct FileSpec: Hashable, Codable, Sendable {
     public var owner: String?
     /// The container of the pod that gets it; nil for the main one.
     public var container: String?
-    /// True for a file that is not mounted: each start writes it into the volume that is mounted above `target`, where the
-    /// container can change it. Nil otherwise.
+    /// True for a file that is not mounted: each start writes it into the volume that is mounted above `target`, or at it
+    /// with a subpath, where the container can change it. Nil otherwise.
     public var copied: Bool?
 
     public init(

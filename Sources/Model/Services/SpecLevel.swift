@@ -5,6 +5,7 @@ extension ServiceSpec {
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
         if automation?.autoUpdate != nil { return .level8 }
+        if hasWritableFiles { return .level8 }
         if routes?.isEmpty == false || hasLevel7Options { return .level7 }
         if dependsOn?.contains(where: { $0.required != nil }) == true { return .level7 }
         if hasNodeVolumes || ports.count > 200 || sharesHostPorts { return .level7 }

@@ -11,8 +11,26 @@ public enum RouteWarnings {
         for route in routes {
             let found: [String] = about(route.webAddress, route.spec, specs: domains[route.webAddress.domain] ?? [:])
             for warning in found where !warnings.contains(warning) { warnings.append(warning) }
+            if let other: WebAddress = redirectingBack(to: route.webAddress, domains) {
+                warnings.append("`\(other)` redirects back to `\(route.webAddress)`, which causes a redirect loop")
+            }
         }
         return warnings
+    }
+
+    /// The last route of a chain of redirects between whole domains that returns to its start.
+    private static func redirectingBack(to start: WebAddress, _ domains: [String: [WebAddress: WebRouteSpec]])
+        -> WebAddress?
+    {
+        var current: WebAddress = start
+        for _ in 0..<10 {
+            guard let redirect = domains[current.domain]?[current]?.redirect, let next = try? WebAddress(redirect),
+                next.path == "/", next.domain != current.domain
+            else { return nil }
+            if next == start { return current }
+            current = next
+        }
+        return nil
     }
 
     /// - Parameter specs: of all routes of its domain, itself too.

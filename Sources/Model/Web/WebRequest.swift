@@ -24,6 +24,11 @@ public struct WebRequest: Hashable, Sendable {
     public var traceID: String?
     /// Nil unless the trace is sampled. The access log does not store it.
     public var span: WebSpan?
+    /// Set if the proxy redirected it to HTTPS although another proxy had forwarded it. The access log does not store it.
+    public var forwarded: ForwardedScheme?
+
+    /// What a proxy in front of the node reports about the client's connection.
+    public enum ForwardedScheme: String, Hashable, Codable, Sendable { case https, unknown }
 
     public init(
         endedAt: Timestamp, milliseconds: Int64 = 0, client: String, method: String, url: String, status: Int?

@@ -82,6 +82,8 @@ package struct TemplateDeployRequest: Hashable, Codable, Sendable {
     package var variables: [String: Secret]?
     /// Allows it to replace an app that does not come from this template.
     package var replace: Bool?
+    /// How long a new container may take to pass its health check. Nil keeps the time of the last deploy.
+    package var startPeriodSeconds: Int?
 
     package init(template: String, source: String? = nil) { (self.template, self.source) = (template, source) }
 }

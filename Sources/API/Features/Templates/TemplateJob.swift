@@ -33,6 +33,7 @@ package struct TemplateInstance: Codable, Sendable {
     package var app: String
     package var domain: String?
     package var variables: [String: Secret] = [:]
+    package var startPeriodSeconds: Int?
     /// The app's services, if they come from this template. Their secrets and labels hold the earlier choices.
     package var deployed: [ServiceSpec] = []
     /// The checkout of `template.repository`.

@@ -147,7 +147,7 @@ struct Checks {
                         .conflict, "\(said.joined(separator: " and ")) cannot be used together", key: trail,
                         at: source.place
                     )
-                } else if said.isEmpty, source["content"] == nil {
+                } else if said.isEmpty {
                     findings.fail(
                         .missing, "no source is specified for the content", key: trail, at: source.place,
                         hint: "set one of: \(ways.joined(separator: ", "))")

@@ -70,7 +70,7 @@ enum Schema {
         Field("name", .text),
         Field("file", .path),
         Field("environment", .text),
-        Field("content", .text),
+        Field("content", .text, keepsZero: true),
         Field("external", .external),
         Field("labels", .pairs()),
         Field("template_driver", .text),
