@@ -73,6 +73,9 @@ public protocol Networking: Sendable {
     /// - Throws: when nothing of it can be served.
     func serve(_ table: WebTable) async throws -> [WebObstacle]
 
+    /// Asks the host's firewall to let clients reach port 53 of this node, or no longer.
+    func openPublicDNS(_ isOpen: Bool) async
+
     /// What the web proxy has counted of each route it serves. Nothing of those of which nobody knows it now.
     func webTraffic() async -> [WebTraffic]
 
@@ -109,6 +112,7 @@ extension Networking {
     public func handshakes() async throws -> [NodeID: Timestamp] { [:] }
     public func portTraffic() async -> [PortTraffic] { [] }
     public func silence(task: TaskID) async throws {}
+    public func openPublicDNS(_ isOpen: Bool) async {}
     public func refusing() async -> [IPv4Address] { [] }
 }
 
@@ -156,8 +160,8 @@ public struct OverlayEnd: Hashable, Codable, Sendable {
         self.encryption = encryption
     }
 
-    /// UDP, of what comes over the network between the machines: that is encrypted, or the overlay's own.
-    public var underlayPort: UInt16 { encryption?.end.port ?? port }
+    /// The UDP port to which this node sends container traffic.
+    public var underlayPort: UInt16 { encryptionStage.sendsEncrypted ? encryption?.end.port ?? port : port }
 }
 
 /// Another node as the overlay knows it.

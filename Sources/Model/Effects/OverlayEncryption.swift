@@ -50,15 +50,44 @@ public struct EncryptedEnd: Hashable, Codable, Sendable {
     }
 }
 
+/// The steps by which a running cluster turns on encryption. Nodes whose stages are adjacent reach each other, so the
+/// cluster moves on only when every node has acknowledged a stage.
+public enum EncryptionStage: String, Comparable, Codable, CaseIterable, Sendable {
+    case off
+    /// The WireGuard tunnels exist, but carry only test packets. Only this stage can be undone.
+    case testing
+    /// Nodes send through the tunnels, and still accept unencrypted packets.
+    case switching
+    case on
+
+    public var sendsEncrypted: Bool { self >= .switching }
+    public var acceptsUnencrypted: Bool { self < .on }
+
+    public static func < (left: Self, right: Self) -> Bool {
+        (allCases.firstIndex(of: left) ?? 0) < (allCases.firstIndex(of: right) ?? 0)
+    }
+}
+
 /// How a node encrypts what its end of the overlay sends.
 public struct OverlayEncryption: Hashable, Codable, Sendable {
     /// 32 bytes, which never leave the node.
     public var privateKey: SecretBytes
     /// What the other nodes know of it.
     public var end: EncryptedEnd
+    /// Never `off`: such a node has no `OverlayEncryption`.
+    public var stage: EncryptionStage = .on
 
     public init(privateKey: SecretBytes, end: EncryptedEnd) {
         self.privateKey = privateKey
         self.end = end
+    }
+}
+
+extension OverlayEnd {
+    public var encryptionStage: EncryptionStage { encryption?.stage ?? .off }
+
+    /// The UDP ports at which other nodes reach this one: two while encryption is being turned on.
+    public var underlayPorts: [UInt16] {
+        (encryptionStage.acceptsUnencrypted ? [port] : []) + (encryption.map { [$0.end.port] } ?? [])
     }
 }

@@ -75,6 +75,7 @@ extension Applier {
         guard meta.level >= .level5 else { return .refused(LevelGap(.level5, since: meta.level, []).problem) }
         var isChanged = false
         if let port = change.overlayPort, port != (try view.settings()).overlayPort {
+            if let refusal = try view.settings().refusalWhileEncrypting { return .refused(refusal) }
             if let refusal = try refusal(ofOverlayPort: port) { return .refused(refusal) }
             try db.run(
                 "INSERT INTO settings VALUES ('overlay_port', ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
@@ -83,6 +84,10 @@ extension Applier {
         }
         if let isEncrypted = change.isEncrypted, isEncrypted != (try view.settings()).isEncrypted {
             if let refusal = try encrypt(isEncrypted, view) { return .refused(refusal) }
+            isChanged = true
+        }
+        if let step = change.encryptionStep, step.stage != (try view.settings()).encryptionStage {
+            if let refusal = try take(step, view) { return .refused(refusal) }
             isChanged = true
         }
         if let ranges = change.ranges, ranges != meta.ranges {
@@ -95,6 +100,7 @@ extension Applier {
     }
 
     private func encrypt(_ isEncrypted: Bool, _ view: StateView) throws -> Problem? {
+        if let refusal = try view.settings().refusalWhileEncrypting { return refusal }
         let count = try view.nodes().count
         guard count < 2 else {
             return Problem(
@@ -117,7 +123,7 @@ extension Applier {
         return nil
     }
 
-    private func refusal(ofOverlayPort port: UInt16) throws -> Problem? {
+    func refusal(ofOverlayPort port: UInt16) throws -> Problem? {
         guard port > 0 else {
             return Problem(
                 .badRequest, worded("invalid overlay port 0", was: "0 is not a port"), hint: "for example 4790")

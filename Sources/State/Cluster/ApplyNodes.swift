@@ -38,6 +38,7 @@ extension Applier {
     func admitNode(_ change: AdmitNode) throws -> Applied.Outcome {
         var node = change.node
         if let refusal = try refusal(of: node) { return .refused(refusal) }
+        if let refusal = try StateView(db: db).settings().refusalWhileEncrypting { return .refused(refusal) }
         // Ids are no secret: whoever has a token must not get the certificate of a node that is there.
         if let existing = try nodeRow(node.id) {
             return .refused(

@@ -40,6 +40,8 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Nodes encrypt what containers say to those of others.
     public var isEncrypted = false
     public var domain: ClusterDomain?
+    /// The latest step of turning on encryption; nil before the first, and once encryption is on.
+    public var encryptionStep: EncryptionStep?
 
     public init() {}
 
@@ -50,7 +52,9 @@ public struct ClusterSettings: Hashable, Sendable {
     public var underlayPort: UInt16 { isEncrypted ? StandardPorts.encrypted : overlayPort }
 
     /// UDP, what every node of a cluster has for itself.
-    public var nodePorts: Set<UInt16> { [overlayPort, underlayPort] }
+    public var nodePorts: Set<UInt16> {
+        encryptionStage == .off ? [overlayPort] : [overlayPort, StandardPorts.encrypted]
+    }
 }
 
 public struct NodeRow: Hashable, Codable, Sendable {

@@ -205,7 +205,8 @@ public final class ImportDraft: Sendable {
         -> ImportedRow?
     {
         // These settings describe the network of the new cluster's nodes.
-        if table.name == "settings", ["overlay_port", "encryption"].contains(row.text("name")) { return nil }
+        let ofNodes = ["overlay_port", "encryption", "encryption_step"]
+        if table.name == "settings", ofNodes.contains(row.text("name")) { return nil }
         var packed: ImportedRow = ImportedRow(table: table.name, values: [:])
         for (column, value) in zip(row.columnNames, row.databaseValues) {
             switch value.storage {

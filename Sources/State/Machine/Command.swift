@@ -135,7 +135,8 @@ public indirect enum Change: Hashable, Sendable {
     /// Below it a program stops at such a command, or takes it for another: nothing proposes it before the state is there.
     public var level: FeatureLevel {
         switch self {
-        case .setNetwork, .removeRegistryLogin: .level5
+        case .setNetwork(let body): body.encryptionStep == nil ? .level5 : .level8
+        case .removeRegistryLogin: .level5
         case .putRegistryLogin(let body): ScopedName(body.registry).owner == nil ? .level5 : .level6
         case .stopApp, .startApp, .rollBackApp, .guideRollout, .passReleaseCommand, .switchTraffic: .level5
         case .putSecret(let body): body.source?.level ?? .level5
@@ -204,6 +205,10 @@ public struct SetNetwork: Hashable, Codable, Sendable {
     public var ranges: AddressRanges?
     /// Nodes encrypt what containers say to those of others. Only for a node that is alone, so that all do from the beginning.
     public var isEncrypted: Bool?
+    /// Turns on encryption in a running cluster.
+    public var encryptionStep: EncryptionStep?
+
+    public init(_ step: EncryptionStep) { encryptionStep = step }
 
     public init(overlayPort: UInt16? = nil, ranges: AddressRanges? = nil, isEncrypted: Bool? = nil) {
         self.overlayPort = overlayPort

@@ -17,6 +17,7 @@ public struct StateView {
         }
         settings.isEncrypted = try db.row("SELECT value FROM settings WHERE name = 'encryption'") != nil
         settings.domain = try clusterDomain()
+        settings.encryptionStep = try encryptionStep()
         return settings
     }
 

@@ -159,6 +159,12 @@ public struct ClusterView: Hashable, Codable, Sendable {
     public var uiUrl: String?
     /// Why browsers reject the certificate of `uiUrl`, with the missing step.
     public var uiWarning: Reason?
+    /// `testing` or `switching` while encryption is being turned on; otherwise absent.
+    public var encryptionStage: String?
+    /// Why the last attempt to turn on encryption was undone.
+    public var encryptionFailure: Reason?
+    /// The records that the owner of the cluster domain must add. Absent without a domain.
+    public var dnsRecords: [DNSRecordView]?
 
     public init(
         id: String, leader: String?, term: UInt64, commitIndex: UInt64, members: [MemberView], nodes: Int,
@@ -181,6 +187,8 @@ public struct ClusterView: Hashable, Codable, Sendable {
 
 /// `PATCH /v1/cluster`. Nil leaves it as it is.
 public struct ClusterPatch: Hashable, Codable, Sendable {
+    /// True starts to turn on encryption; `ClusterView.encryptionStage` shows the progress. It cannot be turned off.
+    public var encrypt: Bool?
     /// For example `10s`.
     public var downAfter: String?
     /// UDP.
@@ -193,6 +201,20 @@ public struct ClusterPatch: Hashable, Codable, Sendable {
     public init(downAfter: String? = nil, overlayPort: Int? = nil) {
         self.downAfter = downAfter
         self.overlayPort = overlayPort
+    }
+}
+
+/// A record at the DNS provider of the cluster domain. Names have no trailing dot.
+public struct DNSRecordView: Hashable, Codable, Sendable {
+    public var name: String
+    /// `A`, `AAAA` or `NS`.
+    public var type: String
+    public var value: String
+
+    public init(name: String, type: String, value: String) {
+        self.name = name
+        self.type = type
+        self.value = value
     }
 }
 

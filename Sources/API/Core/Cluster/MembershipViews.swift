@@ -32,6 +32,8 @@ public struct ClusterInitView: Hashable, Codable, Sendable {
     public var recoveryCode: String
     /// The machine's own address, if NAT has to map `address` to it.
     public var localAddress: String?
+    /// Present if container traffic will cross a public network without encryption.
+    public var warning: Reason?
 
     public init(id: String, node: String, address: String, recoveryCode: String) {
         self.id = id
