@@ -27,6 +27,11 @@ extension ServiceSpec {
     /// The label with the TCP ports of Compose's `expose`, separated by commas.
     public static let exposeLabel: String = "hivemind.expose"
 
+    /// With the value `true`, a service without ports publishes its image's TCP ports on the nodes' loopback address.
+    public static let publishExposedLabel: String = "hivemind.publish-exposed"
+
+    public var publishesExposedPorts: Bool { labels[Self.publishExposedLabel] == "true" }
+
     public var exposedPorts: [UInt16] {
         (labels[Self.exposeLabel] ?? "").split(separator: ",").compactMap { UInt16($0) }
     }

@@ -29,6 +29,10 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var recreate: [String]?
     /// The Compose project that the services were made from. From feature level 7 on, it is kept with the release.
     public var project: KeptProject?
+    /// The digests of the images that were built for this deploy, by name. Services run these, even if a name has moved on.
+    public var built: [String: String]?
+    /// Images that the client could build, but takes as they are stored. See `Problem.Cause.untrustedImage`.
+    public var reused: [String]?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services
@@ -40,6 +44,11 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public static func mark(of content: [UInt8]) -> String {
         "\(StableHash.of(content))-\(StableHash.of(content, salt: 1))"
     }
+}
+
+extension Problem.Cause {
+    /// A reused image would get its first secret, and a token without `secret` may have stored it. Build it again.
+    public static let untrustedImage: Problem.Cause = Problem.Cause(rawValue: "untrusted_image")
 }
 
 /// `POST /v1/apps/{name}/scale`
