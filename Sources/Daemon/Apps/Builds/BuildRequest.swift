@@ -37,6 +37,8 @@ package struct BuildRequest: Sendable {
     package var fileShare: String?
     /// Set for a project, whose images have reserved names that start with it.
     package var projectPrefix: String?
+    /// Builds with the same key send only the files whose size or modification time has changed. Nil sends all files.
+    package var contextKey: String?
 
     /// A build whose files are in a directory of this node.
     package init(
