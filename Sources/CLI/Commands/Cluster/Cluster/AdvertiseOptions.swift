@@ -8,6 +8,13 @@ struct AdvertiseOptions: ParsableArguments {
             "IPv4 address at which other nodes reach this machine (default: the address of its default route).",
             valueName: "addr"))
     var advertise: String?
+    @OptionGroup var ports: PortOptions
+
+    var peerPort: Int? { ports.peerPort }
+    var apiPort: Int? { ports.apiPort }
+}
+
+struct PortOptions: ParsableArguments {
     @Option(help: ArgumentHelp("TCP port for traffic between nodes (default: 4484).", valueName: "port"))
     var peerPort: Int?
     @Option(help: ArgumentHelp("TCP port of the remote API, which uses TLS (default: 4483).", valueName: "port"))

@@ -8,7 +8,8 @@ package struct ClusterCommand: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "cluster", abstract: "Create, join and manage a cluster.",
         subcommands: [
-            ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self, ClusterStatus.self,
+            ClusterCreate.self, ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self,
+            ClusterStatus.self,
             ClusterSet.self, ClusterTransferLeader.self, ClusterBackup.self,
             ClusterRestore.self, ClusterRisks.self,
             ClusterRecover.self,

@@ -40,23 +40,9 @@ struct ClusterInit: AsyncParsableCommand {
             body: ClusterInitRequest(
                 advertise: address.advertise, peerPort: address.peerPort, apiPort: address.apiPort,
                 encrypt: encrypt))
-        // A node with --listen already has a certificate authority, so it can seem open before it has restarted.
-        func firstToken() async throws -> Answer<JoinTokenView> {
-            let end = output.terminal.elapsed() + .seconds(Membership.limitSeconds)
-            while true {
-                try await Membership.wait(client) { $0.id == made.value.id && $0.isOpen }
-                do {
-                    return try await client.call(JoinTokenAPI.create, body: JoinTokenRequest())
-                } catch let error as CLIError
-                    where [.conflict, .connection].contains(error.exit) && output.terminal.elapsed() < end
-                {
-                    try await output.terminal.sleep(.milliseconds(100))
-                }
-            }
-        }
-        let token: Answer<JoinTokenView> = try await firstToken()
+        let token = try await Membership.firstToken(client, cluster: made.value.id, JoinTokenRequest())
         try output.show(
-            json: Array(try JSON.encode(Shown(cluster: made.value, token: token.value))), names: [made.value.id]
+            json: Array(try JSON.encode(Shown(cluster: made.value, token: token))), names: [made.value.id]
         ) { _ in
             """
             cluster \(made.value.id) created at \(made.value.address)
@@ -65,7 +51,7 @@ struct ClusterInit: AsyncParsableCommand {
               \(made.value.recoveryCode)
 
             to add a machine, run this on it within 24 hours:
-              hivemind cluster join \(token.value.token ?? "")
+              hivemind cluster join \(token.token ?? "")
 
             """
         }

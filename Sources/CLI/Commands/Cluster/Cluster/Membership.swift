@@ -54,4 +54,22 @@ enum Membership {
             hint: "check the daemon's log, then run `hivemind cluster status`")
     }
 
+    /// Creates a join token as soon as a new cluster can.
+    static func firstToken(_ client: Client, cluster id: String, _ request: JoinTokenRequest) async throws
+        -> JoinTokenView
+    {
+        let terminal = Terminal.current
+        let end = terminal.elapsed() + .seconds(limitSeconds)
+        while true {
+            try await wait(client) { $0.id == id && $0.isOpen }
+            do {
+                return try await client.call(JoinTokenAPI.create, body: request).value
+            } catch let error as CLIError
+                where [.conflict, .connection].contains(error.exit) && terminal.elapsed() < end
+            {
+                // A node with --listen already has a certificate authority, so it can seem open before it has restarted.
+                try await terminal.sleep(.milliseconds(100))
+            }
+        }
+    }
 }

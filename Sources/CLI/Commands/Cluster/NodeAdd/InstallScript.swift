@@ -2,6 +2,8 @@
 /// The part of `NodeInstaller` that runs on the machine, as root. Its arguments contain no secret.
 enum InstallScript {
     static let text: String = [prepare, unpack, start].joined(separator: "\n")
+    /// Held until the installation is kept or undone.
+    static let lock: String = "/run/hivemind-node-add.lock"
 
     private static let prepare: String = #"""
         socket=$1 data=$2 program=$3 kind=$4 name=$5
@@ -10,9 +12,9 @@ enum InstallScript {
         export DEBIAN_FRONTEND=noninteractive
         umask 022
         cd /
-        exec 9>/run/hivemind-node-add.lock
+        exec 9>\#(lock)
         if command -v flock >/dev/null; then
-            flock -w 120 9 || fail 1 'another `hivemind node add` is running' 'wait until it ends, then try again'
+            flock -w 120 9 || fail 1 'another installation is running' 'wait until it ends, then try again'
         fi
         [ -e "$data" ] || fresh=1
 
@@ -77,6 +79,8 @@ enum InstallScript {
             [ "$(dpkg-deb -f "$work/hivemind.deb" Package)" = hivemind ] || fail 1 'this is not the node package' "$other"
             wanted=$(dpkg-deb -f "$work/hivemind.deb" Architecture) own=$(dpkg --print-architecture)
             [ "$wanted" = "$own" ] || fail 1 "the package is for the architecture $wanted, but the machine is $own" "$other"
+            # It rejects a system that Hivemind cannot run on.
+            ! dpkg-deb --info "$work/hivemind.deb" preinst >"$work/preinst" 2>/dev/null || sh "$work/preinst" install || exit 1
             ;;
         archive)
             mv "$tree/package" "$work/package"
@@ -90,6 +94,9 @@ enum InstallScript {
             "$tree/bin/hivemindd" --version >/dev/null || fail 1 'the programs do not run on this machine' \
                 'pass the .deb package, which installs its dependencies, or install libnl3, libnftables, libseccomp and libsqlite3'
         fi
+        say checked
+        read -r answer <&8
+        [ "$answer" = start ] || exit 1
         """#
 
     private static let start: String = #"""
@@ -101,10 +108,22 @@ enum InstallScript {
         case $kind in
         deb)
             installed=deb program=/usr/bin/hivemind
-            apt() { apt-get -q -y -o DPkg::Lock::Timeout=300 --no-remove "$@" >&2 9>&- 8<&-; }
-            # A new machine may have no package lists yet.
-            apt --simulate install "$work/hivemind.deb" 2>/dev/null || apt update
-            apt install "$work/hivemind.deb" || fail 1 'cannot install the package' 'see the output of apt-get above'
+            # Its output goes to a file, so that a lost connection cannot stop dpkg halfway.
+            apt() {
+                LC_ALL=C apt-get -qy -o DPkg::Lock::Timeout=600 --no-remove --no-install-recommends "$@" >"$work/apt" 2>&1 9>&- 8<&-
+            }
+            # A new server has no package lists, or outdated ones, and cloud-init may be holding their lock.
+            for _ in $(seq 100); do ! apt update && grep -q 'Could not get lock' "$work/apt" && sleep 3 || break; done
+            # Routes need what the package recommends, and cloud images turn that off.
+            added=
+            for other in $(dpkg-deb -f "$work/hivemind.deb" Recommends | tr -d ,); do
+                LC_ALL=C apt-cache policy "$other" | tr -d '\n' | grep -q 'Installed: (none) *Candidate: [0-9]' && added="$added $other"
+            done
+            if ! apt install "$work/hivemind.deb" $added; then
+                tail -n 8 "$work/apt" >&2
+                fail 1 'cannot install the package' 'correct the cause in the output of apt-get'
+            fi
+            [ -z "$added" ] || apt-mark auto $added >/dev/null
             ;;
         archive | files)
             program=$prefix/bin/hivemind

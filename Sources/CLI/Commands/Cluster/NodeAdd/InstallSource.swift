@@ -4,9 +4,9 @@ internal import Console
 internal import Glibc
 internal import Model
 
-/// The files that `node add` sends to a machine without Hivemind.
-struct InstallSource {
-    struct File {
+/// The files that a machine without Hivemind gets.
+struct InstallSource: Sendable {
+    struct File: Sendable {
         var local: String
         /// Relative to the installation prefix, or `package`.
         var remote: String

@@ -6,28 +6,42 @@ internal import Glibc
 
 /// Installs Hivemind on another machine, if needed, and starts its daemon.
 ///
-/// The machine undoes both unless `keep` is called. It needs no message for that, so a lost connection or a killed CLI is enough.
-struct NodeInstaller {
+/// The machine undoes both unless `start` succeeds. It needs no message for that, so a lost connection or a killed CLI is enough.
+struct NodeInstaller: Sendable {
     private let session: SSHSession
-    /// False if the daemon was started in the background, and will not start at boot.
-    private(set) var isService: Bool = false
+    private let installs: Bool
 
-    /// Returns when the daemon answers.
+    /// Uploads the files to a temporary directory, and checks that they suit the machine.
     /// - Parameter source: nil if Hivemind is installed.
     init(_ destination: SSHDestination, source: InstallSource?, name: String?) async throws {
         let body: String = (SSHSession.functions + InstallScript.text).singleQuoted
         let values: String = "\"$socket\" \"$data\" \"$program\" \(source?.kind ?? "none") \((name ?? "").singleQuoted)"
-        let command: String = "sudo=; [ \"$(id -u)\" = 0 ] || sudo='sudo -n'\n$sudo sh -c \(body) sh \(values)"
-        session = try await SSHSession(destination, script: MachineFacts.findData + command)
+        let command: String = "$sudo sh -c \(body) sh \(values)"
+        installs = source != nil
+        session = try await SSHSession(destination, script: MachineFacts.prelude + command)
         for file in source?.files ?? [] { try await upload(file) }
         _ = try await reply()
         try await say("end")
-        isService = try await reply(within: .seconds(1800)) == "service"
+        _ = try await reply(within: .seconds(600))
     }
 
-    func keep() async throws {
+    /// Installs the files and starts the daemon. Both are undone if `check`, which can call the daemon, fails.
+    /// - Returns: a warning if the daemon runs without a service.
+    func start(check: () async throws -> Void) async throws -> String? {
+        try await say("start")
+        let isService: Bool = try await reply(within: .seconds(1800)) == "service"
+        do { try await check() } catch var error as CLIError {
+            if await undo() {
+                error.message += installs ? "\nthe installation was undone" : "\nthe daemon was stopped again"
+            }
+            throw error
+        }
+        // From here on the machine may become a member, which must not lose its programs.
         try await say("keep")
         _ = try await reply()
+        guard !isService else { return nil }
+        return "warning: \(session.destination) has no systemd service for Hivemind, so the daemon will not start at "
+            + "boot; it runs in the background and logs to /var/log/hivemind.log"
     }
 
     /// Returns false if the machine did not confirm it.

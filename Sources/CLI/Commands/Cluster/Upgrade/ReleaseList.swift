@@ -30,10 +30,7 @@ struct ReleaseList: Sendable {
         var names: Set<String> = []
         for node in view.nodes {
             guard let report = node.report else { continue }
-            let offered: [(name: String, version: String)] = checksums.keys.compactMap { name in
-                Self.version(of: name, for: report).map { (name, $0) }
-            }
-            guard let newest = offered.max(by: { UpgradePlan.isDowngrade(from: $1.version, to: $0.version) }) else {
+            guard let newest = newest(for: report.architecture, isDeb: report.needsDeb) else {
                 throw CLIError(
                     .conflict, "the release has no package for node `\(node.name)`, which is \(report.architecture)",
                     hint: "pass a package for each architecture in the cluster")
@@ -49,15 +46,23 @@ struct ReleaseList: Sendable {
         return names.sorted()
     }
 
-    /// Nil unless the file is the package for such a node.
-    private static func version(of name: String, for report: UpgradeReport) -> String? {
-        let parts: [Substring] = name.split(separator: report.needsDeb ? "_" : "-linux-" as String)
-        let (start, end): (String, String) = report.needsDeb ? ("hivemind_", ".deb") : ("hivemind-", ".tar.gz")
-        guard name.hasPrefix(start), let last = parts.last, last.hasSuffix(end),
-            parts.count == (report.needsDeb ? 3 : 2),
-            NodePlatform.architecture(named: String(last.dropLast(end.count))) == report.architecture
+    /// The newest node package of that kind.
+    func newest(for architecture: String, isDeb: Bool) -> (name: String, version: String)? {
+        let offered: [(name: String, version: String)] = checksums.keys.compactMap { name in
+            guard let label = Self.label(of: name, isDeb: isDeb), label.architecture == architecture else { return nil }
+            return (name, label.version)
+        }
+        return offered.max { UpgradePlan.isDowngrade(from: $1.version, to: $0.version) }
+    }
+
+    /// What the name of a node package states; nil for any other file.
+    static func label(of name: String, isDeb: Bool) -> (version: String, architecture: String)? {
+        let parts: [Substring] = name.split(separator: isDeb ? "_" : "-linux-" as String)
+        let (start, end): (String, String) = isDeb ? ("hivemind_", ".deb") : ("hivemind-", ".tar.gz")
+        guard name.hasPrefix(start), let last = parts.last, last.hasSuffix(end), parts.count == (isDeb ? 3 : 2)
         else { return nil }
-        let version: Substring = report.needsDeb ? parts[1] : parts[0].dropFirst(start.count)
-        return version.first?.isNumber == true ? String(version) : nil
+        let version: Substring = isDeb ? parts[1] : parts[0].dropFirst(start.count)
+        guard version.first?.isNumber == true else { return nil }
+        return (String(version), NodePlatform.architecture(named: String(last.dropLast(end.count))))
     }
 }

@@ -44,12 +44,17 @@ struct SignedRelease: Sendable {
     }
 
     /// The installer stores the address that it installed from.
-    private static func usual(_ terminal: Terminal) throws -> String {
+    static func origin(_ terminal: Terminal) throws -> String? {
         if let address = terminal.setting("HIVEMIND_RELEASE_URL") { return address }
         for prefix in [try installationPrefix(), ""] {
             let text: String? = try? String(contentsOfFile: prefix + "/etc/hivemind/release-url", encoding: .utf8)
             if let line = text?.split(whereSeparator: \.isNewline).first { return String(line) }
         }
+        return nil
+    }
+
+    private static func usual(_ terminal: Terminal) throws -> String {
+        if let address = try origin(terminal) { return address }
         throw CLIError.usage(
             "cannot find the latest release: this machine was not installed from a release folder",
             hint: "pass the folder's URL in place of `latest`, or set HIVEMIND_RELEASE_URL")

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Console
+internal import Model
+
+/// What `cluster create` prints at the end.
+struct CreationReport: Encodable, Sendable {
+    struct Node: Encodable, Sendable {
+        let name: String
+        let address: String
+        @OrNull var publicAddress: String?
+    }
+
+    /// Of the cluster.
+    let id: String
+    let context: String
+    /// It logs in to the web UI once.
+    let url: String
+    /// The step without which `url` does not work.
+    let urlWarning: Reason?
+    @OrNull var recoveryCode: String?
+    let nodes: [Node]
+    let dnsRecords: [DNSRecordView]
+
+    init(_ cluster: ClusterView, context: String, link: PageLinkView, recoveryCode: String?, nodes: [NodeView]) {
+        id = cluster.id
+        self.context = context
+        url = link.url
+        urlWarning = link.warning
+        self.nodes = nodes.map { Node(name: $0.name, address: $0.address, publicAddress: $0.publicAddress) }
+        dnsRecords = cluster.dnsRecords ?? []
+        self.recoveryCode = recoveryCode
+    }
+
+    func show(_ output: Output) throws {
+        try output.show(json: Array(try JSON.encode(self)), names: [context]) { style in
+            let rows: [[Cell]] = nodes.map { [Cell($0.name), Cell($0.address), Cell($0.publicAddress)] }
+            let parts: [String?] = [
+                "cluster \(id) is ready, and `\(context)` is your current context\n",
+                Table(["NODE", "ADDRESS", "PUBLIC ADDRESS"], rows).rendered(style), records,
+                recoveryCode.map { "recovery code (store it with your backups; a restore needs it):\n  \($0)\n" },
+                login,
+            ]
+            return parts.compactMap { $0 }.joined(separator: "\n")
+        }
+        if urlWarning == nil { output.next("up") } else { output.next("ui", "up") }
+    }
+
+    /// Not a table, which would shorten a name to fit the terminal.
+    private var records: String? {
+        guard !dnsRecords.isEmpty else { return nil }
+        let lines: [String] = dnsRecords.map { "  \($0.name)  \($0.type)  \($0.value)".printable + "\n" }
+        return "add these records at your DNS provider, if they are not there yet:\n" + lines.joined()
+    }
+
+    private var login: String {
+        let link = "log in to the web UI (the link works once, within two minutes):\n  \(url)\n"
+        guard let urlWarning else { return link }
+        let lines: [String] = ["a step is missing: \(urlWarning.message)"] + (urlWarning.hint.map { [$0] } ?? [])
+        return link + lines.map { "  \($0.printable)\n" }.joined()
+    }
+}
+
+/// What `cluster create --dry-run` prints.
+struct PlanReport: Encodable {
+    struct Node: Encodable {
+        let name: String
+        let destination: String
+        @OrNull var address: String?
+        let steps: [String]
+        let package: String?
+    }
+
+    let context: String
+    let encrypt: Bool
+    @OrNull var domain: String?
+    let serveDns: Bool
+    @OrNull var acmeDirectory: String?
+    let nodes: [Node]
+
+    init(_ plan: CreationPlan, _ wanted: WantedCluster, _ sources: [SSHDestination: InstallSource], context: String) {
+        self.context = context
+        encrypt = wanted.encrypts
+        serveDns = wanted.servesDNS
+        nodes = plan.servers.map {
+            Node(
+                name: $0.name, destination: $0.destination.description, address: $0.address?.description,
+                steps: $0.steps, package: sources[$0.destination]?.description)
+        }
+        domain = wanted.domain
+        acmeDirectory = wanted.acme(replacing: nil)?.directory
+    }
+
+    func show(_ output: Output) throws {
+        try output.show(json: Array(try JSON.encode(self)), names: nodes.map(\.name)) { style in
+            let rows: [[Cell]] = nodes.map {
+                [Cell($0.destination), Cell($0.name), Cell($0.address), Cell($0.steps.joined(separator: ", "))]
+            }
+            let installs: [String?] = Set(nodes.compactMap(\.package)).sorted().map { "install \($0)" }
+            let settings: [String?] = [
+                encrypt ? "encrypt traffic between nodes" : "leave traffic between nodes unencrypted",
+                acmeDirectory.map { "request certificates from \($0)" },
+                domain.map { "serve the web UI at https://\(ClusterDomain(name: $0).uiHost)" },
+                serveDns ? "answer DNS queries for \(domain ?? "")" : nil, "save and use the context `\(context)`",
+            ]
+            let lines: [String] = (installs + settings).compactMap { $0.map { "would \($0)\n" } }
+            return Table(["SERVER", "NODE", "ADDRESS", "STEPS"], rows).rendered(style) + "\n" + lines.joined()
+        }
+        output.note("dry run: nothing was changed")
+    }
+}
