@@ -151,6 +151,8 @@ struct MachineLook {
                 found.append("snapshot \(space)/\(line.prefix { $0 != " " })")
             }
             for name in try await Shell.run(scoped + ["leases", "list", "--quiet"]).checked().lines {
+                // A node keeps the data of an interrupted pull on purpose.
+                if name.hasPrefix("hivemind-pull-") { continue }
                 found.append("lease \(space)/\(name)")
             }
         }

@@ -61,5 +61,7 @@ package struct WaitSettings: Codable, Sendable {
         self.isNotWaiting = isNotWaiting
     }
 
-    package var deadline: Duration { .milliseconds(timeoutMilliseconds ?? 300_000) }
+    package var deadline: Duration {
+        timeoutMilliseconds.map { .milliseconds($0) } ?? WaitDeadline.byDefault(.seconds(300))
+    }
 }

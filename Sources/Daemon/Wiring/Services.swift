@@ -157,7 +157,8 @@ struct Services {
         let identities = try TaskIdentities(
             dataDirectory: configuration.dataDirectory, node: identity.id, state: state)
         let jobProgress = LocalJobProgress(logs: logs, filter: { await seal.filter(for: $0) })
-        let logins = RegistryLogins(seal: seal)
+        let helpers = CredentialHelpers(configuration.registries, dataDirectory: configuration.dataDirectory)
+        let logins = RegistryLogins(seal: seal, helpers: helpers)
         let docker = DockerWiring(configuration)
         effects.runtime.useLogins { registry, refused in
             if let sent = docker.logins.find(registry) { return sent }
@@ -180,7 +181,7 @@ struct Services {
             state: state, core: core, effects: effects, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
             webPorts: configuration.webPorts, calls: calls, seal: seal, acts: acts,
-            grants: .withIssuers(), listDirectory: calls.listDirectory, log: log)
+            grants: .withIssuers(), listDirectory: calls.listDirectory, registries: configuration.registries, log: log)
         let standbyReports = StandbyReports()
         let status = NodeStatus(backend, publisher: publisher, webObstacles: webObstacles)
         let webRoutes = WebRoutes(backend, obstacles: webObstacles)

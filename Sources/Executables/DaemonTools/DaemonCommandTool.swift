@@ -97,7 +97,8 @@ extension DaemonCommand: DaemonTool {
         result.registries = try RegistryParser.settings(
             insecure: settings.list(insecureRegistry, "insecure-registry"),
             authorities: settings.list(registryCa, "registry-ca"),
-            mirrors: settings.list(registryMirror, "registry-mirror"), absolute: terminal.absolutePath)
+            mirrors: settings.list(registryMirror, "registry-mirror"),
+            helpers: settings.list(registryHelper, "registry-helper"), absolute: terminal.absolutePath)
         return result
     }
 

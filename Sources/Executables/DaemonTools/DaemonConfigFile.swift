@@ -11,7 +11,7 @@ internal import Yams
 
 /// The content of a new `daemon.yaml`.
 struct DaemonConfigFile {
-    private static let lists: Set<String> = ["insecure-registry", "registry-ca", "registry-mirror"]
+    private static let lists: Set<String> = ["insecure-registry", "registry-ca", "registry-mirror", "registry-helper"]
     private static let paths: Set<String> = ["data-dir", "socket", "peers", "containerd", "docker-socket"]
 
     private(set) var values: [String: [String]] = [:]
@@ -35,6 +35,7 @@ struct DaemonConfigFile {
         if flags.noNewPrivileges { set("no-new-privileges", "true") }
         values["insecure-registry"] = flags.insecureRegistry
         values["registry-mirror"] = flags.registryMirror
+        values["registry-helper"] = flags.registryHelper
         values["registry-ca"] = flags.registryCa.map { (pair: String) -> String in
             let parts: [Substring] = pair.split(separator: "=", maxSplits: 1)
             return parts.count == 2 ? "\(parts[0])=\(terminal.absolutePath(String(parts[1])))" : pair

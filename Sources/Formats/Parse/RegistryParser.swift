@@ -2,11 +2,12 @@
 package import APIClient
 package import Model
 
-/// What the daemon is told of registries: `--insecure-registry`, `--registry-ca` and `--registry-mirror`.
+/// What the daemon is told of registries: `--insecure-registry`, `--registry-ca`, `--registry-mirror` and
+/// `--registry-helper`.
 package enum RegistryParser {
     /// - Parameter absolute: resolves a path against the working directory.
     package static func settings(
-        insecure: [String], authorities: [String], mirrors: [String], absolute: (String) -> String
+        insecure: [String], authorities: [String], mirrors: [String], helpers: [String] = [], absolute: (String) -> String
     ) throws(CLIError) -> RegistrySettings {
         var settings = RegistrySettings()
         for text in insecure { settings.insecure.insert(try host(text, "--insecure-registry")) }
@@ -25,7 +26,25 @@ package enum RegistryParser {
             let (registry, mirror) = (try host(name, "--registry-mirror"), try mirror(address))
             settings.mirrors[registry, default: []].append(mirror)
         }
+        for text in helpers {
+            let (registry, program) = try helper(text)
+            settings.credentialHelpers[registry] = program
+        }
         return settings
+    }
+
+    /// `[NAMESPACE//]HOST=PROGRAM`
+    private static func helper(_ text: String) throws(CLIError) -> (registry: String, program: String) {
+        guard let (name, program) = pair(text), !program.isEmpty, program.hasPrefix("/") || !program.contains("/")
+        else {
+            throw .usage(
+                "invalid --registry-helper `\(text)`: expected [NAMESPACE//]REGISTRY=PROGRAM",
+                hint: "PROGRAM is an absolute path, or a name such as ecr-login for docker-credential-ecr-login")
+        }
+        var scoped = name.hasPrefix("*//") ? ScopedName(owner: "*", name: String(name.dropFirst(3))) : ScopedName(name)
+        scoped.name = try host(scoped.name, "--registry-helper")
+        let isComplete = program.hasPrefix("/") || program.hasPrefix("docker-credential-")
+        return (scoped.description, isComplete ? program : "docker-credential-\(program)")
     }
 
     private static func pair(_ text: String) -> (String, String)? {

@@ -289,6 +289,10 @@ public final class ContainerdRuntime: Runtime {
 
     public func pulls() async -> [PullProgress] { images.arrivals.pulls }
 
+    public func discardPartialPulls(all: Bool) async throws -> Int64 { try await images.partialPulls.discard(all: all) }
+
+    public func cachedManifest(_ reference: String) -> [UInt8]? { images.cachedManifest(reference) }
+
     public func held(image reference: String) async throws -> HeldImage? { try await images.held(image: reference) }
 
     public func read(blob digest: String, at offset: Int64, count: Int) async throws -> [UInt8]? {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Model
+internal import Synchronization
 
 /// Follows a change of an app to its end.
 ///
@@ -10,10 +11,16 @@ package struct RolloutWatch: Sendable {
     package let client: Client
     package let app: String
     package let terminal: any Reporter
-    /// On `terminal.elapsed`.
-    package let deadline: Duration
+    /// On `terminal.elapsed`. All waits share it, because a pull may have moved it.
+    private let deadline: SharedDeadline
     /// As given, for messages.
     package let timeout: Duration
+
+    private final class SharedDeadline: Sendable {
+        let value: Mutex<WaitDeadline>
+
+        init(_ deadline: WaitDeadline) { value = Mutex(deadline) }
+    }
 
     /// A daemon that is upgraded is back before, also on a machine that is busy with that.
     package static let toleratedAbsence = Duration.seconds(60)
@@ -25,7 +32,7 @@ package struct RolloutWatch: Sendable {
         self.app = app
         self.terminal = terminal
         self.timeout = timeout
-        deadline = started + timeout
+        deadline = SharedDeadline(WaitDeadline(timeout: timeout, started: started))
     }
 
     /// Until the operation is not `running` any more, or rests.
@@ -216,6 +223,8 @@ package struct RolloutWatch: Sendable {
         var pause = Duration.milliseconds(100)
         var absentSince: Duration?
         var isTold = false
+        var limit = deadline.value.withLock { $0 }
+        defer { deadline.value.withLock { $0 = limit } }
         while true {
             do {
                 if let value = try await step(&progress) { return value }
@@ -232,7 +241,8 @@ package struct RolloutWatch: Sendable {
                     terminal.note("note: \(error.message.printable); waiting for the daemon to respond again")
                 }
             }
-            guard terminal.elapsed() < deadline else {
+            await limit.update(at: terminal.elapsed(), app: app, client)
+            guard terminal.elapsed() < limit.end else {
                 let reason: Reason? = await reason()
                 let remedy: String? = reason?.code == .nodeLost ? reason?.hint?.printable : nil
                 throw CLIError(
@@ -243,7 +253,7 @@ package struct RolloutWatch: Sendable {
                         ?? "the change continues; run `hivemind app info \(app)` or `hivemind ps \(app)` to see its progress"
                 )
             }
-            try await terminal.sleep(min(adjusted(pause), max(.milliseconds(1), deadline - terminal.elapsed())))
+            try await terminal.sleep(min(adjusted(pause), max(.milliseconds(1), limit.end - terminal.elapsed())))
             pause = min(pause * 3 / 2, .milliseconds(500))
         }
     }

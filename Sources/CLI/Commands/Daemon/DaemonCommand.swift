@@ -107,6 +107,12 @@ package struct DaemonCommand: DaemonVerb {
     package var registryMirror: [String] = []
     @Option(
         help: ArgumentHelp(
+            "Docker credential helper for pulls from a registry, such as ecr-login; repeatable. Namespace tokens can "
+                + "use it only if you name their namespace, or * for all.",
+            valueName: "[namespace//]host=program"))
+    package var registryHelper: [String] = []
+    @Option(
+        help: ArgumentHelp(
             "YAML configuration file (default: /etc/hivemind/daemon.yaml, if it exists).", valueName: "file"))
     package var config: String?
 

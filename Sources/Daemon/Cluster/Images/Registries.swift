@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import Images
 internal import Model
 internal import Store
 
@@ -30,6 +31,7 @@ package struct Registries: Sendable {
         try Self.check(login)
         // Checked before the registry is asked: a cluster that cannot store the login needs no answer.
         try await backend.core.require(.level5)
+        if request.keepsValid == true { try await requireNoValidLogin(for: registry) }
         do { try await backend.effects.runtime.check(login, for: registry) } catch { throw backend.problem(for: error) }
         var row = RegistryLoginRow(
             registry: registry, username: login.username, sealedSecret: try await backend.seal.seal(login.secret))
@@ -37,6 +39,20 @@ package struct Registries: Sendable {
         backend.log.notice(
             "registry login stored", metadata: ["registry": "\(registry)", "user": "\(login.username)"])
         return RegistryLoginView(row)
+    }
+
+    private func requireNoValidLogin(for registry: String) async throws {
+        try await backend.catchUp()
+        do {
+            guard let stored = try await RegistryLogins(seal: backend.seal).stored(registry) else { return }
+            try await backend.effects.runtime.check(stored, for: registry)
+        } catch {
+            if reason(for: error).code == .registryDenied { return }
+            throw backend.problem(for: error)
+        }
+        throw Problem(
+            .conflict, "registry \(ScopedName(registry).name) still accepts the stored login",
+            hint: "to replace it, use `hivemind registry login`")
     }
 
     package func removeRegistryLogin(_ registry: String) async throws -> UInt64 {

@@ -31,6 +31,7 @@ package final class NodeBackend: Sendable {
     package let membership: NodeMembership
     /// Where this node's web proxy listens.
     package let webPorts: WebPorts
+    let registries: RegistrySettings
     package let calls: NodeCalls
     package let seal: ClusterSeal
     package let acts: ActRecorder
@@ -58,7 +59,8 @@ package final class NodeBackend: Sendable {
         state: StateMachine, core: CoreOwner, effects: Effects, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
         webPorts: WebPorts, calls: NodeCalls, seal: ClusterSeal, acts: ActRecorder,
-        grants: Grants, listDirectory: @escaping DirectoryListing, log: Logger
+        grants: Grants, listDirectory: @escaping DirectoryListing,
+        registries: RegistrySettings = RegistrySettings(), log: Logger
     ) {
         self.grants = grants
         self.state = state
@@ -71,6 +73,7 @@ package final class NodeBackend: Sendable {
         self.members = members
         self.membership = membership
         self.webPorts = webPorts
+        self.registries = registries
         self.calls = calls
         self.seal = seal
         self.acts = acts

@@ -13,6 +13,10 @@ extension Problem {
         let known = error as? any ReasonError
         registry = known?.registryWithoutLogin
         cause = known?.problemCause
+        if reason.cause == .registryLogin, let name = reason.subject.map({ ScopedName($0) }) {
+            cause = .registryLogin
+            subject = Subject(kind: "registry", name: name.name, namespace: name.owner)
+        }
         // What nobody knows will not answer later either.
         if known?.isHostUnknown == true { status = 422 }
     }

@@ -311,9 +311,21 @@ package final class Agent: Service {
         let held: HeldImage? = try? await effects.runtime.held(image: image)
         let isStored: Bool = held?.digest == digest && held?.arrival == nil
         // The registry decides how long a download takes, so it holds no slot.
-        if !isStored { try await effects.runtime.pull(image: image, digest: digest) }
+        if !isStored { try await pull(image, digest: digest, for: request) }
         // The wait for the container's ports needs no CPU, so it holds no slot either.
         return await listening(try await start(request, checkingImage: isStored), request)
+    }
+
+    private func pull(_ image: String, digest: String, for request: StartRequest) async throws {
+        let watch = Task {
+            while await Clock.tick(every: .seconds(2)) {
+                for pull in await effects.runtime.pulls() where pull.image == image && pull.isAdvancing == true {
+                    report(.pulling(request.task, attempt: request.attempt, pull))
+                }
+            }
+        }
+        defer { watch.cancel() }
+        try await effects.runtime.pull(image: image, digest: digest)
     }
 
     /// - Parameter checkingImage: completes the stored image, if necessary, while the network is set up.

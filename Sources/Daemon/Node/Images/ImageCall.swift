@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import FoundationEssentials
 package import Model
 internal import Raft
 package import Replication
@@ -18,6 +19,8 @@ package enum ImageCall: NodeCall {
 
     package struct Answer: Codable, Sendable {
         package var image: HeldImage?
+        /// Of an image that the node has resolved, but does not have.
+        package var manifest: Data?
         package var pulls: [PullProgress]?
         package var disk: NodeDiskView?
         package var leftovers: [LeftoverView]?
@@ -35,10 +38,20 @@ package enum ImageCall: NodeCall {
 }
 
 extension ImageCall {
+    private static let manifestBytesMax: Int = 128 << 10
+
+    private static func answer(about reference: String, _ runtime: any Runtime) async throws -> Answer {
+        var answer = Answer(image: try await runtime.held(image: reference))
+        if answer.image == nil, let bytes = runtime.cachedManifest(reference), bytes.count <= manifestBytesMax {
+            answer.manifest = Data(bytes)
+        }
+        return answer
+    }
+
     package static func register(with calls: NodeCalls, runtime: any Runtime, disk: NodeDisk) {
         calls.register(Self.self) { call, _ in
             switch call {
-            case .image(let reference): Answer(image: try await runtime.held(image: reference))
+            case .image(let reference): try await answer(about: reference, runtime)
             case .pulls: Answer(pulls: await runtime.pulls())
             case .disk: Answer(disk: try await disk.view())
             case .leftovers(let withVolumes): Answer(leftovers: try await disk.leftovers(withVolumes: withVolumes))

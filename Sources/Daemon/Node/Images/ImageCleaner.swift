@@ -21,6 +21,7 @@ package struct ImageCleaner: NodeLoop {
     }
 
     package func round() async throws -> Wake {
+        try await disk.runtime.discardPartialPulls(all: false)
         if let room = disk.room { try await clean(room, now: Clock.now()) }
         return .onTimer
     }

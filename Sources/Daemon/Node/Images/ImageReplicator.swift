@@ -26,7 +26,7 @@ package struct ImageReplicator: Service {
     }
 
     private static let freeBytesMin: Int64 = 1 << 30
-    /// As long as a pull may take. A copy that is stopped loses its incomplete layers.
+    /// Lets the other images have their turn. The next round continues the copy.
     private static let copyLimit: Duration = .seconds(1800)
 
     private let disk: NodeDisk
@@ -146,6 +146,7 @@ package struct ImageReplicator: Service {
         }
         for node in lacking.prefix(3) {
             let metadata: Logger.Metadata = ["image": "\(image.name)", "node": "\(node.name)"]
+            let began = ContinuousClock.now
             do {
                 try await calls.ask(
                     Call.copyImage(name: image.name, digest: image.digest), of: node, deadline: Self.copyLimit,
@@ -154,6 +155,8 @@ package struct ImageReplicator: Service {
                 return true
             } catch {
                 try Task.checkCancellation()
+                // Another node would have to start from the beginning.
+                if ContinuousClock.now - began >= Self.copyLimit { return false }
                 disk.log.warning(
                     "cannot copy an image to a second node",
                     metadata: metadata.merging(["error": "\(failureText(error))"]) { $1 })

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
 package import Logging
 package import Model
 package import Raft
@@ -32,6 +33,7 @@ package final class NodeImages: Sendable {
             for (node, answer) in try await calls.askOthers(ImageCall.image(reference), deadline: Self.answerLimit) {
                 switch answer {
                 case .success(let answer):
+                    survey.manifest = survey.manifest ?? answer.manifest.map { Array($0) }
                     guard let image = answer.image else { continue }
                     survey.sources.append(
                         ImageSource(name: node.name, image: image) { digest, offset, count in

@@ -20,21 +20,38 @@ package final class RegistryLogins: Sendable {
 
     private let state: StateMachine
     private let seal: ClusterSeal
+    private let helpers: CredentialHelpers?
     private let held = Mutex<[String: Held]>([:])
 
-    package init(seal: ClusterSeal) {
+    package init(seal: ClusterSeal, helpers: CredentialHelpers? = nil) {
+        self.helpers = helpers
         state = seal.state
         self.seal = seal
     }
 
     /// For the runtime: see `LoginSource`.
-    /// - Throws: when there is one and no node opens it now.
+    /// The order is a namespace's own login, the node's credential helper, and the cluster's login.
+    /// - Throws: when there is one and no node opens it now, or when the helper fails and no login is stored.
     package func find(_ registry: String, refused: RegistryLogin?) async throws -> RegistryLogin? {
+        let scoped = ScopedName(registry)
+        if scoped.owner != nil, let own = try await stored(registry, refused: refused) { return own }
+        do {
+            // The node's identity is only for pulls.
+            if !RegistryLogin.isForPush, let login = try await helpers?.login(for: registry, refused: refused) {
+                return login
+            }
+        } catch let fault as LoginFault {
+            guard let shared = try await stored(scoped.name, refused: refused) else { throw fault }
+            return shared
+        }
+        return try await stored(scoped.name, refused: refused)
+    }
+
+    /// The login that is stored under exactly this name.
+    package func stored(_ registry: String, refused: RegistryLogin? = nil) async throws -> RegistryLogin? {
         guard let row = try await state.read({ try $0.registryLogin(registry) }) else {
             held.withLock { $0[registry] = nil }
-            // A namespace without a login of its own pulls with the cluster's.
-            let scoped = ScopedName(registry)
-            return scoped.owner == nil ? nil : try await find(scoped.name, refused: refused)
+            return nil
         }
         let known = held.withLock { $0[registry] }
         if let known, refused == nil, known.version == row.version, known.until > .now { return known.login }

@@ -58,6 +58,10 @@ package struct RequestLimits: Sendable {
         self.reserveBytes = reserveBytes
         self.connectionsMax = connectionsMax
     }
+
+    func deadline(of route: Route, started: NIODeadline) -> NIODeadline {
+        route.waitsForPull ? .distantFuture : started + TimeAmount(route.isImageWork ? image : ordinary)
+    }
 }
 
 /// Runs `operation` and answers with `timeout` at the deadline, whether or not it reacts to cancellation. An operation

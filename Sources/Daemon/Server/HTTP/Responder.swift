@@ -140,7 +140,7 @@ struct Responder: Sendable {
         attempt = (context, route)
         if caller.standing == .overdue, !Authentication.acceptsOverdue(route) { throw Authentication.overdue(caller) }
         try api.admit(&context, to: route, path: request.uri.path)
-        let deadline = started + TimeAmount(route.isImageWork ? limits.image : limits.ordinary)
+        let deadline = limits.deadline(of: route, started: started)
 
         var upload: CallerPool.Slot?
         defer { upload?.release() }

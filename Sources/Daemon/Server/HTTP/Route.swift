@@ -35,6 +35,8 @@ package struct Route: Sendable {
     let action: String
     /// Takes as long as images take.
     var isImageWork: Bool
+    /// It waits for a pull, which has a deadline only for making no progress.
+    package var waitsForPull: Bool = false
     /// How current the state must be that the handler reads, unless the request says otherwise; nil when it reads none.
     var reads: ReadConsistency?
     /// Every wait in the handler has a limit of its own, so the request needs no deadline around it.

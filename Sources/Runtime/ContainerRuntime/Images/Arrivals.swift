@@ -7,6 +7,18 @@ final class Arrivals: Sendable {
     private struct Arrival {
         var digest: String
         var pull: PullProgress
+        var advancedAt: ContinuousClock.Instant = .now
+
+        /// With all layers here, only the unpacking is left. It shows no progress, and has deadlines of its own.
+        var idleTime: Duration {
+            !pull.layers.isEmpty && pull.receivedBytes == pull.sizeBytes ? .zero : .now - advancedAt
+        }
+
+        var progress: PullProgress {
+            var progress = pull
+            progress.isAdvancing = idleTime < .seconds(5)
+            return progress
+        }
     }
 
     /// By turn, so in the order they began.
@@ -36,11 +48,19 @@ final class Arrivals: Sendable {
                 return
             }
             arrivals[turn]?.pull.layers[index].receivedBytes = bytes
+            arrivals[turn]?.advancedAt = .now
         }
     }
 
+    /// Notes progress that adds no bytes, such as that of a download for which this one waits.
+    func advanced(_ turn: Int64) { arrivals.withLock { $0[turn]?.advancedAt = .now } }
+
+    func idleTime(_ turn: Int64) -> Duration { arrivals.withLock { $0[turn]?.idleTime ?? .zero } }
+
+    func receivedBytes(_ turn: Int64) -> Int64 { arrivals.withLock { $0[turn]?.pull.receivedBytes ?? 0 } }
+
     var pulls: [PullProgress] {
-        arrivals.withLock { arrivals in arrivals.sorted { $0.key < $1.key }.map(\.value.pull) }
+        arrivals.withLock { arrivals in arrivals.sorted { $0.key < $1.key }.map(\.value.progress) }
     }
 
     /// The first that brings this digest.

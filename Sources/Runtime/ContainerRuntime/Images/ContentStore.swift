@@ -11,7 +11,7 @@ private let referencesInUse: Mutex<Set<String>> = Mutex([])
 
 /// Two images can share a layer. Their writes need different references, or each would abort the other.
 /// The second one does not wait for the first, whose registry may hang.
-private func claimReference(_ name: String) -> String {
+func claimReference(_ name: String) -> String {
     referencesInUse.withLock { used in
         var (reference, number): (String, Int) = (name, 1)
         while !used.insert(reference).inserted {
@@ -22,7 +22,7 @@ private func claimReference(_ name: String) -> String {
     }
 }
 
-private func releaseReference(_ reference: String) { referencesInUse.withLock { _ = $0.remove(reference) } }
+func releaseReference(_ reference: String) { referencesInUse.withLock { _ = $0.remove(reference) } }
 
 /// Blobs in containerd's content store, by digest.
 struct ContentStore: Sendable {
@@ -98,13 +98,10 @@ struct ContentStore: Sendable {
     /// Stores a blob unless it is there; the labels are set either way.
     ///
     /// Checked here and by containerd: nothing appears under a digest it does not have.
-    /// - Parameters:
-    ///   - isChecked: `produce` throws unless size and digest were right, so they are not looked at here once more.
-    ///   - produce: gives the bytes in order; runs at most once.
+    /// - Parameter produce: gives the bytes in order; runs at most once.
     func write(
         _ descriptor: Descriptor,
         labels: [String: String],
-        isChecked: Bool = false,
         produce: @escaping @Sendable (_ sink: Sink) async throws -> Void
     ) async throws {
         if try await info(descriptor.digest) != nil, try await hold(descriptor) {
@@ -113,7 +110,7 @@ struct ContentStore: Sendable {
         let reference: String = claimReference("hivemind-\(descriptor.digest)")
         defer { releaseReference(reference) }
         try await abort(reference)
-        let upload = Upload(isChecked: isChecked)
+        let upload = Upload()
         do {
             try await send(descriptor, labels, as: reference, upload, produce)
         } catch {
@@ -137,13 +134,8 @@ struct ContentStore: Sendable {
             try await upload.noting {
                 try await produce { bytes in
                     let start = upload.take(bytes)
-                    for from in stride(from: 0, to: bytes.count, by: Self.chunkBytesMax) {
-                        var message = Containerd_Services_Content_V1_WriteContentRequest.with(
-                            .write, reference, descriptor)
-                        message.offset = start + Int64(from)
-                        message.data = Data(bytes[from..<min(from + Self.chunkBytesMax, bytes.count)])
-                        let ready = message
-                        try await upload.sending { try await writer.write(ready) }
+                    try await upload.sending {
+                        try await Self.send(bytes, at: start, of: descriptor, as: reference, to: writer)
                     }
                 }
                 try upload.check(descriptor)
@@ -158,9 +150,21 @@ struct ContentStore: Sendable {
         }
     }
 
+    static func send(
+        _ bytes: [UInt8], at offset: Int64, of blob: Descriptor, as reference: String,
+        to writer: RPCWriter<Containerd_Services_Content_V1_WriteContentRequest>
+    ) async throws {
+        for from in stride(from: 0, to: bytes.count, by: chunkBytesMax) {
+            var message = Containerd_Services_Content_V1_WriteContentRequest.with(.write, reference, blob)
+            message.offset = offset + Int64(from)
+            message.data = Data(bytes[from..<min(from + chunkBytesMax, bytes.count)])
+            try await writer.write(message)
+        }
+    }
+
     /// Adds a blob that is there to the lease of the call: it stays, also when the image goes that had it.
     /// - Returns: false when it went a moment ago.
-    private func hold(_ descriptor: Descriptor) async throws -> Bool {
+    func hold(_ descriptor: Descriptor) async throws -> Bool {
         guard ContainerdClient.lease != nil else { return true }
         let reference: String = claimReference("hivemind-hold-\(descriptor.digest)")
         defer { releaseReference(reference) }
@@ -189,7 +193,7 @@ struct ContentStore: Sendable {
     }
 
     /// Forgets a half written blob; its writer may have died a moment ago and still hold it.
-    private func abort(_ reference: String) async throws {
+    func abort(_ reference: String) async throws {
         var request = Containerd_Services_Content_V1_AbortRequest()
         request.ref = reference
         for attempt in 1... {
@@ -217,9 +221,6 @@ struct ContentStore: Sendable {
         }
 
         private let progress = Mutex(Progress())
-        private let isChecked: Bool
-
-        init(isChecked: Bool) { self.isChecked = isChecked }
 
         /// Why the source gave no more; nil when it was containerd that took no more.
         var cause: (any Error)? { progress.withLock { $0.isRefused ? nil : $0.failure } }
@@ -228,7 +229,7 @@ struct ContentStore: Sendable {
         func take(_ bytes: [UInt8]) -> Int64 {
             progress.withLock { progress in
                 defer { progress.offset += Int64(bytes.count) }
-                if !isChecked { progress.hash.update(data: bytes) }
+                progress.hash.update(data: bytes)
                 return progress.offset
             }
         }
@@ -248,7 +249,6 @@ struct ContentStore: Sendable {
         }
 
         func check(_ descriptor: Descriptor) throws(ImageError) {
-            if isChecked { return }
             let (offset, digest) = progress.withLock { ($0.offset, Digest.text($0.hash.finalize())) }
             guard offset == descriptor.size, digest == descriptor.digest else {
                 throw ImageError(
@@ -261,7 +261,7 @@ struct ContentStore: Sendable {
 }
 
 extension Containerd_Services_Content_V1_WriteContentRequest {
-    fileprivate static func with(
+    static func with(
         _ action: Containerd_Services_Content_V1_WriteAction, _ reference: String, _ descriptor: Descriptor
     ) -> Self {
         var request = Self()

@@ -34,7 +34,7 @@ extension ImageStore {
         }
         if let known = declared.withLock({ $0[key] }) { return known }
         let survey: ImageSurvey = await elsewhere(twin)
-        let origin = ImageOrigin(reference, survey, registry: registry, log: log)
+        let origin = ImageOrigin(reference, survey, registry: registry, elsewhere: elsewhere, log: log)
         var fetched = try await origin.manifest(digest)
         var architectures: [String]?
         var isFinal: Bool = true

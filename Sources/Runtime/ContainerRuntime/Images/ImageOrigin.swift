@@ -6,7 +6,7 @@ internal import Synchronization
 
 /// Where the blobs of one image come from: sources that have it, one after the other, then its registry.
 ///
-/// A source that lacks a blob, breaks off or gives something else is no error: the next one gives that blob, from its beginning.
+/// A source that lacks a blob, breaks off or gives something else is no error: the next one gives the rest of that blob.
 /// Throws `ImageError` when nobody gives one, `RuntimeError` when it cannot be stored, `CancellationError`.
 final class ImageOrigin: Sendable {
     private struct State {
@@ -21,8 +21,16 @@ final class ImageOrigin: Sendable {
     private let registry: RegistryClient
     private let state: Mutex<State>
     private let log: Logger
+    /// The image's manifest or index from a node that has resolved the image, but not pulled it.
+    private let sharedManifest: [UInt8]?
+    private let elsewhere: ImageSearch
 
-    init(_ reference: ImageReference, _ survey: ImageSurvey, registry: RegistryClient, log: Logger) {
+    init(
+        _ reference: ImageReference, _ survey: ImageSurvey, registry: RegistryClient,
+        elsewhere: @escaping ImageSearch, log: Logger
+    ) {
+        sharedManifest = survey.manifest
+        self.elsewhere = elsewhere
         self.reference = reference
         self.registry = registry
         self.log = log
@@ -33,9 +41,10 @@ final class ImageOrigin: Sendable {
 
     /// A manifest or index.
     func manifest(_ digest: String) async throws -> RegistryClient.Fetched {
-        if let bytes = try await document(digest, bytesMax: ImageLimits.manifestBytesMax),
-            let type = MediaType.inside(bytes)
-        {
+        if let cached = registry.documents.find(digest, of: reference) { return cached }
+        var bytes = try await document(digest, bytesMax: ImageLimits.manifestBytesMax)
+        if bytes == nil { bytes = await shared(digest) }
+        if let bytes, let type = MediaType.inside(bytes) {
             return RegistryClient.Fetched(
                 descriptor: Descriptor(mediaType: type, digest: digest, size: Int64(bytes.count)), bytes: bytes)
         }
@@ -45,23 +54,27 @@ final class ImageOrigin: Sendable {
     }
 
     func config(_ config: Descriptor) async throws -> [UInt8] {
+        if let cached = registry.documents.find(config.digest, of: reference) { return cached.bytes }
         if let bytes = try await document(config.digest, bytesMax: ImageLimits.configBytesMax) { return bytes }
         do throws(ImageError) {
-            return try await registry.blob(config, of: reference, bytesMax: ImageLimits.configBytesMax)
+            let bytes = try await registry.blob(config, of: reference, bytesMax: ImageLimits.configBytesMax)
+            registry.documents.add(RegistryClient.Fetched(descriptor: config, bytes: bytes), of: reference)
+            return bytes
         } catch { throw unavailable(error) }
     }
 
     /// Stores a layer, unless it is there.
-    /// - Parameter received: told how much of it is here; begins anew with another source.
+    /// - Parameter received: gets the bytes of it that are here, whenever the download makes progress.
     func store(
         _ layer: Descriptor, in content: ContentStore, received: @escaping @Sendable (_ bytes: Int64) -> Void
     ) async throws {
         for source in sources {
-            // No registry has a built or imported image, so giving up its last source would discard all incomplete layers.
+            // No registry has a built or imported image, so its last source is worth waiting for.
             let isLast = source.image.importedAt != nil && source.name == sources.last?.name
             do {
-                return try await content.write(layer, labels: [:]) { sink in
-                    try await (isLast ? source.retrying() : source).stream(layer) { bytes, end in
+                return try await content.resume(layer, owner: reference.owner) { start, sink in
+                    received(start)
+                    try await (isLast ? source.retrying() : source).stream(layer, from: start) { bytes, end in
                         try await sink(bytes)
                         received(end)
                     }
@@ -69,18 +82,16 @@ final class ImageOrigin: Sendable {
             } catch let error as ImageError { leave(source, error) }
         }
         do {
-            try await content.write(layer, labels: [:], isChecked: true) { [registry, reference] sink in
-                let end = Mutex<Int64>(0)
-                try await registry.blob(layer, of: reference) { bytes throws(ImageError) in
+            try await content.resume(layer, owner: reference.owner) { [registry, reference] start, sink in
+                var end = start
+                received(end)
+                try await registry.blob(layer, of: reference, from: start) { bytes throws(ImageError) in
                     do { try await sink(bytes) } catch let error as ImageError { throw error } catch {
                         // containerd's own answer says why; this only ends the download.
                         throw ImageError(.runtimeUnavailable, "cannot store a layer of \(reference): \(error)")
                     }
-                    received(
-                        end.withLock { end in
-                            end += Int64(bytes.count)
-                            return end
-                        })
+                    end += Int64(bytes.count)
+                    received(end)
                 }
             }
         } catch let error as ImageError { throw unavailable(error) }
@@ -96,6 +107,14 @@ final class ImageOrigin: Sendable {
             } catch let error as ImageError { leave(source, error) }
         }
         return nil
+    }
+
+    /// A node that has the index has probably fetched its manifest too.
+    private func shared(_ digest: String) async -> [UInt8]? {
+        guard let sharedManifest else { return nil }
+        if Digest.of(sharedManifest) == digest { return sharedManifest }
+        let bytes = await elsewhere(ImageStore.twin(reference, digest)).manifest
+        return bytes.map { Digest.of($0) } == digest ? bytes : nil
     }
 
     /// What lacks one blob may have the others; what failed is not asked again.
@@ -155,11 +174,11 @@ extension ImageSource {
     /// - Parameter consume: gets the next bytes, and where they end.
     /// - Throws: `imageNotFound` when the source lacks it, another `ImageError` when it fails; what `consume` throws.
     func stream(
-        _ blob: Descriptor, to consume: (_ bytes: [UInt8], _ end: Int64) async throws -> Void
+        _ blob: Descriptor, from offset: Int64 = 0, to consume: (_ bytes: [UInt8], _ end: Int64) async throws -> Void
     ) async throws {
         try await withThrowingTaskGroup(of: (start: Int64, bytes: [UInt8]).self) { group in
-            var asked: Int64 = 0
-            var given: Int64 = 0
+            var asked: Int64 = offset
+            var given: Int64 = offset
             var early: [Int64: [UInt8]] = [:]
             func ask() {
                 guard asked < blob.size else { return }

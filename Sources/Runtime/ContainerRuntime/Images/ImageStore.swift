@@ -5,6 +5,7 @@ internal import GRPCCore
 public import HTTPClient
 public import Logging
 public import Model
+internal import Programs
 internal import SwiftProtobuf
 internal import Synchronization
 internal import Workers
@@ -25,11 +26,13 @@ public final class ImageStore: Sendable {
     let registry: RegistryClient
     let elsewhere: ImageSearch
     let arrivals = Arrivals()
+    let partialPulls: PartialPulls
     /// Images on their way to registries.
     let departures = Arrivals()
     let log: Logger
     let platform = Platform.current
     private let resolveDeadline: Duration
+    private let stallLimit: Duration
     private let flights = SingleFlight()
     private let pulled = Mutex(WorkTotals())
     /// By target digest; content never changes under a digest, only whether it is there.
@@ -40,6 +43,7 @@ public final class ImageStore: Sendable {
     /// - Parameters:
     ///   - registries: how they are reached.
     ///   - snapshotter: of containerd, `overlayfs` or `native`.
+    ///   - stallLimit: a pull fails when it has made no progress for this long.
     ///   - elsewhere: finds other sources that have an image.
     public init(
         client: ContainerdClient,
@@ -47,6 +51,7 @@ public final class ImageStore: Sendable {
         registries: RegistrySettings = RegistrySettings(),
         snapshotter: String = "overlayfs",
         resolveDeadline: Duration = .seconds(40),
+        stallLimit: Duration = .seconds(300),
         elsewhere: @escaping ImageSearch = { _ in ImageSurvey() },
         log: Logger = Logger(label: "hivemind.images")
     ) {
@@ -54,7 +59,9 @@ public final class ImageStore: Sendable {
         content = ContentStore(client: client)
         unpacker = Unpacker(client: client, snapshotter: snapshotter)
         registry = RegistryClient(http: http, settings: registries)
+        partialPulls = PartialPulls(client: client)
         self.resolveDeadline = resolveDeadline
+        self.stallLimit = stallLimit
         self.elsewhere = elsewhere
         self.log = log
     }
@@ -119,7 +126,7 @@ public final class ImageStore: Sendable {
     }
 
     /// Fetches and unpacks unless all of it is here: then three calls to containerd. Calls for the same image share one
-    /// transfer; it ends after 30 minutes at most.
+    /// transfer. It lasts as long as it makes progress, and continues where an interrupted one has stopped.
     public func pull(image text: String, digest: String) async throws {
         let reference = try ImageReference(text)
         guard Digest.isValid(digest) else {
@@ -132,16 +139,31 @@ public final class ImageStore: Sendable {
             defer { arrivals.end(turn) }
             let start = ContinuousClock.now
             do {
-                try await withDeadline(
-                    .seconds(1800),
-                    ImageError(.deadlineExceeded, "pulling \(reference) took longer than 30 minutes", isTransient: true)
-                ) { try await self.fetch(reference, digest: digest, turn: turn) }
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    defer { group.cancelAll() }
+                    group.addTask { try await self.fetch(reference, digest: digest, turn: turn) }
+                    group.addTask { try await self.failWhenStalled(reference, turn) }
+                    try await group.next()
+                }
             } catch {
                 if !Task.isCancelled { pulled.withLock { $0.failed += 1 } }
                 throw error
             }
             pulled.withLock { $0.add(ContinuousClock.now - start) }
         }
+    }
+
+    private func failWhenStalled(_ reference: ImageReference, _ turn: Int64) async throws {
+        while arrivals.idleTime(turn) < stallLimit { try await Timeout.sleep(for: stallLimit / 10) }
+        throw ImageError(
+            .deadlineExceeded, "the pull of \(reference) made no progress for \(stallLimit.components.seconds) s",
+            hint: "check the network and the disk; the next pull continues with what has arrived", isTransient: true)
+    }
+
+    /// See `Runtime.cachedManifest`.
+    func cachedManifest(_ text: String) -> [UInt8]? {
+        guard let reference = try? ImageReference(text), let digest = reference.digest else { return nil }
+        return registry.documents.find(digest, of: reference)?.bytes
     }
 
     /// Imports every image of an OCI-layout or docker-archive tar, sorted by name.

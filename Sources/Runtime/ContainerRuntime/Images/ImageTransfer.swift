@@ -31,21 +31,25 @@ extension ImageStore {
     /// - Parameter turn: among all nodes that fetch it now.
     func fetch(_ reference: ImageReference, digest: String, turn: Int64) async throws {
         let survey = try await survey(reference, digest, turn)
-        let origin = ImageOrigin(reference, survey, registry: registry, log: log)
+        let origin = ImageOrigin(reference, survey, registry: registry, elsewhere: elsewhere, log: log)
         // Where it comes from a node that imported it, this one remembers that no registry may have it.
         let importedAt = survey.sources.compactMap(\.image.importedAt).max()
-        try await withLease {
-            let target = try await origin.manifest(digest)
-            let parts: Parts
-            if MediaType.isIndex(target.descriptor.mediaType) {
-                parts = try await choose(target, of: reference, from: origin)
-            } else {
-                parts = try await self.parts(target, index: nil, of: reference, from: origin)
-            }
-            arrivals.expect(Self.distinct(parts.manifest.layers), turn)
-            let labels = importedAt.map { [ImportLabel.elsewhere: "\($0)"] } ?? [:]
+        let target = try await origin.manifest(digest)
+        let parts: Parts
+        if MediaType.isIndex(target.descriptor.mediaType) {
+            parts = try await choose(target, of: reference, from: origin)
+        } else {
+            parts = try await self.parts(target, index: nil, of: reference, from: origin)
+        }
+        let layers = Self.distinct(parts.manifest.layers)
+        arrivals.expect(layers, turn)
+        let labels = importedAt.map { [ImportLabel.elsewhere: "\($0)"] } ?? [:]
+        try await partialPulls.withLease(
+            for: Self.twin(reference, digest), sizeBytes: layers.reduce(0) { $0 + $1.size },
+            received: { arrivals.receivedBytes(turn) }
+        ) {
             try await store(parts, as: reference, labels: labels) { [content, arrivals] layer in
-                try await LayerSlots.use {
+                try await LayerSlots.use(waiting: { arrivals.advanced(turn) }) {
                     try await origin.store(layer, in: content) { arrivals.received($0, of: layer, turn) }
                 }
                 arrivals.received(layer.size, of: layer, turn)
@@ -67,6 +71,7 @@ extension ImageStore {
                 if ContinuousClock.now - known.since > Self.patience { return survey }
             } else {
                 known = (bytes, .now)
+                arrivals.advanced(turn)
             }
             try await Task.sleep(for: Self.surveyInterval)
         }

@@ -10,9 +10,13 @@ enum LayerSlots {
     private static let holders: Mutex<[String]> = Mutex([])
 
     /// Waits until the task is cancelled.
-    static func use(_ body: () async throws -> Void) async throws {
+    /// - Parameter waiting: called repeatedly while other downloads have the slots.
+    static func use(waiting: () -> Void, _ body: () async throws -> Void) async throws {
         let share: String = HTTPClient.share ?? ""
-        while !take(for: share) { try await Task.sleep(for: .milliseconds(50)) }
+        while !take(for: share) {
+            waiting()
+            try await Task.sleep(for: .milliseconds(50))
+        }
         defer { holders.withLock { all in if let index = all.firstIndex(of: share) { all.remove(at: index) } } }
         try await body()
     }

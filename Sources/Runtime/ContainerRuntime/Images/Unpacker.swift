@@ -96,7 +96,9 @@ struct Unpacker: Sendable {
             request.diff.digest = layer.digest
             request.diff.size = layer.size
             request.mounts = mounts
-            let applied = try await client.call(DiffRPC.apply, request, timeout: .seconds(900)).applied
+            // containerd reports no progress, so a large layer gets a second more for each MiB.
+            let limit = Duration.seconds(900 + (layer.size >> 20))
+            let applied = try await client.call(DiffRPC.apply, request, timeout: limit).applied
             guard applied.digest == diffID else {
                 throw ImageError(
                     .digestMismatch,

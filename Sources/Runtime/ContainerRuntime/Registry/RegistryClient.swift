@@ -23,6 +23,7 @@ final class RegistryClient: Sendable {
 
     let sources: RegistrySources
     let gate: RegistryGate
+    let documents: DocumentCache = DocumentCache()
 
     /// - Parameter certificates: where Docker keeps authorities of registries.
     init(
@@ -76,9 +77,11 @@ final class RegistryClient: Sendable {
                 hint: "do not trust this image: the registry or a proxy in front of it is faulty")
         }
         let type = try Self.mediaType(of: response.body, header: response.headers["Content-Type"], reference)
-        return Fetched(
+        let fetched = Fetched(
             descriptor: Descriptor(mediaType: type, digest: digest, size: Int64(response.body.count)),
             bytes: response.body)
+        documents.add(fetched, of: reference)
+        return fetched
     }
 
     /// A small blob as a whole.
@@ -96,14 +99,18 @@ final class RegistryClient: Sendable {
     }
 
     /// Streams a blob; returns when size and digest were right. `consume` must make its effects final only after that.
-    /// - Parameter consume: gets the bytes in order, each once, whatever breaks off in between.
+    /// - Parameters:
+    ///   - start: the bytes that the caller has already. If there are any, the caller must check the digest.
+    ///   - consume: gets the bytes in order, each once, whatever breaks off in between. It gets empty pieces while a
+    ///     server that ignores `Range` repeats earlier bytes.
     func blob(
         _ descriptor: Descriptor,
         of reference: ImageReference,
+        from start: Int64 = 0,
         consume: (_ bytes: [UInt8]) async throws(ImageError) -> Void
     ) async throws(ImageError) {
         var hash = SHA256()
-        var offset: Int64 = 0
+        var offset: Int64 = start
         var failures = 0
         // Those that gave a part of it.
         var mirrors: Set<Source> = []
@@ -111,8 +118,7 @@ final class RegistryClient: Sendable {
             let before = offset
             let (stream, source) = try await open("blobs/\(descriptor.digest)", of: reference, from: offset)
             if source.isMirror { mirrors.insert(source) }
-            // A server that does not know ranges starts over.
-            var skip = stream.status == 206 ? 0 : offset
+            var skip = offset - Self.firstByte(of: stream, asked: offset)
             var iterator = stream.body.makeAsyncIterator()
             while offset <= descriptor.size {
                 let next: [UInt8]?
@@ -133,7 +139,6 @@ final class RegistryClient: Sendable {
                     let dropped = Int(min(skip, Int64(bytes.count)))
                     bytes.removeFirst(dropped)
                     skip -= Int64(dropped)
-                    if bytes.isEmpty { continue }
                 }
                 offset += Int64(bytes.count)
                 guard offset <= descriptor.size else { throw wrongSize(offset, descriptor, reference, mirrors) }
@@ -142,7 +147,7 @@ final class RegistryClient: Sendable {
             }
         } while offset < descriptor.size
         let digest = Digest.text(hash.finalize())
-        guard digest == descriptor.digest else {
+        guard start > 0 || digest == descriptor.digest else {
             throw damaged(mirrors, reference)
                 ?? ImageError(
                     .digestMismatch,
@@ -150,6 +155,13 @@ final class RegistryClient: Sendable {
                         + descriptor.digest,
                     hint: "the image or the registry's storage is corrupt; push the image again")
         }
+    }
+
+    /// A server that ignores `Range` starts at 0, and a cache may start at one of its own blocks.
+    private static func firstByte(of stream: HTTPStream, asked offset: Int64) -> Int64 {
+        guard stream.status == 206 else { return 0 }
+        let digits = stream.headers["Content-Range"]?.drop { !$0.isNumber }.prefix { $0.isNumber }
+        return digits.flatMap { Int64($0) } ?? offset
     }
 
     /// What a mirror had part in is asked for once more, without it.
@@ -274,9 +286,14 @@ final class RegistryClient: Sendable {
                 var request = Self.request("GET", path, of: reference, way, authorization, bytesMax: 64 << 10)
                 request.limits.total = nil
                 if offset > 0 { request.headers["Range"] = "bytes=\(offset)-" }
-                do throws(HTTPError) { return try await http.stream(request) } catch {
-                    throw self.unreachable(error, reference, source)
-                }
+                do throws(HTTPError) {
+                    let stream = try await http.stream(request)
+                    let isLate = Self.firstByte(of: stream, asked: offset) > offset
+                    guard offset > 0, isLate || [416, 501].contains(stream.status) else { return stream }
+                    // The server cannot send this range.
+                    request.headers["Range"] = nil
+                    return try await http.stream(request)
+                } catch { throw self.unreachable(error, reference, source) }
             }
             if stream.status == 200 || stream.status == 206 { return (stream, source) }
             var answer = HTTPResponse(status: stream.status, headers: stream.headers, body: [], url: stream.url)

@@ -50,7 +50,8 @@ final class RegistryGate: Sendable {
         _ ask: (_ authorization: Secret?) async throws(ImageError) -> Answer
     ) async throws(ImageError) -> (answer: Answer, visitor: RegistryVisitor) {
         var visitor = RegistryVisitor()
-        var login = await self.login(for: source, refused: nil, &visitor)
+        let isPush = actions != "pull"
+        var login = await self.login(for: source, refused: nil, isPush: isPush, &visitor)
         // As the cluster knows it, refused or not: with another one there is something to try again.
         var current = login
         let key = ScopedName(owner: source.owner, name: "\(source.host)/\(repository)").description
@@ -82,7 +83,7 @@ final class RegistryGate: Sendable {
             }
             guard let used = login else { break }
             visitor.refusedUser = used.username
-            current = await self.login(for: source, refused: used, &visitor)
+            current = await self.login(for: source, refused: used, isPush: isPush, &visitor)
             login = current == used ? nil : current
         }
         return (answer, visitor)
@@ -115,12 +116,16 @@ final class RegistryGate: Sendable {
     }
 
     private func login(
-        for source: RegistrySettings.Source, refused: RegistryLogin?, _ visitor: inout RegistryVisitor
+        for source: RegistrySettings.Source, refused: RegistryLogin?, isPush: Bool, _ visitor: inout RegistryVisitor
     ) async -> RegistryLogin? {
         let logins: LoginSource = self.logins.withLock { $0 }.source
         visitor.missing = nil
         let registry = ScopedName(owner: source.owner, name: RegistryName.canonical(source.host))
-        do { return try await logins(registry.description, refused) } catch {
+        do {
+            return try await RegistryLogin.$isForPush.withValue(isPush) {
+                try await logins(registry.description, refused)
+            }
+        } catch {
             // What is public can be had without it; else this is why not.
             visitor.missing = reason(for: error).message
             return nil

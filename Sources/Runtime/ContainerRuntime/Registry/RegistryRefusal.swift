@@ -56,6 +56,13 @@ struct RegistryRefusal {
                 hint: "try again later: the error is on the registry's side", isTransient: true)
         }
         error.retryAfterSeconds = retryAfterSeconds
+        let isRefused = [401, 403].contains(status) && visitor.user ?? visitor.refusedUser != nil
+        let isLimited = status == 429 && visitor.user == nil
+        if isRefused || isLimited, mirror == nil, visitor.missing == nil {
+            // `registryWithoutLogin` would make released clients replace a stored login, and then delete it.
+            error.reason.cause = .registryLogin
+            error.reason.subject = ScopedName(owner: reference.owner, name: RegistryName.canonical(registry)).description
+        }
         return error
     }
 

@@ -12,13 +12,13 @@ struct SourceWatch: Sendable {
     let client: Client
     let output: Output
     private let isWaiting: Bool
-    private let end: Duration
+    private let deadline: WaitDeadline
 
     init(_ app: AppNameArgument, _ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions) throws {
         name = try app.required()
         (client, output) = try global.connect(scope)
         isWaiting = !wait.isNotWaiting
-        end = output.terminal.elapsed() + (try wait.deadline())
+        deadline = WaitDeadline(timeout: try wait.deadline(), started: output.terminal.elapsed())
     }
 
     func finish(_ accepted: Answer<SourceView>) async throws {
@@ -45,12 +45,14 @@ struct SourceWatch: Sendable {
 
     /// Reads the node's own state, so that the wait survives a change of the leader.
     func poll(until isDone: (SourceView) -> Bool) async throws -> Answer<SourceView> {
+        var deadline: WaitDeadline = deadline
         while true {
             let answer: Answer<SourceView> = try await client.call(
                 SourceAPI.get, name, query: [("consistency", "local")])
             if isDone(answer.value) { return answer }
+            await deadline.update(at: output.terminal.elapsed(), app: name, client)
             try await output.terminal.pause(
-                .milliseconds(400), until: end,
+                .milliseconds(400), until: deadline.end,
                 timeout: "stopped waiting; the source of `\(name)` is still \(answer.value.state.rawValue)",
                 hint: "run `hivemind app source info \(name)\(output.context)` to see its progress")
         }

@@ -33,12 +33,13 @@ struct DatabaseWatch {
     let client: Client
     let output: Output
     private let isWaiting: Bool
-    private let end: Duration
+    private let deadline: WaitDeadline
 
     init(_ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions, patience: Duration? = nil) throws {
         (client, output) = try global.connect(scope)
         isWaiting = !wait.isNotWaiting
-        end = output.terminal.elapsed() + (try (wait.timeout == nil ? patience : nil) ?? wait.deadline())
+        let usual: Duration? = wait.timeout == nil ? patience.map(WaitDeadline.byDefault) : nil
+        deadline = WaitDeadline(timeout: try usual ?? wait.deadline(), started: output.terminal.elapsed())
     }
 
     /// Polls until `isDone`, then prints `text`. With `--no-wait`, it only reports the start.
@@ -55,10 +56,12 @@ struct DatabaseWatch {
         var answer: Answer<DatabaseView> = first
         var pause: Duration = .milliseconds(100)
         var shown: Set<String> = []
+        var deadline: WaitDeadline = deadline
         let quietUntil: Duration = output.terminal.elapsed() + .seconds(10)
         while true {
             if answer.value.status != .unknown, try await isDone(answer.value) { break }
-            guard output.terminal.elapsed() < end else {
+            await deadline.update(at: output.terminal.elapsed(), app: answer.value.app, client)
+            guard output.terminal.elapsed() < deadline.end else {
                 let causes: String = answer.value.problems.map { "; \($0.message)" }.joined()
                 throw CLIError(
                     .timeout, "timed out waiting for the \(action) of database `\(name)`\(causes)",

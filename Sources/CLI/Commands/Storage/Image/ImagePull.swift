@@ -19,14 +19,15 @@ struct ImagePull: AsyncParsableCommand {
 
     @Argument(help: "Names of the images to pull.", completion: .custom(completeNames)) var images: [String] = []
     @Option(name: .customLong("name"), help: .hidden) var name: String?
-    @Option(help: ArgumentHelp("Timeout of each pull (default: 30m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of each pull (default: none while it makes progress).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let output = try global.result()
-        let limit = try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") } ?? 1_800_000
+        // The daemon ends a pull that makes no progress.
+        let limit = try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") } ?? 20 * 86_400_000
         for name in try meant(output) { try await pull(name, limit, output) }
     }
 

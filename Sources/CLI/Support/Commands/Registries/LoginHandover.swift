@@ -4,7 +4,8 @@ internal import APIModel
 package import Console
 package import Model
 
-/// Gives the cluster the login that Docker has here for a registry that refused it, and tries again.
+/// Gives the cluster the login that Docker has here for a registry that wants one or rejects the stored one, and tries
+/// again.
 package struct LoginHandover: LoginOffer {
     package let client: Client
     package let terminal: Terminal
@@ -19,47 +20,80 @@ package struct LoginHandover: LoginOffer {
     private struct Found {
         var login: RegistryLogin
         var file: String
+        var isFromHelper: Bool = false
+
+        var description: String { "the login of `\(login.username)` from \(file)" }
+    }
+
+    private struct Saved {
+        var registry: String
+        /// It has replaced no other login.
+        var isNew: Bool
     }
 
     /// - Parameters:
-    ///   - request: is made a second time when there was a login to hand over.
+    ///   - request: is made again for each registry for which there was a login to hand over.
     ///   - clearing: takes away what stands in the way of lines on the terminal.
     /// - Throws: what the request throws; a login that could not be handed over is said beside it.
     package func retrying<Value: Sendable>(
         _ request: () async throws -> Value, clearing: () -> Void = {}
     ) async throws -> Value {
-        do { return try await request() } catch var refusal as CLIError {
-            // Work that another caller stored must not get this user's logins.
-            guard let registry = refusal.registry, client.limits == nil else { throw refusal }
-            clearing()
-            guard let found = find(registry) else { throw refusal }
-            let who = "the login of `\(found.login.username)` from \(found.file)"
-            do {
-                _ = try await client.call(
-                    RegistryAPI.put, registry,
-                    body: RegistryLoginRequest(username: found.login.username, password: found.login.secret))
-            } catch let error as CLIError {
-                refusal.hint = "cannot use \(who): \(error.message)"
-                throw refusal
-            }
-            let note =
-                "\(registry) requires a login: saved \(who) in the cluster; to remove it: hivemind registry logout "
-                + "\(registry)"
-            terminal.note(note.printable)
-            do { return try await request() } catch let error as CLIError
-                where error.registry != nil || error.code == Problem.Code.imageNotFound.rawValue
-            {
-                // Some registries answer "denied" for an image that does not exist: the login is not needed after all.
-                do {
-                    _ = try await client.send(RegistryAPI.delete, registry)
-                    terminal.note("the login did not grant access to the image and was removed from the cluster")
-                } catch let kept as CLIError {
-                    terminal.note(
-                        "warning: the login did not grant access to the image and cannot be removed from the "
-                            + "cluster: \(kept.message.printable)")
+        var last: Saved?
+        var tried: Set<String> = []
+        while true {
+            do { return try await request() } catch var refusal as CLIError {
+                let registry = refusal.registry ?? (refusal.cause == .registryLogin ? refusal.subject?.name : nil)
+                let isMissing = refusal.code == Problem.Code.imageNotFound.rawValue
+                let isLimited = refusal.code == Problem.Code.registryUnreachable.rawValue
+                if let last, last.isNew, registry == last.registry && !isLimited || isMissing {
+                    try await remove(last)
                 }
-                throw error
+                // Work that another caller stored must not get this user's logins.
+                guard let registry, client.limits == nil, tried.insert(registry).inserted else { throw refusal }
+                clearing()
+                guard let found = find(registry) else { throw refusal }
+                do { last = try await save(found, for: registry, after: refusal) } catch let error as CLIError {
+                    if error.code != Problem.Code.conflict.rawValue {
+                        refusal.hint = "cannot use \(found.description): \(error.message)"
+                    }
+                    throw refusal
+                }
             }
+        }
+    }
+
+    private func save(_ found: Found, for registry: String, after refusal: CLIError) async throws -> Saved {
+        var client = client
+        var old: RegistryLoginView?
+        if refusal.cause == .registryLogin {
+            let logins = try await client.call(RegistryAPI.list).value.items.filter { $0.registry == registry }
+            // A namespace prefers its own login, so that is the one to renew.
+            old = logins.first { $0.namespace == refusal.subject?.namespace } ?? logins.first { $0.namespace == nil }
+            if let old { client.imageOwner = old.namespace }
+        }
+        var body = RegistryLoginRequest(username: found.login.username, password: found.login.secret)
+        // A mistyped image name is denied too. That must not replace a valid login with this user's personal one.
+        if old != nil, !found.isFromHelper || old?.username != body.username { body.keepsValid = true }
+        _ = try await client.call(RegistryAPI.put, registry, body: body)
+        let need = refusal.code == Problem.Code.registryDenied.rawValue ? "requires a login" : "limits anonymous pulls"
+        let note =
+            old == nil
+            ? "\(registry) \(need): saved \(found.description) in the cluster; to remove it: hivemind registry "
+                + "logout \(registry)"
+            : "\(registry) rejected the stored login: replaced it with \(found.description)"
+        terminal.note(note.printable)
+        return Saved(registry: registry, isNew: old == nil)
+    }
+
+    /// Some registries answer "denied" for an image that does not exist, so the login is not needed after all.
+    private func remove(_ saved: Saved) async throws {
+        do {
+            _ = try await client.send(RegistryAPI.delete, saved.registry)
+            terminal.note("the login did not grant access to the image and was removed from the cluster")
+        } catch let kept as CLIError {
+            terminal.note(
+                "warning: the login did not grant access to the image and cannot be removed from the "
+                    + "cluster: \(kept.message.printable)")
         }
     }
 
@@ -85,7 +119,8 @@ package struct LoginHandover: LoginOffer {
                 continue
             }
             for source in config.sources(of: registry) {
-                if let login = login(source, file) { return Found(login: login, file: file.path) }
+                guard let login = login(source, file) else { continue }
+                return Found(login: login, file: file.path, isFromHelper: source != .login(login))
             }
         }
         return nil

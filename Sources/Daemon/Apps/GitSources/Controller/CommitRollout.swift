@@ -7,6 +7,7 @@ internal import FeatureAPI
 internal import Logs
 internal import Model
 internal import Secrets
+internal import Store
 
 /// Follows the operation of a commit's deploy to its end.
 package struct CommitRollout: Sendable {
@@ -27,9 +28,17 @@ package struct CommitRollout: Sendable {
         // A deploy that changed nothing ends with the rollout that is under way.
         let running: String? = written.value.rollout.flatMap { $0.state == .running && $0.rest == nil ? $0.id : nil }
         guard let id: String = written.operation ?? running else { return [] }
+        var deadline: Int64 = deadline
         var operation: OperationView = try await operations.operation(id)
         while operation.rollout.state == .running, operation.rollout.rest == nil {
-            guard Clock.monotonic() < deadline else { throw Problem(.timeout, "the rollout did not finish in time") }
+            if Clock.monotonic() >= deadline {
+                // The rollout has its own deadline for a pull that makes no progress.
+                let tasks: [TaskRow] = try await backend.state.read { try $0.tasks(app: app) }
+                guard tasks.contains(where: { $0.goal == .run && $0.status.reason?.cause == .pulling }) else {
+                    throw Problem(.timeout, "the rollout did not finish in time")
+                }
+                deadline = Clock.monotonic() + 300_000
+            }
             try await Task.sleep(for: .milliseconds(250))
             operation = try await operations.operation(id)
         }

@@ -74,6 +74,7 @@ extension ImageChoice {
         var supply = ImageSupply(isLocalRegistry: RegistryName.isLocal(registry), isPinned: image.contains("@"))
         let login = ScopedName(owner: namespace, name: registry).description
         supply.hasOwnLogin = try await backend.reader.read { try $0.registryLogin(login) != nil }
+        if backend.registries.credentialHelpers[login] != nil { supply.hasOwnLogin = true }
         supply.own = try await copy(of: ScopedName(owner: namespace, name: image).description)
         if isBound || supply.own != .absent { supply.shared = try await copy(of: image) }
         return supply

@@ -46,6 +46,8 @@ public struct StartRequest: Hashable, Sendable {
 /// What the agent saw.
 public enum Observation: Hashable, Sendable {
     case inventory(Inventory)
+    /// The start waits for a pull, which has made progress.
+    case pulling(TaskID, attempt: Int, PullProgress)
     /// The start got as far as making the container.
     case starting(TaskID, attempt: Int)
     case started(TaskID, attempt: Int, StartedContainer)

@@ -29,8 +29,17 @@ extension NodeReconciler {
         switch observation {
         case .inventory(let inventory): return takeInventory(inventory, now: now)
         case .resync: inventoryDue = now
+        case .pulling(let task, let attempt, let pull):
+            edit(task, attempt) {
+                guard $0.phase == .starting, $0.row.goal == .run, $0.row.spec.standalone == nil,
+                    let reason = $0.pull.advanced(pull, now: now)
+                else { return }
+                $0.status.reason = reason
+            }
         case .starting(let task, let attempt):
             edit(task, attempt) {
+                $0.pull = PullWait()
+                if $0.status.reason?.cause == .pulling { $0.status.reason = nil }
                 if $0.row.spec.standalone == nil { $0.status.state = max($0.status.state, .starting) }
             }
         case .started(let task, let attempt, let started):
@@ -111,6 +120,8 @@ extension NodeReconciler {
             local.status.reason = reason
             clean(&local, final: .failed)
         } else {
+            let reason = local.pull.failed(reason)
+            if reason.cause == .pulling { local.failures = 1 }
             let delay = max(500, Backoff.milliseconds(afterFailures: local.failures))
             local.phase = .waiting(until: now + delay)
             local.status.ready = false

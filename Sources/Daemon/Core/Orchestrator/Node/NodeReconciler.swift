@@ -30,6 +30,7 @@ public struct NodeReconciler: Sendable {
         var attempt: Int
         /// In a row, without a long run in between.
         var failures = 0
+        var pull: PullWait = PullWait()
         var status: TaskStatus
         /// Containers of earlier attempts still on the node.
         var leftovers: [ContainerID] = []

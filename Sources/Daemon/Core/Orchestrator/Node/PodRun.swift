@@ -33,7 +33,7 @@ extension NodeReconciler {
             let kind = role == .initial ? "init container" : "container"
             return Reason(
                 reason.code, "\(kind) `\(name)`: \(reason.message)", hint: reason.hint,
-                cause: role == .initial ? .initContainer : nil
+                cause: reason.cause == .pulling ? .pulling : role == .initial ? .initContainer : nil
             ).quoting(reason)
         }
     }

@@ -98,7 +98,8 @@ extension Rollout {
         (view.services, view.tasks) = ([row], task.map { [$0] } ?? [])
         // Whatever becomes of its node, no other runs it a second time.
         (view.down, view.drained) = ([], [])
-        let limit = service.spec.beforeRelease?.limitMilliseconds ?? ReleaseCommand.timeoutStandard
+        var limit = service.spec.beforeRelease?.limitMilliseconds ?? ReleaseCommand.timeoutStandard
+        if let task { limit += Self.pullTime(of: task, in: rollout) }
         let job = JobRow(
             key: picture.app.key, name: row.name, state: .running,
             spec: JobSpec(service: row.spec, deadlineMilliseconds: limit), createdAt: rollout.startedAt,
@@ -117,6 +118,12 @@ extension Rollout {
                         PassReleaseCommand(app: picture.app.key, service: service.name, task: task.id))
                     : failure(of: service, task, end.reason, rollout))
         }
+    }
+
+    /// The command's timeout leaves out a long wait for its image, as far as the pull has made progress.
+    private static func pullTime(of task: TaskRow, in rollout: RolloutRow) -> Int64 {
+        let waited = (task.status.startedAt ?? rollout.progressAt) - task.createdAt
+        return waited >= PullWait.reportMilliseconds ? waited : 0
     }
 
     private func failure(

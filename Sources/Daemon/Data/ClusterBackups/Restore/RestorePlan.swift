@@ -154,7 +154,8 @@ struct RestorePlan {
 
     /// How long something may fail to start for this reason, in milliseconds.
     private static func patience(for reason: Reason) -> Int64 {
-        reason.code.isFinal || isUnplaceable(reason) ? 20_000 : reason.code == .crashLoop ? 90_000 : 300_000
+        if reason.cause == .pulling { return .max }
+        return reason.code.isFinal || isUnplaceable(reason) ? 20_000 : reason.code == .crashLoop ? 90_000 : 300_000
     }
 
     // MARK: - Starts

@@ -129,7 +129,7 @@ extension LocalAPI {
     }
 
     private func performNested(_ route: Route, _ request: APIRequest) async throws -> APIReply {
-        let deadline = NIODeadline.now() + TimeAmount(route.isImageWork ? limits.image : limits.ordinary)
+        let deadline = limits.deadline(of: route, started: .now())
         let eventLoop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
         return try await Self.$depth.withValue(Self.depth + 1) {
             try await perform(route, request, by: deadline, on: eventLoop).get()

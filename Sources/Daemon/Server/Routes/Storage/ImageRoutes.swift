@@ -16,6 +16,11 @@ package enum ImageRoutes {
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let library = ImageLibrary(backend)
+        var pull = Route.perform(ImageAPI.pull, isImageWork: true) { request in
+            let reference = try await ImageScope(request, backend).changed(try request.json(for: ImageAPI.pull).image)
+            return try await library.pullImage(reference)
+        }
+        pull.waitsForPull = true
         return [
             .list(ImageAPI.list, reads: nil) { request in
                 let owner = try await ImageScope(request, backend).owner
@@ -29,11 +34,7 @@ package enum ImageRoutes {
                 list.items = scope.visible(list.items)
                 return list
             },
-            .perform(ImageAPI.pull, isImageWork: true) { request in
-                let reference = try await ImageScope(request, backend).changed(
-                    try request.json(for: ImageAPI.pull).image)
-                return try await library.pullImage(reference)
-            },
+            pull,
             .list(ImageAPI.importArchive, isImageWork: true, reads: nil) { request in
                 guard let archive = request.archive else { throw Problem(.internal, "the archive was not stored") }
                 if let name = request.query["name"] { try Validation.image(name) }
