@@ -13,7 +13,8 @@ struct DaemonSettings {
     static let keys = [
         "data-dir", "socket", "listen", "containerd", "runtime", "peers", "node-name", "log-level", "log-format",
         "compare-interval", "snapshot-interval", "min-healthy", "container-subnet", "virtual-subnet", "ipv6",
-        "no-new-privileges", "web-ports", "insecure-registry", "registry-ca", "registry-mirror", "registry-helper", "advertise",
+        "no-new-privileges", "web-ports", "insecure-registry", "registry-ca", "registry-mirror", "registry-helper",
+        "advertise",
         "docker-socket",
     ]
 

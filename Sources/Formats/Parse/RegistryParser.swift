@@ -7,7 +7,8 @@ package import Model
 package enum RegistryParser {
     /// - Parameter absolute: resolves a path against the working directory.
     package static func settings(
-        insecure: [String], authorities: [String], mirrors: [String], helpers: [String] = [], absolute: (String) -> String
+        insecure: [String], authorities: [String], mirrors: [String], helpers: [String] = [],
+        absolute: (String) -> String
     ) throws(CLIError) -> RegistrySettings {
         var settings = RegistrySettings()
         for text in insecure { settings.insecure.insert(try host(text, "--insecure-registry")) }

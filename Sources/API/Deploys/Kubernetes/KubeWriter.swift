@@ -143,7 +143,8 @@ package struct KubeWriter: Sendable {
             // Without --timeout, wait as long as the release may take.
             let checks = app.app.services.flatMap(\.containers).compactMap(\.health)
             let slowest = Duration.milliseconds((checks.map(\.patienceMilliseconds).max() ?? 0) + 60_000)
-            let limit = wait.timeoutMilliseconds == nil ? max(WaitDeadline.byDefault(slowest), wait.deadline) : wait.deadline
+            let limit =
+                wait.timeoutMilliseconds == nil ? max(WaitDeadline.byDefault(slowest), wait.deadline) : wait.deadline
             try await finish(app, within: limit, since: terminal.elapsed())
         }
         pending = [:]

@@ -61,7 +61,8 @@ struct RegistryRefusal {
         if isRefused || isLimited, mirror == nil, visitor.missing == nil {
             // `registryWithoutLogin` would make released clients replace a stored login, and then delete it.
             error.reason.cause = .registryLogin
-            error.reason.subject = ScopedName(owner: reference.owner, name: RegistryName.canonical(registry)).description
+            error.reason.subject =
+                ScopedName(owner: reference.owner, name: RegistryName.canonical(registry)).description
         }
         return error
     }

@@ -37,6 +37,8 @@ struct GitClient: Sendable {
     private let directory: String
     private var environment: [String: String] = [:]
     private var secrets: [Secret] = []
+    /// The value of `Authorization` for an http or https server.
+    private var authorization: Secret?
     private var options: [String] = [
         "gc.auto=0", "maintenance.auto=false", "pack.threads=1", "core.bigFileThreshold=32m",
     ]
@@ -102,6 +104,10 @@ struct GitClient: Sendable {
         environment["GIT_PASSWORD"] = secrets[0].text
         // Limited to the origin, so that a redirect to another server gets no credentials.
         options.append("credential.\(url.origin).helper=\(Self.credentialProgram)")
+        guard [.https, .http].contains(url.scheme) else { return }
+        let encoded: String = Data("\(environment["GIT_USER"] ?? ""):\(secrets[0].text)".utf8).base64EncodedString()
+        secrets.append(Secret(encoded))
+        authorization = Secret("Basic \(encoded)")
     }
 
     /// The file may also contain a private key, which is left out.
@@ -122,7 +128,13 @@ struct GitClient: Sendable {
         let production: String? = source.production.branch
         let previews: [String] = source.settings.previewDomain == nil ? [] : source.settings.previewBranches ?? ["*"]
         let wanted: [String] = [production, "main", "master"].compactMap(\.self) + previews
-        guard let found: Branches = try await list(wanted, countMax: previews.isEmpty ? 100 : Self.branchesMax) else {
+        let countMax: Int = previews.isEmpty ? 100 : Self.branchesMax
+        // With HEAD, the server sends every reference, also those of pull requests. The default branch is chosen only once.
+        var listed: Branches? = try await list(wanted, withHead: production == nil, countMax: countMax)
+        if let production, let known: Branches = listed, known.commits[production] == nil {
+            listed = try await list(wanted, withHead: true, countMax: countMax)
+        }
+        guard let found: Branches = listed else {
             throw SourceFailure(
                 previews.isEmpty
                     ? "the repository has too many references whose names end like those of its branches"
@@ -131,16 +143,17 @@ struct GitClient: Sendable {
         }
         if found.defaultBranch != nil || production.flatMap({ found.commits[$0] }) != nil { return found }
         // The only branch of a repository is its default branch, whatever its name.
-        return try await list(["*"], countMax: 100) ?? found
+        return try await list(["*"], withHead: false, countMax: 100) ?? found
     }
 
     /// - Returns: nil if more than `countMax` branches match.
-    private func list(_ patterns: [String], countMax: Int) async throws -> Branches? {
+    private func list(_ patterns: [String], withHead: Bool, countMax: Int) async throws -> Branches? {
         var limits: RunLimits = Self.limits
         // A line has a commit and a name of at most 250 bytes.
         (limits.time, limits.memoryBytes, limits.outputBytes) = (.seconds(30), 512 << 20, countMax * 330)
         let arguments: [String] =
-            ["ls-remote", "--symref", "--", url.text, "HEAD"] + patterns.map { "refs/heads/\($0)" }
+            ["ls-remote", withHead ? "--symref" : "--heads", "--", url.text, "HEAD"]
+            + patterns.map { "refs/heads/\($0)" }
         let outcome: RunOutcome
         do { outcome = try await run(["git"], arguments, limits) } catch let error as RunLimitError {
             if error.limit == .output { return nil }
@@ -274,13 +287,31 @@ struct GitClient: Sendable {
         }
     }
 
+    /// Git sends credentials only after a 401, which a public repository never returns. Servers limit anonymous requests.
+    private func runIdentified(_ job: RunnerJob) async throws -> RunOutcome {
+        guard let authorization else { return try await Runner.git.run(job, for: namespace) }
+        var identified: RunnerJob = job
+        // After a redirect, git would send the header to the other server too.
+        identified.environment.merge([
+            "GIT_CONFIG_COUNT": "2", "GIT_CONFIG_KEY_0": "http.extraHeader",
+            "GIT_CONFIG_VALUE_0": "Authorization: \(authorization.text)", "GIT_CONFIG_KEY_1": "http.followRedirects",
+            "GIT_CONFIG_VALUE_1": "false",
+        ]) { $1 }
+        let outcome: RunOutcome = try await Runner.git.run(identified, for: namespace)
+        // Foreign text: git's messages for a redirect and for rejected credentials. A public repository needs none.
+        let log: String = String(decoding: outcome.log, as: UTF8.self)
+        let signs: [String] = ["returned error: 30", "returned error: 40", "Authentication failed"]
+        guard outcome.status != 0, signs.contains(where: { log.containsBytes($0) }) else { return outcome }
+        return try await Runner.git.run(job, for: namespace)
+    }
+
     /// - Throws: `RunLimitError`, or a `SourceFailure` if git fails.
     private func run(_ program: [String], _ arguments: [String], _ limits: RunLimits) async throws -> RunOutcome {
         var job = RunnerJob(program + options.flatMap { ["-c", $0] } + arguments, in: directory, limits: limits)
         job.environment.merge(environment) { $1 }
         // Only an administrator can choose a repository on the node, and it may be in any user's home directory.
         job.isTrusted = url.scheme == .file
-        let outcome: RunOutcome = try await Runner.git.run(job, for: namespace)
+        let outcome: RunOutcome = try await runIdentified(job)
         if outcome.status == 0 { return outcome }
         if outcome.status == 127 {
             throw SourceFailure("git is not installed on the leader", hint: "on every node, run: apt install git")
