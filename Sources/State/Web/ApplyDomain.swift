@@ -4,6 +4,8 @@ internal import GRDB
 public import Model
 
 /// Changes the cluster domain. Nil leaves a field as it is. Needs feature level 8.
+///
+/// Even without a change, it ends the pause after failed certificate orders for names below the domain.
 public struct SetDomain: Hashable, Codable, Sendable {
     /// The kind of the records that hold logins at `ClusterDomain.uiHost`.
     public static let loginKind: String = "ui_login"
@@ -41,10 +43,15 @@ extension Applier {
             guard old != nil else { return .done(.unchanged) }
             try db.run("DELETE FROM settings WHERE name = 'domain'")
         } else {
-            guard new != old else { return .done(.unchanged) }
             if new.servesUI, new.uiHost != oldHost, let problem = try refusal(ofUIAt: new.uiHost) {
                 return .refused(problem)
             }
+            try db.run(
+                """
+                UPDATE web_certificates SET faults = 0, tried_at = 0
+                WHERE fault IS NOT NULL AND substr('.' || name, -length(?1)) = ?1
+                """, [".\(name)"])
+            guard new != old || db.changesCount > 0 else { return .done(.unchanged) }
             try db.run(
                 "INSERT OR REPLACE INTO settings VALUES ('domain', ?)",
                 [String(decoding: try JSON.encodeExact(new), as: UTF8.self)])
