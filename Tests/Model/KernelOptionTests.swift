@@ -32,10 +32,12 @@ import Testing
         #expect(removed.count == 1 && spec.level < .level7)
     }
 
-    @Test func `a schedule for image updates needs level 8 and is rejected by name`() throws {
+    @Test func `a schedule for image updates needs level 8 and must be a cron expression`() throws {
         let spec = try service(#""automation": {"auto_update": "@daily"}"#)
         expectEqual(spec.level, .level8)
-        expectEqual(Validation.faults(of: spec).map(\.field), ["automation.auto_update"])
+        expectEqual(Validation.faults(of: spec).map(\.field), [])
+        let invalid = try service(#""automation": {"auto_update": "true"}"#)
+        expectEqual(Validation.faults(of: invalid).map(\.field), ["automation.auto_update"])
     }
 
     @Test(arguments: [

@@ -11,9 +11,9 @@ extension Validation {
             faults.add(field, "has a list of more than \(ServiceAutomation.countMax) entries")
             return all
         }
-        if all.autoUpdate != nil {
-            faults.add("\(field).auto_update", "is not supported by this version", hint: "remove the field")
-        }
+        do throws(Problem) {
+            if let text = all.autoUpdate { all.autoUpdate = try cronExpression(text) }
+        } catch { faults.add("\(field).auto_update", error.detail, hint: error.hint) }
         // Each job repeats the faults of its service.
         guard faults.all.isEmpty else { return all }
         do throws(Problem) {

@@ -12,7 +12,7 @@ public struct ServiceAutomation: Hashable, Codable, Sendable {
     public var autoscale: AutoscaleRequest?
     /// The mount paths of the volumes that `cluster backup` leaves out. Feature level 7.
     public var noClusterBackup: [String]?
-    /// A cron expression for updates of the image. Feature level 8. Validation rejects it until a controller uses it.
+    /// The times at which the service follows the tags of its images, as a cron expression in UTC. Feature level 8.
     public var autoUpdate: String?
 
     public init() {}
@@ -61,6 +61,13 @@ public struct DeclaredStandby: Hashable, Codable, Sendable {
 }
 
 extension ServiceSpec {
+    /// Removes everything that an automatic update changes, so that a comparison does not take it for a manual change.
+    public mutating func forgetAutomaticUpdates() {
+        guard automation?.autoUpdate != nil else { return }
+        forgetImageDigests()
+        mounts.removeAll { $0.fromImage == true }
+    }
+
     /// The name of the volume that the main container mounts at a path. It may contain `{replica}`.
     public func volume(at path: String) -> String? {
         for mount in mounts where mount.target == path && mount.container == nil {

@@ -7,6 +7,10 @@ public struct HeldImage: Hashable, Codable, Sendable {
     public var storedAt: Timestamp
     /// When it was read from an archive, on this node or on the one it was taken from; nil for what a registry gave.
     public var importedAt: Timestamp?
+    /// True if the archive came from a build, which can be repeated.
+    public var isBuilt: Bool?
+    /// The digest that a built or imported image got when it was pushed to the repository in its name.
+    public var pushedDigest: String?
     /// Set while it is on its way there.
     public var arrival: Arrival?
 

@@ -13,15 +13,19 @@ public protocol Runtime: Sendable {
     /// - Returns: nil when nobody has one; with a doubt when somebody who is silent may have a later one.
     func resolve(stored reference: String) async throws -> ResolvedImage?
 
+    /// The digest that the registry, or a mirror, has for a tag now. Stored images do not count, and nothing is pulled.
+    func registryDigest(of reference: String) async throws -> String
+
     /// Fetches and unpacks the image unless it is complete here already, from other sources that have it or its registry.
     /// - Parameter digest: what `resolve` gave; the content is checked against it.
     func pull(image reference: String, digest: String) async throws
 
     /// Imports every image of an OCI-layout or docker-archive tar.
     /// - Parameter name: reference for an image the archive does not name; nil refuses such an archive.
+    /// - Parameter isBuilt: marks the results of a build, which a node may delete once no release needs them.
     /// - Parameter storedAs: maps each image's full reference to the name to store. If it throws, nothing is stored.
     func importImages(
-        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+        archive path: String, name: String?, isBuilt: Bool, storedAs: @Sendable (String) throws -> String
     ) async throws -> [ImageSummary]
 
     /// Sorted by name.
@@ -147,7 +151,7 @@ extension Runtime {
 
     /// Imports the images under the names that the archive gives them.
     public func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
-        try await importImages(archive: path, name: name) { $0 }
+        try await importImages(archive: path, name: name, isBuilt: false) { $0 }
     }
 }
 

@@ -153,6 +153,7 @@ private enum SpecFields {
         }
         for item in spec.automation?.standbys ?? [] { parts.append(("standby \(item.mount)", item, nil)) }
         for path in spec.automation?.noClusterBackup ?? [] { fields["cluster backup \(path)"] = "off" }
+        fields["auto_update"] = spec.automation?.autoUpdate
         if let rule = spec.automation?.autoscale { parts.append(("autoscale", rule, nil)) }
         for (key, hooks) in [("post_start", spec.options?.postStartHooks), ("pre_stop", spec.options?.preStopHooks)] {
             for (index, hook) in (hooks ?? []).enumerated() {

@@ -253,14 +253,25 @@ public final class ContainerdRuntime: Runtime {
         }
     }
 
+    public func registryDigest(of text: String) async throws -> String {
+        let reference = try ImageReference(text)
+        let registry = images.registry
+        return try await withDeadline(
+            .seconds(15),
+            ImageError(
+                .registryUnreachable, "registry \(reference.registry) did not respond within 15 s",
+                hint: "check the network", isTransient: true)
+        ) { try await registry.digest(of: reference) }
+    }
+
     public func pull(image reference: String, digest: String) async throws {
         try await images.pull(image: reference, digest: digest)
     }
 
     public func importImages(
-        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+        archive path: String, name: String?, isBuilt: Bool, storedAs: @Sendable (String) throws -> String
     ) async throws -> [ImageSummary] {
-        try await images.importImages(archive: path, name: name, storedAs: storedAs)
+        try await images.importImages(archive: path, name: name, isBuilt: isBuilt, storedAs: storedAs)
     }
 
     public func images() async throws -> [ImageSummary] { try await images.images() }

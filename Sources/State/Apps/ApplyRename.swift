@@ -73,7 +73,7 @@ extension Applier {
         }
         try renameAlerts(names)
         try renameLogTargets(names)
-        try copyGrants([.autoscale, .hook], from: key, to: names.new)
+        try copyGrants([.autoscale, .hook, .update], from: key, to: names.new)
         try noteFormerName(key.name, of: names.new)
         for row in try db.rows(
             "SELECT id FROM tasks WHERE namespace = ? AND app = ? ORDER BY id", [key.namespace, change.name])

@@ -53,6 +53,17 @@ extension StateView {
         }
     }
 
+    /// The current services that have `auto_update`, in order.
+    public func autoUpdatedServices(namespace: String?) throws -> [ServiceRow] {
+        try db.rows(
+            """
+            \(ServiceRow.select) WHERE \(equalsUnlessNull("s.namespace")) AND s.removed = 0
+                AND instr(g.spec, '"auto_update":') > 0
+            ORDER BY s.namespace, s.app, s.name
+            """, [namespace]
+        ).map(ServiceRow.init).filter { $0.spec.automation?.autoUpdate != nil }
+    }
+
     public func declaredCrons(namespace: String? = nil) throws -> [CronRow] {
         try declaredRows(in: "crons", by: "name", namespace).map(CronRow.init)
             .filter { $0.spec.declaringService != nil }

@@ -5,7 +5,7 @@ public import Model
 
 /// The kinds of stored work that are rows of the state. A feature's record keeps its grant in its own value instead.
 public enum WorkKind: String, Sendable, CaseIterable {
-    case autoscale, backup, hook, schedule
+    case autoscale, backup, hook, schedule, update
 
     /// The key of a grant includes what the work does. A rollback therefore finds the grant of the author of the old
     /// content, and a grant can be written before its work without affecting the work that it replaces.

@@ -31,6 +31,7 @@ public struct ReleaseProject: Hashable, Codable, Sendable {
             var spec: ServiceSpec = row.spec
             // A rotated secret does not outdate the file.
             spec.setVersions { _, _ in nil }
+            spec.forgetAutomaticUpdates()
             (spec.replicas, spec.resources) = (1, Resources())
             return Service(
                 name: row.name, replicas: spec.isGlobal ? 0 : row.replicas,

@@ -48,7 +48,7 @@ import Testing
         #expect(named.count > 8)
         named.insert(AlertRule.standbyStale.rawValue)
         named.formUnion([DiskFilling.rule, ClockDifferences.rule, AlertRule.fleetSilent.rawValue])
-        named.formUnion([AlertRule.declarationFailed, .databaseDegraded, .grantEnded].map(\.rawValue))
+        named.formUnion([AlertRule.declarationFailed, .databaseDegraded, .grantEnded, .updateFailed].map(\.rawValue))
         named.insert(AlertRule.secretStale.rawValue)
         named.formUnion([AlertRule.sourceFailed, .sourceDrift].map(\.rawValue))
         named.formUnion([AlertRule.imageVulnerable, .scanFailed, .scanOutdated].map(\.rawValue))

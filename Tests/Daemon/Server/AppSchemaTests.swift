@@ -103,7 +103,7 @@ import Testing
             "bucket": {"credentials": "a", "endpoint": "b", "region": "c", "cluster": true},
             "freeze": true, "test_schedule": "@daily", "before": "a", "after": "b"}}],
          "standbys": [{"mount": "/d", "every_seconds": 60, "failover": "auto", "node": "a"}],
-         "no_cluster_backup": ["/d"],
+         "no_cluster_backup": ["/d"], "auto_update": "@daily",
          "autoscale": {"min": 0, "max": 2, "cpu_percent": 1, "memory_percent": 1, "requests_per_second": 1,
             "command": ["a"], "per_replica": 1, "command_service": "a", "idle_milliseconds": 60000}}
         """

@@ -87,6 +87,9 @@ public struct DeployLoss: Hashable, Codable, Sendable {
             add(.schedule, schedule.name, "loses the schedule \(schedule.name)")
         }
         if spec.automation?.autoscale != nil { add(.autoscaling, spec.name, "loses its autoscaling") }
+        if spec.automation?.autoUpdate != nil {
+            add(.setting, "auto_update", id: "auto_update \(spec.name)", "loses its automatic image updates")
+        }
         for route in spec.routes ?? [] { add(.route, route.address, "loses the route \(route.address)") }
         return all
     }

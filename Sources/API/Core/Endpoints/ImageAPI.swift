@@ -14,7 +14,7 @@ public enum ImageAPI {
         .post, "/v1/images/pull", access: .write(.image), group: .images, summary: "Pull an image", query: ["owner"])
     public static let importArchive = Endpoint<RawBody, ItemList<ImageSummary>>(
         .post, "/v1/images/import", access: .write(.image), group: .images, summary: "Import images from an archive",
-        query: ["name", "owner"], bodyType: "application/x-tar")
+        query: ["name", "owner", "built"], bodyType: "application/x-tar")
     public static let blobs = Endpoint<NoBody, ItemList<String>>(
         .get, "/v1/images/blobs", access: .read(.image), group: .images,
         summary: "Check which of the given blobs this node has", query: ["digest"], requiredQuery: ["digest"])

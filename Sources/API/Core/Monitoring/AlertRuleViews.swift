@@ -29,6 +29,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case declarationFailed = "declaration_failed"
     case grantEnded = "grant_ended"
     case backupTestFailed = "backup_test_failed"
+    case updateFailed = "update_failed"
 
     /// When there is an alert.
     public var meaning: String {
@@ -47,6 +48,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
         case .scheduleFailed: "the last job of a schedule failed"
         case .scheduleHeld: "a schedule skips runs because its previous job has not finished"
         case .declarationFailed: "a schedule, backup, standby or autoscaling rule of a Compose file cannot be set up"
+        case .updateFailed: "an automatic image update keeps failing, or was rolled back"
         case .backupFailed: "the last backup of a volume failed"
         case .backupTestFailed: "the last scheduled test restore of a backup failed"
         case .backupOverdue: "the backup of a volume has not started or finished on time"

@@ -32,6 +32,8 @@ public struct NodeDiskView: Hashable, Codable, Sendable {
     public var containers: Part
     public var volumes: Part
     public var logs: Part
+    /// The caches of builders. Nil from a node of 0.4.0.
+    public var buildCache: Part?
     /// Of the disk with the node's data, and how large it is.
     public var freeBytes: Int64?
     public var totalBytes: Int64?
@@ -47,17 +49,23 @@ public struct NodeDiskView: Hashable, Codable, Sendable {
 
 /// Something on the disk of a node that nobody needs.
 public struct LeftoverView: Hashable, Codable, Sendable {
-    public enum Kind: String, Codable, Sendable, CaseIterable { case image, volume }
+    public enum Kind: String, Codable, Sendable, CaseIterable {
+        case image, volume
+        /// Listed only on request, because clients and nodes of 0.4.0 cannot read it.
+        case buildCache = "build_cache"
+    }
 
     public var kind: Kind
     public var name: String
-    /// Of a volume.
+    /// Of a volume or a build cache.
     public var namespace: String?
     /// Name of the node.
     public var node: String
     public var sizeBytes: Int64
     /// An image that was imported: no registry gives it back.
     public var isImported: Bool?
+    /// An image that a build has made.
+    public var isBuilt: Bool?
     /// Why it could not be removed; nil when it was, or was not to be.
     public var refusal: String?
 

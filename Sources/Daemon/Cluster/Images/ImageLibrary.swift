@@ -50,12 +50,14 @@ package struct ImageLibrary: Sendable {
         return ItemList(items: pulls, index: backend.core.status.appliedIndex)
     }
 
+    /// - Parameter isBuilt: marks the results of a build, which a node may delete once no release needs them.
     package func importImages(
-        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+        archive path: String, name: String?, isBuilt: Bool = false, storedAs: @Sendable (String) throws -> String
     ) async throws -> ItemList<ImageSummary> {
         do {
             return ownImages(
-                try await backend.effects.runtime.importImages(archive: path, name: name, storedAs: storedAs))
+                try await backend.effects.runtime.importImages(
+                    archive: path, name: name, isBuilt: isBuilt, storedAs: storedAs))
         } catch {
             throw backend.problem(for: error)
         }

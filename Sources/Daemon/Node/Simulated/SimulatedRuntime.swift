@@ -32,6 +32,10 @@ package final class SimulatedRuntime: Runtime {
         var images: [String: ImageSummary] = [:]
         /// When those that no registry gave were imported, here or elsewhere.
         var imports: [String: Timestamp] = [:]
+        /// The imports that came from a build.
+        var builds: Set<String> = []
+        /// The tags that have another digest than the one made from their text.
+        var movedTags: [String: String] = [:]
         var containers: [ContainerID: Container] = [:]
         var logs: [TaskID: [TaskLogLine]] = [:]
         var nextProcess: Int32 = 100_000
@@ -61,6 +65,9 @@ package final class SimulatedRuntime: Runtime {
 
     /// Replaces the script of failures.
     func setFaults(_ faults: Faults) { state.withLock { $0.faults = faults } }
+
+    /// Gives a tag another digest in the registry.
+    func moveTag(_ reference: String, to digest: String) { state.withLock { $0.movedTags[reference] = digest } }
 
     /// Ends a running container as its process would. False when it does not run.
     @discardableResult
@@ -104,11 +111,21 @@ package final class SimulatedRuntime: Runtime {
         return digest.map { name.resolved($0, isLocal: true) }
     }
 
+    package func registryDigest(of reference: String) async throws -> String {
+        let name = try SimulatedImage(reference)
+        try await enter(name)
+        guard !name.isMissing else { throw name.missing }
+        return try state.withLock { state in
+            try state.faults.take(.resolve)
+            return state.movedTags[name.text] ?? name.digest
+        }
+    }
+
     package func pull(image reference: String, digest: String) async throws {
         let name = try SimulatedImage(reference)
         let isHere = try state.withLock { state in
             try state.faults.take(.pull)
-            return state.images[name.text]?.digest == digest
+            return state.images[name.text]?.digest == digest || state.movedTags[name.text] == digest
         }
         if isHere { return }
         try await enter(name)
@@ -149,7 +166,7 @@ package final class SimulatedRuntime: Runtime {
     package func useLogins(_ source: @escaping LoginSource) { state.withLock { $0.logins = source } }
 
     package func importImages(
-        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+        archive path: String, name: String?, isBuilt: Bool, storedAs: @Sendable (String) throws -> String
     ) async throws -> [ImageSummary] {
         let at = now()
         return try state.withLock { state in
@@ -161,6 +178,7 @@ package final class SimulatedRuntime: Runtime {
             }
             let image = try SimulatedImage(try storedAs(name))
             state.imports[image.text] = at
+            if isBuilt { state.builds.insert(image.text) } else { state.builds.remove(image.text) }
             return [Self.store(image, at, &state)]
         }
     }
@@ -176,6 +194,7 @@ package final class SimulatedRuntime: Runtime {
                 throw SimulatedError(.imageNotFound, "image `\(name.text)` not found on this node")
             }
             state.imports[name.text] = nil
+            state.builds.remove(name.text)
         }
     }
 
@@ -234,11 +253,12 @@ package final class SimulatedRuntime: Runtime {
     package func held(image reference: String) async throws -> HeldImage? {
         let name = try SimulatedImage(reference)
         return state.withLock { state in
-            state.images[name.text].map {
-                HeldImage(
-                    digest: $0.digest, storedAt: $0.createdAt ?? Timestamp(milliseconds: 0),
-                    importedAt: state.imports[name.text])
-            }
+            guard let image = state.images[name.text] else { return nil }
+            var held = HeldImage(
+                digest: image.digest, storedAt: image.createdAt ?? Timestamp(milliseconds: 0),
+                importedAt: state.imports[name.text])
+            if state.builds.contains(name.text) { held.isBuilt = true }
+            return held
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ContainerdAPI
 internal import Model
 
 extension ImageStore {
@@ -41,9 +42,18 @@ extension ImageStore {
         }
         // Last: a registry takes a manifest only when it has all that is in it.
         try await registry.push(manifest: image.manifestBytes, image.manifestDescriptor, to: reference)
+        try await notePush(of: image, to: reference)
         return PushedImage(
             name: reference.description, digest: image.manifestDescriptor.digest, sentBytes: sentBytes,
             sizeBytes: image.blobs.reduce(0) { $0 + $1.size })
+    }
+
+    /// From now on the registry's tag counts for the services that run a built or imported image.
+    private func notePush(of image: StoredImage, to reference: ImageReference) async throws {
+        let twin = Self.twin(reference, image.target.digest)
+        guard var labels = try await self.image(named: twin)?.labels, !labels.isEmpty else { return }
+        labels[ImportLabel.pushed] = image.manifestDescriptor.digest
+        try await name(try ImageReference(twin), image.target, labels: labels)
     }
 
     private func piece(of blob: Descriptor, at offset: Int64) async throws -> [UInt8] {

@@ -169,7 +169,8 @@ public final class ImageStore: Sendable {
     /// Imports every image of an OCI-layout or docker-archive tar, sorted by name.
     /// - Parameter name: for an image the archive does not name.
     public func importImages(
-        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String = { $0 }
+        archive path: String, name: String?, isBuilt: Bool = false,
+        storedAs: @Sendable (String) throws -> String = { $0 }
     ) async throws -> [ImageSummary] {
         let platform = platform
         let archive = try await Blocking.runLong { () -> Result<ImageArchive, ImageError> in
@@ -178,7 +179,9 @@ public final class ImageStore: Sendable {
             }
         }.get()
         let names = try Self.names(of: archive, given: name).map { try ImageReference(try storedAs($0.description)) }
-        for (image, name) in zip(archive.images, names) { try await store(image, from: archive.tar, as: name) }
+        for (image, name) in zip(archive.images, names) {
+            try await store(image, from: archive.tar, as: name, isBuilt: isBuilt)
+        }
         let wanted = Set(names.map(\.description))
         return try await images().filter { wanted.contains($0.name) }
     }

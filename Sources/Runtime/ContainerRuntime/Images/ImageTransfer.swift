@@ -33,7 +33,7 @@ extension ImageStore {
         let survey = try await survey(reference, digest, turn)
         let origin = ImageOrigin(reference, survey, registry: registry, elsewhere: elsewhere, log: log)
         // Where it comes from a node that imported it, this one remembers that no registry may have it.
-        let importedAt = survey.sources.compactMap(\.image.importedAt).max()
+        let labels = ImportLabel.copied(from: survey.sources.map(\.image))
         let target = try await origin.manifest(digest)
         let parts: Parts
         if MediaType.isIndex(target.descriptor.mediaType) {
@@ -43,7 +43,6 @@ extension ImageStore {
         }
         let layers = Self.distinct(parts.manifest.layers)
         arrivals.expect(layers, turn)
-        let labels = importedAt.map { [ImportLabel.elsewhere: "\($0)"] } ?? [:]
         try await partialPulls.withLease(
             for: Self.twin(reference, digest), sizeBytes: layers.reduce(0) { $0 + $1.size },
             received: { arrivals.receivedBytes(turn) }
@@ -126,7 +125,9 @@ extension ImageStore {
 
     // MARK: From an archive
 
-    func store(_ image: ImageArchive.Image, from tar: TarArchive, as reference: ImageReference) async throws {
+    func store(_ image: ImageArchive.Image, from tar: TarArchive, as reference: ImageReference, isBuilt: Bool)
+        async throws
+    {
         try await withLease {
             let config = try await Self.bytes(of: image.config, tar, bytesMax: ImageLimits.configBytesMax)
             let manifest = try await Self.bytes(of: image.manifestBlob, tar, bytesMax: ImageLimits.manifestBytesMax)
@@ -139,7 +140,7 @@ extension ImageStore {
                 target: image.target.descriptor, index: index, manifestDescriptor: image.manifestBlob.descriptor,
                 manifestBytes: manifest, manifest: try Documents.manifest(manifest, of: reference.description),
                 configBytes: config)
-            let labels = [ImportLabel.here: "\(ContainerdRuntime.now())"]
+            let labels = ImportLabel.imported(at: ContainerdRuntime.now(), isBuilt: isBuilt)
             try await store(parts, as: reference, labels: labels) { [content] layer in
                 guard let blob = image.layers.first(where: { $0.descriptor.digest == layer.digest }),
                     case .entry(let entry) = blob.source

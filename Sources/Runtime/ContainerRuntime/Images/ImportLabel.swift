@@ -9,6 +9,26 @@ enum ImportLabel {
     /// Taken from a node where it was so; its value is the time there.
     static let elsewhere = "hivemind.imported-elsewhere"
 
+    /// Set beside one of those if the archive came from a build.
+    static let built = "hivemind.built"
+    /// The digest that the image got when it was pushed to the repository in its name.
+    static let pushed = "hivemind.pushed"
+
+    /// The labels of an image that this node imports or builds.
+    static func imported(at time: Timestamp, isBuilt: Bool) -> [String: String] {
+        isBuilt ? [here: "\(time)", built: "true"] : [here: "\(time)"]
+    }
+
+    /// The labels of an image that other nodes have; none if they have it from a registry.
+    static func copied(from images: [HeldImage]) -> [String: String] {
+        guard let time = images.compactMap(\.importedAt).max() else { return [:] }
+        var labels = [elsewhere: "\(time)"]
+        // A user's import of the same content may be the only copy outside the cluster.
+        if images.allSatisfy({ $0.importedAt == nil || $0.isBuilt == true }) { labels[built] = "true" }
+        labels[pushed] = images.compactMap(\.pushedDigest).first
+        return labels
+    }
+
     /// - Parameter storedAt: counts where the labels do not say when.
     static func time(_ labels: [String: String], storedAt: Timestamp) -> Timestamp? {
         guard let text = labels[here] ?? labels[elsewhere] else { return nil }
@@ -26,7 +46,10 @@ enum ImportLabel {
         guard new[here] == nil, let before = time(old, storedAt: storedAt) else { return new }
         guard let text = new[elsewhere], let now = Timestamp(text) else { return old[here] == nil ? new : nil }
         guard now > before else { return nil }
-        return old[here] == nil ? new : [here: text]
+        guard old[here] != nil else { return new }
+        var labels = new
+        (labels[here], labels[elsewhere]) = (text, nil)
+        return labels
     }
 }
 
@@ -36,5 +59,7 @@ extension HeldImage {
         self.init(
             digest: stored.target.digest, storedAt: storedAt,
             importedAt: ImportLabel.time(stored.labels, storedAt: storedAt))
+        if stored.labels[ImportLabel.built] != nil { isBuilt = true }
+        pushedDigest = stored.labels[ImportLabel.pushed]
     }
 }

@@ -100,7 +100,8 @@ extension ImageStore {
         }
         let stored = try await stored(text)
         let now = ContainerdRuntime.now()
-        try await name(new, stored.target, labels: [ImportLabel.here: "\(now)"])
+        let isBuilt = try await held(image: text)?.isBuilt == true
+        try await name(new, stored.target, labels: ImportLabel.imported(at: now, isBuilt: isBuilt))
         return ImageSummary(
             name: new.description, digest: stored.target.digest,
             sizeBytes: stored.blobs.reduce(stored.manifestDescriptor.size) { $0 + $1.size }, createdAt: now)

@@ -18,6 +18,7 @@ package struct AppFingerprint: Hashable, Codable, Sendable {
         for var spec in specs {
             // A rotated secret is not drift.
             spec.setVersions { _, _ in nil }
+            spec.forgetAutomaticUpdates()
             var fields: [String: String] = [:]
             let changes: [SpecChange] = try SpecChange.between([], [spec])
             let isLarge: Bool = changes.reduce(0) { $0 + $1.field.utf8.count } > Self.namesBytesMax

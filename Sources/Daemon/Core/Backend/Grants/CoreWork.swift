@@ -3,13 +3,15 @@ internal import HTTPAPI
 package import Model
 package import Store
 
-/// A schedule, an autoscaling command, a backup rule or a hook: the stored work whose grants are `StoredGrant.records`.
+/// A schedule, an autoscaling command, a backup rule, a hook or an automatic update: the stored work whose grants are
+/// `StoredGrant.records`.
 package struct CoreWork: Sendable {
     package enum Content: Sendable {
         case schedule(ServiceSpec)
         case autoscale(service: String?, command: [String])
         case backup(VolumeBackupRule)
         case hook([String], of: ServiceSpec)
+        case update(ServiceSpec)
     }
 
     /// The schedule, the app or the volume. A declared backup may have the placeholder for replicas in its name.
@@ -53,10 +55,11 @@ package struct CoreWork: Sendable {
         if let command = automation.autoscale?.command {
             found.append(CoreWork(app, .autoscale(service: service.name, command: command)))
         }
+        if automation.autoUpdate != nil { found.append(CoreWork(app, .update(service))) }
         return found
     }
 
-    /// The schedules, autoscaling commands and backup rules that exist. It decodes no app.
+    /// The work that exists, without hooks. It decodes only the services with automatic updates.
     static func existing(in view: StateView, namespace: String?) throws -> [CoreWork] {
         var found = try view.crons(namespace: namespace).map { CoreWork($0.key, .schedule($0.spec.service)) }
         for row in try view.autoscalers() {
@@ -64,6 +67,7 @@ package struct CoreWork: Sendable {
             found.append(CoreWork(row.app, .autoscale(service: row.service, command: command)))
         }
         found += try view.volumeBackups().filter { !$0.rule.isOfCluster }.map { CoreWork($0.volume, .backup($0.rule)) }
+        found += try view.autoUpdatedServices(namespace: namespace).map { CoreWork($0.app, .update($0.spec)) }
         return found.filter { namespace == nil || $0.key.namespace == namespace }
     }
 
@@ -81,6 +85,7 @@ package struct CoreWork: Sendable {
         case .autoscale: .autoscale
         case .backup: .backup
         case .hook: .hook
+        case .update: .update
         }
     }
 
@@ -89,7 +94,7 @@ package struct CoreWork: Sendable {
         case .schedule: nil
         case .autoscale(let service, _): service
         case .backup(let rule): rule.directory
-        case .hook(_, let service): service.name
+        case .hook(_, let service), .update(let service): service.name
         }
     }
 
@@ -98,6 +103,7 @@ package struct CoreWork: Sendable {
         switch content {
         case .schedule(let job): kind.grantKey(of: key, content: (job.entrypoint ?? []) + (job.command ?? []))
         case .autoscale(_, let command), .hook(let command, _): kind.grantKey(of: key, content: command)
+        case .update(let service): kind.grantKey(of: key, content: service.containers.map(\.image))
         case .backup(let rule):
             kind.grantKey(
                 of: key, content: [rule.directory, rule.before ?? "", rule.after ?? "", rule.bucket?.endpoint ?? ""])
@@ -144,10 +150,15 @@ package struct CoreWork: Sendable {
         return newest.key
     }
 
+    /// The work with the grant that it has now.
+    package func work(in view: StateView) throws -> StoredWork {
+        work(grant: try view.get(StoredGrant.records, try grantKey(in: view))?.value)
+    }
+
     func work(grant: StoredGrant?) -> StoredWork {
         let ending: StoredWork.Ending =
             switch kind {
-            case .schedule, .autoscale: .pauses
+            case .schedule, .autoscale, .update: .pauses
             case .backup: .continues
             case .hook: .continuesSilently
             }
@@ -181,6 +192,9 @@ package struct CoreWork: Sendable {
             try Authorization.judge(caller, backupsIn: rule.directory, nil)
         case .hook(_, let service):
             try Authorization.judge(caller, to: "run a hook", affecting: "service `\(service.name)`", [service])
+        case .update(let service):
+            try Authorization.judge(caller, .write, .app, namespace: key.namespace)
+            try Authorization.judge(caller, to: "update an image", affecting: "service `\(service.name)`", [service])
         }
     }
 
@@ -193,6 +207,7 @@ package struct CoreWork: Sendable {
                 try workloads.judge(.run(ProgramSpec(command: command)), in: item.spec, of: key)
             }
         case .backup: try workloads.judge(volume: key.name, "back up volume `\(key)`")
+        case .update: try workloads.judge(.changeApp(key), deployed: [])
         case .hook: break
         }
     }

@@ -76,7 +76,7 @@ extension Grants {
                 return switch work.kind {
                 case .schedule: service.spec.automation?.schedules?.contains { $0.name == work.key.name } == true
                 case .backup: service.spec.volumeNames.contains { ReplicaVolumes.stands($0, for: work.key.name) }
-                case .autoscale, .hook: false
+                case .autoscale, .hook, .update: false
                 }
             }
             guard !owners.isEmpty else { return nil }

@@ -24,7 +24,7 @@ extension Authorization {
         if automation.autoscale?.command != nil { try require(.exec, of: caller, to: "declare an autoscaling command") }
         // The keys that need no `secret` are named, so that a new key needs it until it is added here.
         var rest = automation
-        (rest.schedules, rest.autoscale) = (nil, nil)
+        (rest.schedules, rest.autoscale, rest.autoUpdate) = (nil, nil, nil)
         if rest.normalised != nil {
             try require(.secret, of: caller, to: "declare backups or standbys of volumes, or `cluster_backup: false`")
         }

@@ -32,6 +32,7 @@ enum AutomationSchema {
             "no_cluster_backup", .list(.text(pattern: "^/"), most: ServiceAutomation.countMax),
             "Mount paths of the volumes that cluster backups leave out."),
         Field("autoscale", .object(.autoscale), "Horizontal autoscaling."),
+        Field("auto_update", .text(), "Cron expression, in UTC, for updates to the newest digest of the image's tag."),
     ]
 
     static let schedule: [Field] = times + process + job

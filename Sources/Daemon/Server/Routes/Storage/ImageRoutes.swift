@@ -42,8 +42,10 @@ package enum ImageRoutes {
                 defer { slot.release() }
                 let scope = try await ImageScope(request, backend)
                 let check = try await backend.imageNameCheck(for: request.caller)
+                let isBuilt = try request.flag("built")
                 let list = try await Worker.$share.withValue(request.caller.shareName) {
-                    try await library.importImages(archive: archive, name: request.query["name"]) { name in
+                    try await library.importImages(archive: archive, name: request.query["name"], isBuilt: isBuilt) {
+                        name in
                         try check(name)
                         return try scope.stored(name)
                     }
