@@ -140,8 +140,14 @@ package struct ImageReplicator: Service {
             for case (let node, .success(let answer)) in await calls.answers(
                 to: question, of: Array(group), deadline: .seconds(3))
             {
-                if let held: HeldImage = answer.image { return held.arrival == nil }
-                lacking.append(node)
+                guard let held: HeldImage = answer.image else {
+                    lacking.append(node)
+                    continue
+                }
+                guard held.arrival == nil, held.importedAt == nil else { return held.arrival == nil }
+                // The node has the content under another name. Backups and `cluster risks` look for this one.
+                let call = Call.copyImage(name: image.name, digest: image.digest)
+                return (try? await calls.ask(call, of: node, deadline: Self.copyLimit, isLong: true)) != nil
             }
         }
         for node in lacking.prefix(3) {

@@ -116,9 +116,12 @@ public final class ImageStore: Sendable {
         if let stored = try await image(named: reference.description) { return HeldImage(stored) }
         guard let digest = reference.digest else { return nil }
         // It may have another name, or be about to get its first one: a manifest is stored after all it lists.
-        // A namespace gets only what it has under its own name: knowing a digest must not give it another's image.
+        // A namespace gets only what it has under one of its own names: knowing a digest must not give it another's image.
         if reference.owner == nil, let info = try await content.info(digest) {
             return HeldImage(digest: digest, storedAt: Timestamp(protobuf: info.createdAt))
+        }
+        if reference.owner != nil, let other = try await image(digest: digest, ownedLike: reference) {
+            return HeldImage(digest: digest, storedAt: Timestamp(protobuf: other.updatedAt))
         }
         return arrivals.arrival(of: digest).map {
             HeldImage(digest: digest, storedAt: ContainerdRuntime.now(), arrival: $0)
@@ -277,6 +280,16 @@ public final class ImageStore: Sendable {
         {
             return nil
         } catch { throw RuntimeError.make(error, doing: "look up image \(name)") }
+    }
+
+    /// The image with this digest under any name of the same owner.
+    func image(digest: String, ownedLike reference: ImageReference) async throws -> Containerd_Services_Images_V1_Image? {
+        var request = Containerd_Services_Images_V1_ListImagesRequest()
+        request.filters = ["target.digest==\"\(digest)\""]
+        let stored = try await explaining("list images") { [request] in
+            try await client.call(ImagesRPC.list, request).images
+        }
+        return stored.first { $0.target.digest == digest && ScopedName($0.name).owner == reference.owner }
     }
 
     /// Makes both names stand for the target, the tag unless `ImportLabel` has it stay.

@@ -30,7 +30,16 @@ extension ImageStore {
 
     /// - Parameter turn: among all nodes that fetch it now.
     func fetch(_ reference: ImageReference, digest: String, turn: Int64) async throws {
-        let survey = try await survey(reference, digest, turn)
+        var survey = try await survey(reference, digest, turn)
+        // Services that share a build have one digest under several names, and no registry has any of them.
+        if let other = try await image(digest: digest, ownedLike: reference) {
+            // This name may still be a registry's, so it does not count as imported with the other one.
+            let held = HeldImage(digest: digest, storedAt: HeldImage(other).storedAt)
+            let own = ImageSource(name: "this node", image: held) { [content] digest, offset, count in
+                try await content.read(digest, at: offset, count: count)
+            }
+            survey.sources.insert(own, at: 0)
+        }
         let origin = ImageOrigin(reference, survey, registry: registry, elsewhere: elsewhere, log: log)
         // Where it comes from a node that imported it, this one remembers that no registry may have it.
         let labels = ImportLabel.copied(from: survey.sources.map(\.image))
