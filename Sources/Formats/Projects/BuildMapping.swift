@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import Compose
-internal import FeatureAPI
+package import FeatureAPI
 internal import Model
 
 /// Translates the `build` keys of a project.
@@ -128,5 +128,26 @@ struct BuildMapping: Sendable {
             }
             build.secrets[use["target"]?.text?.replacingBytes("/run/secrets/", with: "") ?? name] = SecretBytes(bytes)
         }
+    }
+}
+
+extension ImageBuild {
+    /// Joins the builds that differ only in their names, so that their services get one image.
+    package static func merged(_ builds: [ImageBuild]) -> [ImageBuild] {
+        var result: [ImageBuild] = []
+        for build in builds {
+            let same = result.firstIndex { earlier in
+                var renamed = build
+                (renamed.image, renamed.tags) = (earlier.image, earlier.tags)
+                return renamed == earlier && earlier.tags.count + build.names.count <= 64
+            }
+            if let same {
+                let known = result[same].names
+                result[same].tags += build.names.filter { !known.contains($0) }
+            } else {
+                result.append(build)
+            }
+        }
+        return result
     }
 }

@@ -41,8 +41,16 @@ struct FileSources: Sendable {
             findings[findings.count - 1].remedy = remedy
         }
         let content: [UInt8], local: LocalFiles = ground.files
+        var isStored = ground.deployed.has(source, kind)
+        if case .file(let path) = source.content, kind == .secret, own == nil, ground.usesStoredSecrets,
+            local.kind(path) == .missing
+        {
+            let message = "`\(path)` is not among the project's files, so services get the cluster's secret `\(name)`"
+            findings.append(KeyFinding(.changed, nil, key, message, at: source.place))
+            isStored = true
+        }
         switch source.content {
-        case .file where ground.deployed.has(source, kind), .variable(_, nil) where ground.deployed.has(source, kind):
+        case .file where isStored, .variable(_, nil) where isStored:
             names[kind, default: [:]][source.name] = name
             if ground.present.contains(where: { $0[kind].contains { $0.name == name && $0.isExecutable } }) {
                 executables.insert(FileKey(kind, name))

@@ -25,6 +25,7 @@ package struct ProjectRelease: Sendable {
         _ project: Project, on ground: ProjectPlan.Ground, chosen: ChosenServices = ChosenServices(),
         pull: PullPolicy? = nil, recreates: Bool = false
     ) throws(CLIError) {
+        try project.checkLoneDockerfile(over: ground.present)
         var plan: ProjectPlan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
         for old in recreates ? [] : plan.oldForms(of: ground.present)
         where Self.isUnchanged(old, of: plan, project: project.name, on: ground) {

@@ -57,11 +57,11 @@ struct BuildShareTests {
         #expect(keys[0] == keys[1] && keys[0] != Builder.cacheKey(for: .root))
     }
 
-    @Test func `uploads share a cache only among callers with equal rights`() {
-        let keys = [("a", APIRole.operator), ("b", .operator), ("a", .admin)].map { name, role in
-            ProjectRoutes.cacheKey(for: Caller(kind: .token, name: name, token: name, role: role))
-        }
-        #expect(keys[0] == keys[1] && keys[0] != keys[2])
+    @Test func `only the recent checkouts of live branches are kept`() {
+        var idle = ["deleted": 1, "old": 15 * 86_400]
+        for number in 1...33 { idle["live\(number)"] = number }
+        let wanted = Set(idle.keys).subtracting(["deleted"])
+        expectEqual(KeptCheckouts.unused(idleSeconds: idle, wanted: wanted), ["deleted", "live33", "old"])
     }
 
     @Test func `a namespace keeps its newest caches and those that may be in use`() {

@@ -40,36 +40,35 @@ import Testing
         }
     }
 
-    @Test func `only callers with the same build cache share an image`() async throws {
-        func image(cache: String) async throws -> String? {
-            try await translate { $0.cacheKey = cache }.builds.first?.image
-        }
-        let limited = try #require(try await image(cache: "limited"))
-        try await expectEqual(image(cache: "limited"), limited)
-        #expect(try await image(cache: "owner") != limited)
+    @Test func `an image has the name that up gives it, except in a preview`() async throws {
+        try await expectEqual(translate().builds.map(\.image), ["shop-web"])
+        let preview = try await translate { $0.previewDomain = "cart.example.com" }
+        expectEqual(preview.builds.map(\.image), ["git.hive.internal/default/shop/web:latest"])
+        expectEqual(preview.request.services[1].image, preview.builds[0].image)
     }
 
-    @Test func `a running image of version 0.4.0 stays, unless it would get a secret or the caller is limited`()
+    @Test func `services with the same build share it`() async throws {
+        let result = try await translate { job in
+            let text = "services: {a: {build: .}, b: {build: {context: ., target: b}}, c: {build: ., image: 'c:1'}}"
+            try? Data(text.utf8).write(to: URL(filePath: "\(job.folder)/compose.yaml"))
+        }
+        expectEqual(result.builds.map(\.names), [["shop-a", "c:1"], ["shop-b"]])
+    }
+
+    @Test(arguments: [
+        ("FROM a\nEXPOSE 80\nFROM b\nexpose 9000/tcp \\\r\n\t8080 53/udp", [UInt16(8080), 9000]),
+        ("FROM a\nEXPOSE 80 $PORT", []), ("FROM a", []),
+    ])
+    func `a lone Dockerfile publishes the ports of its last stage on loopback`(text: String, ports: [UInt16])
         async throws
     {
-        let older = "git.hive.internal/default/shop/web:b8156c84abfe87cc"
-        func keeps(isLimited: Bool, hasSecret: Bool) async throws -> Bool {
-            try await withTemporaryDirectory { directory in
-                var job = ProjectJob(app: ObjectKey(name: "shop"), origin: .commit, directory: directory.path)
-                try FileManager.default.createDirectory(atPath: "\(job.folder)/app", withIntermediateDirectories: true)
-                let secrets = hasSecret ? "[key]" : "[]"
-                let compose = "services: {web: {build: app, secrets: \(secrets)}}\nsecrets: {key: {file: key}}"
-                for (path, text) in ["compose.yaml": compose, "key": "value", "app/Dockerfile": "FROM scratch\n"] {
-                    try Data(text.utf8).write(to: URL(filePath: "\(job.folder)/\(path)"))
-                }
-                job.keepsOlderImages = !isLimited
-                job.cluster.services = [ServiceSpec(name: "web", image: older)]
-                return try ReceivedProject.translate(job).builds.first?.image == older
-            }
+        let result = try await translate { job in
+            try? FileManager.default.removeItem(atPath: "\(job.folder)/compose.yaml")
+            try? Data(text.utf8).write(to: URL(filePath: "\(job.folder)/Dockerfile"))
         }
-        #expect(try await keeps(isLimited: false, hasSecret: false))
-        #expect(try await !keeps(isLimited: false, hasSecret: true))
-        #expect(try await !keeps(isLimited: true, hasSecret: false))
+        let service = try #require(result.request.services.first)
+        expectEqual(service.ports.map(\.containerPort), ports)
+        #expect(service.publishesExposedPorts && service.ports.allSatisfy { $0.hostAddress == IPAddress("127.0.0.1") })
     }
 
     private func edit(_ first: ProjectTranslation, replacing old: String, by new: String) throws -> ProjectTranslation {

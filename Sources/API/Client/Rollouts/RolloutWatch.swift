@@ -61,12 +61,15 @@ package struct RolloutWatch: Sendable {
             }
             let rollout = view.value.rollout
             // Without a namespace, a client gets the tasks of all.
-            let listed: [TaskView] = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
-                .value.items.filter { $0.namespace == view.value.namespace }
+            var listed: [TaskView] = []
+            if listsTasks {
+                listed = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")]).value.items
+                listed.removeAll { $0.namespace != view.value.namespace }
+            }
             let pulls = await pullLines(for: listed)
             progress.update(
                 [("", "\(app): \(Format.progress(of: rollout))")]
-                    + (listsTasks ? tasks.changes(listed, rollout: rollout) : []) + pulls)
+                    + tasks.changes(listed, rollout: rollout) + pulls)
             if let whenServing, !isAnnounced, let remaining = view.value.watchRemainingMs, remaining > 0 {
                 isAnnounced = true
                 progress.clear()

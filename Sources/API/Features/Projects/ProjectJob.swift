@@ -4,7 +4,7 @@ package import Model
 
 /// A Compose project on a node's disk, which a child process of the runner translates into a deploy request.
 package struct ProjectJob: Codable, Sendable {
-    /// The first part of the names of built images. No such registry exists.
+    /// The first part of the names of the images that previews build, and that 0.4.0 built for every project. No such registry exists.
     package static let imagePrefix: String = "git.hive.internal/"
     /// The limits of an archive and of a commit, both for their unpacked files.
     package static let bytesMax: Int = 1 << 30
@@ -46,12 +46,11 @@ package struct ProjectJob: Codable, Sendable {
     package var variables: [String: String] = [:]
     /// Added to the project's `.env`.
     package var env: Secret?
-    /// Part of the name of each image that must be built for every deploy.
+    /// For a commit: its ID, and the ways in which its files differ from those of the user.
     package var revision: String = ""
-    /// Names the build cache. It is part of each image's name, because a build can plant files in its cache.
-    package var cacheKey: String = ""
-    /// Whether a running image may keep a name from before 0.5.0, which does not tell who built it.
-    package var keepsOlderImages: Bool = false
+    package var notes: [String] = []
+    /// For an archive: the ID of a plan must cover the files that are built.
+    package var comparesFiles: Bool = false
     /// For a commit: the variables that a user has removed or emptied. Only these may empty a value of the running app.
     package var clearedVariables: Set<String> = []
     /// Set for a preview of a git branch.
@@ -73,8 +72,14 @@ package struct ProjectJob: Codable, Sendable {
 
     package var upload: String { "\(directory)/upload" }
     package var folder: String { "\(directory)/repository" }
-    /// The first part of the names of this app's images.
+    /// The first part of the names of a preview's images.
     package var imagePrefix: String { "\(Self.imagePrefix)\(app.namespace)/\(app.name)/" }
+
+    /// Names some files in a note.
+    package static func list(_ paths: [String]) -> String {
+        let first: String = paths.prefix(3).map { Validation.shown($0) }.joined(separator: ", ")
+        return paths.count > 3 ? "\(first) and others" : first
+    }
 }
 
 /// The result of a `ProjectJob`.
@@ -82,6 +87,8 @@ package struct ProjectTranslation: Codable, Sendable {
     package var request: PutAppRequest
     /// All images that the project builds, bases first. Their paths are those of the node.
     package var builds: [ImageBuild] = []
+    /// Set for a job with `comparesFiles`.
+    package var filesDigest: String?
     package var findings: [ComposeCheckView.Finding] = []
     /// The remarks and changed keys that `hivemind up` would print.
     package var notes: [String] = []

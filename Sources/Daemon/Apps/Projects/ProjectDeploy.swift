@@ -3,7 +3,7 @@ package import APIModel
 package import AppManagement
 package import Backend
 package import Builds
-internal import ClusterAdmin
+internal import ContainerRuntime
 internal import Crypto
 internal import DaemonSupport
 package import FeatureAPI
@@ -41,6 +41,10 @@ package struct ProjectDeploy: Sendable {
     package var isStrict: Bool = true
     /// The memory that a step of a build must get.
     package var buildMemoryBytes: Int64?
+    /// For `BuildRequest`. By default it is that of the caller's other builds, so that they give the same digests.
+    package var cacheKey: String
+    /// Names a folder that is kept between deploys, and whose files get a new time whenever they change.
+    package var folderKey: String?
     /// Rejects a caller that may not build images.
     package var permitBuilds: @Sendable () throws -> Void = {}
     /// Runs if images were built. An error ends the deploy.
@@ -59,14 +63,9 @@ package struct ProjectDeploy: Sendable {
 
     /// - Parameters:
     ///   - caller: owns the built images.
-    ///   - cacheKey: and `deadline` are those of `BuildRequest`.
-    package init(
-        _ job: ProjectJob, as caller: Caller, backend: NodeBackend, builder: Builder, cacheKey: String, deadline: Int64
-    ) {
-        var job = job
-        job.cacheKey = cacheKey
-        // A caller that lacks a permission must never build under a name that others use.
-        job.keepsOlderImages = caller.without.isEmpty
+    ///   - deadline: that of `BuildRequest`.
+    package init(_ job: ProjectJob, as caller: Caller, backend: NodeBackend, builder: Builder, deadline: Int64) {
+        cacheKey = Builder.cacheKey(for: caller)
         (self.job, self.caller, self.backend, self.builder) = (job, caller, backend, builder)
         (self.share, self.deadline) = (caller.share, deadline)
     }
@@ -75,19 +74,14 @@ package struct ProjectDeploy: Sendable {
     package func plan() async throws -> AppPlanView {
         let turn: ProjectTranslator.Turn = ProjectTranslator.Turn(for: share)
         defer { turn.end() }
-        let (project, job): (ProjectTranslation, ProjectJob) = try await translate(turn)
-        let running: [ServiceSpec] = job.cluster.services
-        var (plan, builds): (AppPlanView, [ImageBuild]) = try await plan(project, running: running)
-        (plan.findings, plan.builds) = (project.findings, builds.map(\.image))
-        return plan
+        return try await plan(try await translate(turn).0)
     }
 
     /// Like `plan`, for a form: a fault of the project or a rejection comes with the inputs that could resolve it.
     package func review() async throws -> ProjectReview {
         let turn: ProjectTranslator.Turn = ProjectTranslator.Turn(for: share)
         defer { turn.end() }
-        var (project, job): (ProjectTranslation, ProjectJob) = try await translate(turn, isReview: true)
-        let running: [ServiceSpec] = job.cluster.services
+        var project: ProjectTranslation = try await translate(turn, isReview: true).0
         var review: ProjectReview = ProjectReview(inputs: project.inputs ?? ProjectInputs())
         review.problem = project.problem
         guard project.problem == nil else { return review }
@@ -96,11 +90,7 @@ package struct ProjectDeploy: Sendable {
             let assumed: AppFile = AppFile(kind: .secret, name: name, data: SecretBytes([0x78]), shared: true)
             project.request.files = (project.request.files ?? []) + [assumed]
         }
-        do {
-            var (plan, builds): (AppPlanView, [ImageBuild]) = try await plan(project, running: running)
-            (plan.findings, plan.builds) = (project.findings, builds.map(\.image))
-            review.plan = plan
-        } catch let problem as Problem {
+        do { review.plan = try await plan(project) } catch let problem as Problem {
             review.problem = caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
         }
         return review
@@ -110,9 +100,9 @@ package struct ProjectDeploy: Sendable {
         let turn: ProjectTranslator.Turn = ProjectTranslator.Turn(for: share)
         defer { turn.end() }
         var (project, job): (ProjectTranslation, ProjectJob) = try await translate(turn)
-        let running: [ServiceSpec] = job.cluster.services
+        let builds: [ImageBuild] = project.builds
         // A deploy that would be rejected builds nothing.
-        let builds: [ImageBuild] = project.builds.isEmpty ? [] : try await plan(project, running: running).builds
+        if !builds.isEmpty { _ = try await plan(project) }
         // Builds take long, so a large project gives up its files and its turn meanwhile.
         let dropsFiles: Bool = !builds.isEmpty && turn.isHeld
         if dropsFiles {
@@ -120,7 +110,7 @@ package struct ProjectDeploy: Sendable {
             turn.end()
         }
         // The key belongs to the write of the release, not to the jobs that build.
-        try await NodeBackend.$writeKey.withValue(nil) { try await build(builds) }
+        project.request.built = try await NodeBackend.$writeKey.withValue(nil) { try await build(builds) }
         if dropsFiles {
             try await turn.begin()
             let again: ProjectTranslation = try await translate(job, turn)
@@ -128,7 +118,7 @@ package struct ProjectDeploy: Sendable {
         }
         if !builds.isEmpty { try await afterBuilds() }
         try await beforeApply()
-        let (request, app): (PutAppRequest, ObjectKey) = (Self.request(project, building: builds), job.app)
+        let (request, app): (PutAppRequest, ObjectKey) = (Self.request(project), job.app)
         let written: Written<AppView> = try await (authority ?? Authority.required()).perform {
             try await Deployer(backend).apply(request, for: app, options)
         }
@@ -166,73 +156,82 @@ package struct ProjectDeploy: Sendable {
         }
     }
 
-    /// - Returns: also the images that must be built.
-    private func plan(_ project: ProjectTranslation, running: [ServiceSpec]) async throws -> (
-        plan: AppPlanView, builds: [ImageBuild]
-    ) {
-        func plan(building builds: [ImageBuild]) async throws -> (AppPlanView, [ImageBuild]) {
-            if !builds.isEmpty { try permitBuilds() }
-            var request: PutAppRequest = Self.request(project, building: builds)
-            request.strict = isStrict
-            var view: AppPlanView = try await (authority ?? Authority.required()).perform {
-                try await Deployer(backend).plan(request, for: job.app, options)
-            }
-            view.privileges = Authorization.privileges(of: request.services)
-            return (view, builds)
+    /// Only the builder knows whether an image changes, so the plan counts on a new one for every build.
+    private func plan(_ project: ProjectTranslation) async throws -> AppPlanView {
+        if !project.builds.isEmpty { try await permit(project.builds) }
+        var request: PutAppRequest = Self.request(project)
+        request.strict = isStrict
+        var view: AppPlanView = try await (authority ?? Authority.required()).perform { [request] in
+            try await Deployer(backend).plan(request, for: job.app, options)
         }
-        let stored: [ImageSummary] = project.builds.isEmpty ? [] : try await ImageLibrary(backend).images().items
-        let missing: [ImageBuild] = project.builds.filter { build in
-            !stored.contains { $0.name == build.image && $0.namespace == caller.namespace }
-        }
-        // Another node may have built the images that already run. Building them again would restart their services.
-        var new: [ImageBuild] = missing.filter { build in !running.contains { $0.image == build.image } }
-        for build in missing.reversed() where !new.contains(build) {
-            // A build needs its bases on this node.
-            let isBase: Bool = new.contains { $0.contextImages.values.contains(build.image) }
-            if isBase { new = missing.filter { $0 == build || new.contains($0) } }
-        }
-        do { return try await plan(building: new) } catch let problem as Problem
-            where problem.code == .imageNotFound && new.count < missing.count
-        {
-            return try await plan(building: missing)
-        }
+        view.privileges = Authorization.privileges(of: request.services)
+        (view.findings, view.builds) = (project.findings, project.builds.flatMap(\.names))
+        return view
     }
 
-    private static func request(_ project: ProjectTranslation, building builds: [ImageBuild]) -> PutAppRequest {
+    private func permit(_ builds: [ImageBuild]) async throws {
+        try permitBuilds()
+        // Those who can push do not become admins with the source's owner.
+        var author: Caller = caller
+        if job.origin == .commit { author.role = min(author.role, .operator) }
+        let check = try await backend.imageNameCheck(for: author, projectPrefix: job.imagePrefix)
+        for name in builds.flatMap(\.names) { try check(name) }
+    }
+
+    private static func request(_ project: ProjectTranslation) -> PutAppRequest {
         var request: PutAppRequest = project.request
-        for build in builds { request.given = (request.given ?? [:]).merging(["image/\(build.image)": "built"]) { $1 } }
+        for name in project.builds.flatMap(\.names) {
+            request.given = (request.given ?? [:]).merging(["image/\(name)": project.filesDigest ?? "built"]) { $1 }
+        }
         return request
     }
 
-    private func build(_ images: [ImageBuild]) async throws {
-        guard !images.isEmpty else { return }
+    /// - Returns: the digests by name.
+    private func build(_ images: [ImageBuild]) async throws -> [String: String] {
+        guard !images.isEmpty else { return [:] }
         let secrets: [Secret] = images.flatMap(\.secrets.values).map {
             Secret(String(decoding: $0.bytes, as: UTF8.self))
         }
         let live: BuildLog = BuildLog.begin(for: job.app, on: backend, hiding: secrets + passwords(in: job.env))
         var result: BuildLogView.State = .failed
         defer { live.end(result) }
-        for image in images {
-            live.append("Building \(image.image)\n")
-            try await build(image, live)
+        var digests: [String: String] = [:]
+        for var image in images {
+            live.append("Building \(image.names.joined(separator: ", "))\n")
+            // Another namespace may be building a base of the same name.
+            for (name, digest) in digests {
+                image.rename(image: name, to: "\(try ImageReference(name).name)@\(digest)")
+            }
+            let digest: String? = try await build(image, live).first?.digest
+            for name in image.names { digests[name] = digest }
         }
         result = .succeeded
+        return digests
     }
 
-    private func build(_ image: ImageBuild, _ live: BuildLog) async throws {
+    /// Files of two contexts can have the same name, size and time, so each context has its own key.
+    private func contextKey(of image: ImageBuild) -> String? {
+        let paths: [String] = image.directories + [image.file ?? ""]
+        let words: [String] = paths.map { String($0.dropFirst(job.folder.count)) } + image.contexts.keys.sorted()
+        return folderKey.map { "\($0)-\(String(StableHash.of(words.joined(separator: "\0").utf8), radix: 36))" }
+    }
+
+    private func build(_ image: ImageBuild, _ live: BuildLog) async throws -> [ImageSummary] {
         let log: Log = Log()
         do {
             // The child has read an untrusted file, so its answer is checked again.
-            guard image.image.utf8.starts(with: job.imagePrefix.utf8),
+            guard job.previewDomain == nil || image.names.allSatisfy({ $0.utf8.starts(with: job.imagePrefix.utf8) }),
                 let folder: String = Builder.path(job.folder, inside: job.directory)
             else { throw Problem(.internal, "the translation of the project has an invalid build") }
             var request: BuildRequest = try BuildRequest(
-                image, inside: folder, caller: caller, namespace: job.app.namespace, cacheKey: job.cacheKey,
+                image, inside: folder, caller: caller, namespace: job.app.namespace, cacheKey: cacheKey,
                 deadline: deadline)
-            (request.basePull, request.memoryBytes, request.fileShare) = (.always, buildMemoryBytes, share)
+            (request.memoryBytes, request.fileShare, request.contextKey) = (
+                buildMemoryBytes, share, contextKey(of: image)
+            )
             request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)
             request.projectPrefix = job.imagePrefix
-            try await builder.build(request) { text in
+            return try await builder.build(request) { text in
                 live.append(text)
                 let count: Int = log.state.withLock { state in
                     state = (Array((state.tail + text.utf8).suffix(32_768)), state.count + text.utf8.count)

@@ -141,13 +141,6 @@ package enum ProjectRoutes {
             hint: "enter new values for all variables, or ask an operator whose token has no limits")
     }
 
-    /// A build can plant files in the cache, so only callers with equal rights share one. The key leaves out the token,
-    /// because a CI job may get a new one for every run.
-    static func cacheKey(for caller: Caller) -> String {
-        let rights: String = "\(caller.role) \(caller.namespace ?? "") \(caller.without.map(\.rawValue).sorted())"
-        return "upload\(String(StableHash.of(rights.utf8), radix: 36))"
-    }
-
     private static func deploy(
         _ job: ProjectJob, _ request: APIRequest, _ backend: NodeBackend, _ builder: Builder,
         within limits: AuthorLimits? = nil
@@ -156,14 +149,12 @@ package enum ProjectRoutes {
         var job: ProjectJob = job
         let began: Int64 = Clock.monotonic()
         let index: UInt64 = try await backend.readBarrier(.linearizable)
-        // A dry run and its deploy see the same releases, and so name such an image alike.
         let newest: Int? = try await backend.state.read { [app = job.app] in
             try $0.app(app)?.deleting == false ? $0.releases(of: app).first?.number : nil
         }
-        job.revision = "after release \(newest ?? 0)"
+        job.comparesFiles = request.dryRun != nil || request.query["plan"] != nil
         var deploy: ProjectDeploy = ProjectDeploy(
-            job, as: caller, backend: backend, builder: builder, cacheKey: cacheKey(for: caller),
-            deadline: Clock.monotonic() + buildMilliseconds)
+            job, as: caller, backend: backend, builder: builder, deadline: Clock.monotonic() + buildMilliseconds)
         deploy.options = Deployer.Options(condition: try request.condition(), plan: request.query["plan"])
         deploy.permitBuilds = { try request.permit(.write, .image) }
         deploy.afterBuilds = { [app = job.app] in
@@ -200,7 +191,7 @@ package enum ProjectRoutes {
         guard let event else { return }
         throw Problem(
             .conflict, "app `\(app)` \(event) while this project was being built: nothing was deployed",
-            hint: "to deploy it anyway, send the project again; its images are already built")
+            hint: "to deploy it anyway, send the project again; the build cache has its images")
     }
 
     /// The sender keeps its own name for the file, and deletes it.

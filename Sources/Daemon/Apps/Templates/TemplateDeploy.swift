@@ -61,7 +61,7 @@ struct TemplateDeploy: Sendable {
                 Result { try Data(project.compose.utf8).write(to: URL(fileURLWithPath: job.upload)) }
             }.get()
             var deploy: ProjectDeploy = ProjectDeploy(
-                job, as: caller, backend: backend, builder: builder, cacheKey: "template", deadline: Clock.monotonic())
+                job, as: caller, backend: backend, builder: builder, deadline: Clock.monotonic())
             // An app that appears meanwhile has not been checked for being from this template.
             let asked: Precondition = try request.condition()
             deploy.options = Deployer.Options(

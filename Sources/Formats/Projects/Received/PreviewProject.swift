@@ -21,7 +21,8 @@ extension Project {
         var routes: [[Mapping]] = services.map { $0.previewRoutes(domain, replacing: &domains) }
         if domains.isEmpty {
             let web: Int? = services.firstIndex { $0.tcpPorts.contains(where: Self.webPorts.contains) }
-            if let index: Int = web ?? services.firstIndex(where: { !$0.tcpPorts.isEmpty }) {
+            let lone: Int? = isLoneDockerfile ? 0 : nil
+            if let index: Int = lone ?? web ?? services.firstIndex(where: { !$0.tcpPorts.isEmpty }) {
                 var route = Mapping()
                 route.put("domain", .text(domain), at: services[index].place)
                 routes[index] = [route]
@@ -51,8 +52,8 @@ extension Project {
 extension Project.Service {
     /// A port that is published on one address only, such as loopback, must not become public through a route.
     fileprivate var tcpPorts: [Int] {
-        let hasRoutes: Bool = self[RouteMapping.key]?["routes"] != nil
-        return ports.filter { $0.kind == .tcp && (hasRoutes || [nil, "0.0.0.0"].contains($0.hostAddress)) }.map(
+        let isMeant: Bool = self[RouteMapping.key]?["routes"] != nil || labels[ServiceSpec.publishExposedLabel] != nil
+        return ports.filter { $0.kind == .tcp && (isMeant || [nil, "0.0.0.0"].contains($0.hostAddress)) }.map(
             \.target)
     }
 

@@ -4,14 +4,14 @@ internal import BaseText
 internal import Compose
 internal import FeatureAPI
 internal import FoundationEssentials
+internal import Glibc
 internal import Model
 
 /// The files of a commit or an archive. Its Compose file can read neither other files of the node nor the node's environment.
 struct ProjectFolder: Sendable {
     static let timeZoneFiles: [String] = ["/etc/localtime", "/etc/timezone"]
-    private static let composeNames: [String] = [
-        "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml",
-    ]
+    /// macOS adds these to a folder or an archive.
+    private static let finderNames: Set<String> = [".DS_Store", "__MACOSX"]
 
     let confined: ConfinedFiles
     let files: LocalFiles
@@ -27,32 +27,44 @@ struct ProjectFolder: Sendable {
         let plain: LocalFiles = confined.files()
         let named: [String] = job.paths.isEmpty ? ["."] : job.paths
         let paths: [String] = named.map { PathText.clean("\(ConfinedFiles.root)/\($0)") }
+        var appended: [String: String] = [:]
         for (name, path) in zip(named, paths) {
             // `COMPOSE_FILE` in .env can name a file with another name.
-            let names: [String] = Self.composeNames + (plain.mentionsComposeFile(in: path) ? [".env"] : [])
+            let names: [String] = LoneDockerfile.composeNames + (plain.mentionsComposeFile(in: path) ? [".env"] : [])
             let hasFile: Bool = paths.count == 1 && names.contains { plain.kind("\(path)/\($0)") == .file }
             guard confined.real(path) == nil || plain.kind(path) != .file && !hasFile else { continue }
+            if paths.count == 1, confined.real(path) != nil,
+                let text = LoneDockerfile.composeText(in: path, plain.access)
+            {
+                appended["\(path)/compose.yaml"] = text
+                continue
+            }
             let option: String = isCommit ? "--path" : "?file=PATH"
             throw .usage(
-                "the \(confined.noun) has no Compose file at `\(name)`",
+                "the \(confined.noun) has no Compose file at `\(name)`, and no Dockerfile",
                 hint: Self.findComposeFile(in: confined).map {
                     "the \(confined.noun) has `\($0)`; choose it with \(option)"
                 }
-                    ?? "\(isCommit ? "commit" : "add") a compose.yaml, or name the file or its directory with \(option)"
+                    ?? "\(isCommit ? "commit" : "add") one of them, or name the file or its directory with \(option)"
             )
         }
         let isFile: Bool = plain.kind(paths[0]) == .file
         let directory: String = isFile ? PathText.directory(of: paths[0]) : paths[0]
         self.confined = confined
-        files = confined.files(appending: job.env.map { ["\(directory)/.env": $0.text] } ?? [:])
+        appended["\(directory)/.env"] = job.env?.text
+        files = confined.files(appending: appended)
         request = ComposeRequest(environment: job.variables, currentDirectory: directory)
         if isFile { request.files = paths }
     }
 
     /// `tar -c shop` and the downloads of git servers put the project into one directory.
     private static func unwrapped(_ job: ProjectJob) -> String {
-        guard let names: [String] = try? FileManager.default.contentsOfDirectory(atPath: job.folder), names.count == 1,
-            LocalFiles.real.kind("\(job.folder)/\(names[0])") == .directory,
+        let names = ((try? FileManager.default.contentsOfDirectory(atPath: job.folder)) ?? []).filter {
+            !finderNames.contains($0)
+        }
+        // A link could lead to any directory of the node.
+        var info = stat()
+        guard names.count == 1, lstat("\(job.folder)/\(names[0])", &info) == 0, info.st_mode & S_IFMT == S_IFDIR,
             job.paths.allSatisfy({ LocalFiles.real.kind("\(job.folder)/\($0)") == .missing })
         else { return job.folder }
         return "\(job.folder)/\(names[0])"
@@ -66,7 +78,7 @@ struct ProjectFolder: Sendable {
             guard let path: String = confined.real(PathText.clean("\(ConfinedFiles.root)/\(prefix)")),
                 let names: [String] = try? FileManager.default.contentsOfDirectory(atPath: path)
             else { continue }
-            if let name: String = composeNames.first(where: { names.contains($0) }) { return prefix + name }
+            if let name = LoneDockerfile.composeNames.first(where: { names.contains($0) }) { return prefix + name }
             queue += names.sorted().prefix(100).map { "\(prefix)\($0)/" }
         }
         return nil

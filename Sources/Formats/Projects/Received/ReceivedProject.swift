@@ -29,7 +29,7 @@ package enum ReceivedProject {
     }
 
     private static func translate(_ job: ProjectJob, _ inputs: inout ProjectInputs) throws -> ProjectTranslation {
-        if job.origin == .archive { try ProjectArchive.unpack(job) }
+        let archive: UnpackedArchive? = job.origin == .archive ? try ProjectArchive.unpack(job) : nil
         do {
             guard ObjectName.make(job.app.name) == job.app.name else {
                 throw CLIError.usage(
@@ -38,7 +38,7 @@ package enum ReceivedProject {
             return switch job.origin {
             case .composeFile: try translateFile(job, &inputs)
             case .edit: try translateEdit(job, &inputs)
-            case .archive, .commit: try translateFolder(job, &inputs)
+            case .archive, .commit: try translateFolder(job, archive, &inputs)
             }
         } catch let error as CLIError {
             throw Problem(
@@ -104,7 +104,9 @@ package enum ReceivedProject {
         return try translation(of: release, loaded, on: ground, &inputs)
     }
 
-    private static func translateFolder(_ job: ProjectJob, _ inputs: inout ProjectInputs) throws -> ProjectTranslation {
+    private static func translateFolder(_ job: ProjectJob, _ archive: UnpackedArchive?, _ inputs: inout ProjectInputs)
+        throws -> ProjectTranslation
+    {
         let folder: ProjectFolder = try ProjectFolder(job)
         var loaded: RecordedProject = try read(folder.request, folder.files, job, &inputs)
         var project: Project = loaded.project
@@ -119,14 +121,21 @@ package enum ReceivedProject {
                 "service `\(large.service ?? "")`: the directory of \(large.key) has too many or too large files for a bind mount",
                 hint: "copy it into the image with a Dockerfile")
         }
-        let builds: [ImageBuild] = try BuiltImages(folder: folder, job: job).name(bare, in: &project)
+        let builds: [ImageBuild] = try BuiltImages(folder: folder, job: job).builds(of: bare, in: &project)
         let ground: ProjectPlan.Ground = ground(of: job, folder.files, absent: nil)
         loaded.project = project
         var result: ProjectTranslation = try translation(
             of: try ProjectRelease(project, on: ground), loaded, on: ground, &inputs)
         // The file of a preview has the ports and domains of production.
         if job.previewDomain != nil { result.request.project = nil }
-        result.builds = builds
+        (result.builds, result.filesDigest) = (builds, archive?.digest)
+        var notes: [String] = job.notes + (archive?.notes ?? [])
+        if project.isLoneDockerfile, project.routedAddresses.isEmpty {
+            notes.append(LoneDockerfile.note(app: job.app.name))
+        }
+        result.notes = notes + result.notes
+        result.findings =
+            notes.map { ComposeCheckView.Finding(.changed, service: nil, key: "", $0, file: nil) } + result.findings
         return result
     }
 
@@ -206,6 +215,7 @@ package enum ReceivedProject {
         (ground.copiesFiles, ground.configs) = (job.cluster.level >= .level6, job.cluster.configs)
         ground.level = job.cluster.level
         if job.origin == .archive { ground.uploaded = ConfinedFiles.root }
+        ground.usesStoredSecrets = job.origin == .archive || job.origin == .commit
         return ground
     }
 

@@ -283,7 +283,8 @@ public final class ImageStore: Sendable {
     }
 
     /// The image with this digest under any name of the same owner.
-    func image(digest: String, ownedLike reference: ImageReference) async throws -> Containerd_Services_Images_V1_Image? {
+    func image(digest: String, ownedLike reference: ImageReference) async throws -> Containerd_Services_Images_V1_Image?
+    {
         var request = Containerd_Services_Images_V1_ListImagesRequest()
         request.filters = ["target.digest==\"\(digest)\""]
         let stored = try await explaining("list images") { [request] in

@@ -126,8 +126,9 @@ extension Readiness {
         if let check = service.health ?? image.health.map(timing.applied), check.isActive { return .healthy(check) }
         let published = Set(service.ports.map { Listening.Port($0.containerPort, $0.protocol) })
         if !published.isEmpty {
-            return .listening(
-                Listening(published.sorted { ($0.number, $0.protocol.rawValue) < ($1.number, $1.protocol.rawValue) }))
+            let ports = published.sorted { ($0.number, $0.protocol.rawValue) < ($1.number, $1.protocol.rawValue) }
+            // No user has asked for the ports of an image, so the program need not listen on them.
+            return .listening(Listening(ports, patienceMilliseconds: service.publishesExposedPorts ? 60_000 : nil))
         }
         let exposed = image.exposedPorts.compactMap(Listening.Port.init)
         guard !exposed.isEmpty else {

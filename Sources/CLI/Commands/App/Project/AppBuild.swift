@@ -33,6 +33,7 @@ struct AppBuild: AsyncParsableCommand {
     var pull = false
     @Flag(name: [.customShort("q"), .long], help: .hidden) var quiet = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let output = try global.result()
@@ -44,12 +45,12 @@ struct AppBuild: AsyncParsableCommand {
             return output.note("nothing to build: no \(names.isEmpty ? "" : "selected ")service has a `build` key")
         }
         var made = ItemList<ImageSummary>(items: [], index: 0)
-        for var build in plan.builds {
+        for var build in ImageBuild.merged(plan.builds) {
             build.arguments += buildArg
             build.isWithoutCache = build.isWithoutCache || noCache
             build.pulls = build.pulls || pull
-            output.note("building \(build.image.printable)")
-            let answer = try await build.run(global.client(), output.terminal).value
+            output.note("building \(build.names.joined(separator: ", ").printable)")
+            let answer = try await build.run(global.client(scope), output.terminal).value
             made = ItemList(items: made.items + answer.items, index: answer.index)
         }
         try output.show(json: Array(try JSON.encode(made)), names: made.items.map(\.name)) {

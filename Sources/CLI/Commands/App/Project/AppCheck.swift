@@ -37,7 +37,7 @@ struct AppCheck: AsyncParsableCommand {
         let output = try global.result()
         let request = try project.request(output.terminal)
         let read: Project
-        do throws(ComposeError) { read = try request.load(LocalFiles.real.access) } catch {
+        do throws(ComposeError) { read = try request.load(request.localFiles) } catch {
             // People read its lines more easily than a table.
             guard output.format.isForPrograms, output.format != .name else { throw CLIError.faults(error) }
             return try show(error.faults.map { Finding($0) }, services: [], output)

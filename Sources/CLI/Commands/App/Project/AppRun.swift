@@ -132,7 +132,7 @@ struct AppRun: AsyncParsableCommand {
         let needs = RunNeeds(service: given.name, project: project, plan: whole)
         var isUp = current != nil
         if !noDeps, try await start(needs, current, source, client, terminal) { isUp = true }
-        try await plan.build(client, terminal, all: build)
+        try await plan.build(try await plan.openBuilds(client, all: build), client, terminal)
         try plan.makeDirectories()
         var made: [ProjectPlan.GivenFile] = []
         for file in plan.files {

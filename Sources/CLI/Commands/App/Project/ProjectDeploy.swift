@@ -51,9 +51,8 @@ struct ProjectDeploy: Sendable {
     /// - Parameter builds: nil for the images that are missing.
     func request(_ client: Client, builds: [ImageBuild]? = nil) async throws -> PutAppRequest {
         var request: PutAppRequest = base
-        request.given = [:]
         let open = if let builds { builds } else { try await plan.openBuilds(client, all: false) }
-        for image in open { request.given?["image/\(image.image)"] = "built" }
+        plan.describe(open, in: &request)
         try await FileUploads(files: plan.files).describe(in: &request, client)
         return request
     }

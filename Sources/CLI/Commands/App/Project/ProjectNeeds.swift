@@ -11,43 +11,62 @@ internal import Projects
 
 /// What has to be there before services of a project run.
 extension ProjectPlan {
-    /// Images that would be made now: all, or those the node lacks.
+    /// The builds that must run now: all, or those whose image the node lacks.
     func openBuilds(_ client: Client, all: Bool) async throws -> [ImageBuild] {
-        guard !all, !builds.isEmpty else { return builds }
+        guard !all, builds.contains(where: { !rebuilt.contains($0.image) }) else { return builds }
         let there = try await client.call(ImageAPI.list)
-        let always = try await untrustedImages(client).union(rebuilt)
-        return builds.filter { image in
-            always.contains(image.image) || !there.value.items.contains { image.isNamed($0.name) }
+        let open = builds.filter { image in
+            rebuilt.contains(image.image) || !there.value.items.contains { image.isNamed($0.name) }
         }
+        return try await distrustsImages(besides: open, client) ? builds : open
     }
 
-    /// The built images that get their first secret, and their bases. Until then, a token without `secret` can store
-    /// an image under their names.
-    private func untrustedImages(_ client: Client) async throws -> Set<String> {
-        func hasSecrets(_ build: ImageBuild, in services: [ServiceSpec]) -> Bool {
-            services.contains { !$0[.secret].isEmpty && ($0.image == build.image || build.isNamed($0.image)) }
-        }
-        let wanted = builds.filter { hasSecrets($0, in: services) }
-        guard !wanted.isEmpty else { return [] }
-        let deployed = try await CurrentApp.find(app, client)?.services ?? []
-        var names = Set(wanted.filter { !hasSecrets($0, in: deployed) }.map(\.image))
-        guard !names.isEmpty, try await Self.mayHaveLimitedTokens(client) else { return [] }
-        for build in builds.reversed() where names.contains(build.image) { names.formUnion(build.contextImages.values) }
-        return names
+    /// Tells a request which images are built first, and which are taken as they are.
+    func describe(_ open: [ImageBuild], in request: inout PutAppRequest) {
+        var given = request.given ?? [:]
+        for name in open.flatMap(\.names) { given["image/\(name)"] = "built" }
+        let reused = reusedImages(besides: open)
+        (request.given, request.reused) = (given, reused.isEmpty ? nil : reused)
     }
 
-    /// Only an admin can tell that the cluster has none.
-    private static func mayHaveLimitedTokens(_ client: Client) async throws -> Bool {
-        guard try await client.call(TokenAPI.whoAmI).value.role == APIRole.admin.rawValue else { return true }
-        return try await client.call(TokenAPI.list).value.items.contains { $0.without?.contains(.secret) == true }
+    func reusedImages(besides open: [ImageBuild]) -> [String] { builds.filter { !open.contains($0) }.map(\.image) }
+
+    /// Whether the daemon would reject the reused images, because one gets its first secret.
+    private func distrustsImages(besides open: [ImageBuild], _ client: Client) async throws -> Bool {
+        let users = services.filter { service in
+            !service[.secret].isEmpty
+                && builds.contains { $0.names.contains(service.image) || $0.isNamed(service.image) }
+        }
+        var request = PutAppRequest(services: users)
+        describe(open, in: &request)
+        guard request.reused != nil, !users.isEmpty else { return false }
+        // The deploy itself reports every other rejection.
+        do { _ = try await client.call(AppAPI.plan, app, body: request) } catch let error as CLIError {
+            return error.cause == .untrustedImage
+        }
+        return false
     }
 
-    /// Makes them, and says so.
-    func build(_ client: Client, _ terminal: Terminal, all: Bool) async throws {
-        for image in try await openBuilds(client, all: all) {
-            terminal.note("building \(image.image.printable)")
-            _ = try await image.run(client, terminal)
+    /// Runs these builds. Those with the same inputs run once.
+    /// - Returns: the digests by name.
+    @discardableResult
+    func build(_ open: [ImageBuild], _ client: Client, _ terminal: Terminal) async throws -> [String: String] {
+        var digests: [String: String] = [:]
+        for image in ImageBuild.merged(open) {
+            terminal.note("building \(image.names.joined(separator: ", ").printable)")
+            let built = try await image.run(client, terminal).value.items
+            for name in image.names { digests[name] = built.first { image.isNamed($0.name) }?.digest }
         }
+        return digests
+    }
+
+    /// As with Docker, an image that exists is not built again, although its files may have changed.
+    func noteReusedImages(besides open: [ImageBuild], _ terminal: Terminal) {
+        let names = reusedImages(besides: open).map { "`\($0.printable)`" }
+        guard !names.isEmpty else { return }
+        terminal.note(
+            "note: using the existing \(names.count == 1 ? "image" : "images") \(names.joined(separator: ", ")); "
+                + "add --build to include changes to the files")
     }
 
     /// Paths that are mounted and not there, as Docker does it.

@@ -13,7 +13,7 @@ package import Projects
 
 package struct UpCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "up", abstract: "Deploy or update an app from a Compose file.",
+        commandName: "up", abstract: "Deploy or update an app from a Compose file or a Dockerfile.",
         discussion: """
             All services form one release. They start in depends_on order, and if one does
             not become healthy, all are rolled back. Keys that work differently in Hivemind
@@ -21,8 +21,12 @@ package struct UpCommand: AsyncParsableCommand {
             services, only they and their dependencies are deployed, and the others are not
             changed.
 
+            A directory with only a Dockerfile is built and deployed under the directory's
+            name. Its exposed ports are published on 127.0.0.1 of the nodes.
+
             Examples:
               hivemind up
+              hivemind up --build
               hivemind up web
               hivemind up -f compose.yaml -f production.yaml --env-file production.env
               hivemind up --dry-run
@@ -40,7 +44,7 @@ package struct UpCommand: AsyncParsableCommand {
         name: .yes,
         help: "Do not ask for confirmation before replacing an app that was not deployed from this file.")
     var yes = false
-    @Flag(help: "Rebuild all images that have a `build` key, not only the missing ones.")
+    @Flag(help: "Build the images from the current files, not only the missing ones.")
     var build = false
     @Flag(help: "Do not start or update the dependencies of the named services.")
     var noDeps = false
@@ -123,6 +127,9 @@ package struct UpCommand: AsyncParsableCommand {
             + made.findings.filter { $0.verdict == .changed }.map(Self.text)
         for text in notes where !dryRun || !output.format.isForPrograms { terminal.note(text) }
         if let refusal { throw refusal }
+        if let checked, !noBuild, !dryRun || !output.format.isForPrograms {
+            made.noteReusedImages(besides: checked.builds, terminal)
+        }
         guard !dryRun, var checked else { return }
         checked.request.project = recorded.kept
 
@@ -133,12 +140,20 @@ package struct UpCommand: AsyncParsableCommand {
         }
         // A release starts every service of an app. Where others are to stay stopped, the named ones are only started.
         guard deploy.resting.isEmpty else {
+            if !checked.builds.isEmpty {
+                terminal.note(
+                    "note: nothing is built while other services of `\(made.app)` stay stopped; to deploy changed files, run "
+                        + "`hivemind up --build`")
+            }
             let parts = made.services.map { ServiceLife.Part(app: made.app, service: $0.name) }
             return try await ServiceLife(client: client, output: output, action: .start).run(
                 parts, wait: wait, started: started)
         }
         if plan == nil, let current = deploy.current { try confirm(replacing: current, losses, terminal) }
         let answer: Answer<AppView> = try await apply(deploy, checked, client, login: login, timeout: timeout)
+        if deploy.project.isLoneDockerfile, deploy.current == nil, made.routes.isEmpty {
+            terminal.note("note: \(LoneDockerfile.note(app: made.app + output.context))")
+        }
         // Another deploy may have come in between.
         terminal.warn(of: (answer.value.losses ?? []).filter(\.isGrave), besides: losses)
         var outcome = RolloutOutcome(client: client, output: output, app: made.app, verb: "deploy")
@@ -146,7 +161,7 @@ package struct UpCommand: AsyncParsableCommand {
         outcome.namedMounts = Dictionary(
             made.services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
         // A build has its own time limit.
-        let began = checked.hasBuilds ? terminal.elapsed() : started
+        let began = checked.builds.isEmpty ? started : terminal.elapsed()
         do { try await outcome.finish(answer, wait: wait, started: began) } catch let error as CLIError {
             if error.exit == .rolledBack, let text = ServiceSpec.hostPathsText(of: deploy.current?.services ?? []) {
                 terminal.note("warning: \(text.printable)")
@@ -159,7 +174,7 @@ package struct UpCommand: AsyncParsableCommand {
         var request: PutAppRequest
         /// Nil if the daemon is too old to make plans.
         var plan: AppPlanView?
-        var hasBuilds: Bool
+        var builds: [ImageBuild]
     }
 
     /// Finds every refusal of the deploy before anything is built or written. A dry run and the real one share it.
@@ -168,10 +183,12 @@ package struct UpCommand: AsyncParsableCommand {
     {
         try deploy.release.check(dryRun ? "nothing would be deployed" : "nothing was deployed")
         let builds: [ImageBuild] = noBuild ? [] : try await deploy.plan.openBuilds(client, all: build)
-        let request: PutAppRequest = try await deploy.request(client, builds: plan == nil ? builds : nil)
+        var request: PutAppRequest = try await deploy.request(client, builds: plan != nil && noBuild ? nil : builds)
+        // The user has chosen the stored images, as with `image` alone.
+        if noBuild { request.reused = nil }
         let planned: AppPlanView? = try await DeployPlan(app: deploy.plan.app, request: request)
             .check(client, holding: plan, login: login, timeout: timeout)
-        return Checked(request: request, plan: planned, hasBuilds: !builds.isEmpty)
+        return Checked(request: request, plan: planned, builds: builds)
     }
 
     /// Builds the images, uploads large files, and sends the one request that changes the app.
@@ -181,9 +198,9 @@ package struct UpCommand: AsyncParsableCommand {
         async throws -> Answer<AppView>
     {
         let made: ProjectPlan = deploy.plan
-        if checked.hasBuilds { try await made.build(client, Terminal.current, all: build) }
-        try made.makeDirectories()
         var request: PutAppRequest = checked.request
+        if !checked.builds.isEmpty { request.built = try await made.build(checked.builds, client, Terminal.current) }
+        try made.makeDirectories()
         try await FileUploads(files: made.files).send(with: &request, to: made.app, after: checked.plan, client)
         // Below feature level 6 the files are written first, which changes the app and outdates its plan.
         let isOneWrite: Bool = made.files.isEmpty || request.files != nil

@@ -58,6 +58,7 @@ package struct ProjectOptions: ParsableArguments {
         guard !file.contains("-") else { return false }
         do {
             let project = try loadNames(terminal)
+            guard !project.isLoneDockerfile else { return false }
             return project.leftOut.contains(name) || project.services.contains { $0.name == name }
         } catch { return false }
     }
@@ -80,14 +81,14 @@ package struct ProjectOptions: ParsableArguments {
     package func record(_ terminal: Terminal, naming services: [String]) throws(CLIError) -> RecordedProject {
         var request: ComposeRequest = try source.request(terminal)
         request.namedServices = services
-        do { return try RecordedProject(request, LocalFiles.real.access, origin: "up") } catch { throw .faults(error) }
+        do { return try RecordedProject(request, request.localFiles, origin: "up") } catch { throw .faults(error) }
     }
 
     /// To be printed, also where its services cannot all be up together.
     package func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
         var request = try source.request(terminal)
         request.isForShowing = true
-        do { return try request.load(LocalFiles.real.access) } catch { throw .faults(error) }
+        do { return try request.load(request.localFiles) } catch { throw .faults(error) }
     }
 
     /// What `load` reads.
@@ -105,7 +106,7 @@ extension ProjectSource {
     /// - Throws: `CLIError` with everything that is wrong with the files.
     package func load(_ terminal: Terminal) throws(CLIError) -> Project {
         let request = try request(terminal)
-        do { return try request.load(LocalFiles.real.access) } catch { throw .faults(error) }
+        do { return try request.load(request.localFiles) } catch { throw .faults(error) }
     }
 
     package func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest {

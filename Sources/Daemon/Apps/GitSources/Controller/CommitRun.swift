@@ -28,9 +28,10 @@ struct CommitRun: Sendable {
     private var backend: NodeBackend { store.backend }
     private var app: ObjectKey { deployment.app }
     private var isPreview: Bool { deployment.domain != nil }
+    private var checkoutName: String { KeptCheckouts.name(of: app, in: source) }
 
-    /// A new source, or one with another repository, must not get the layers that an earlier one has left. Nor must
-    /// an owner get those of an earlier owner that lacked a permission.
+    /// The build cache of a preview. A new source, or one with another repository, must not get the layers that an
+    /// earlier one has left. Nor must an owner get those of an earlier owner that lacked a permission.
     static func cacheKey(of source: Source) -> String {
         let words = [source.id, source.settings.git ?? ""] + (source.grant.without ?? []).map(\.rawValue).sorted()
         return "git\(String(StableHash.of(words.joined(separator: " ").utf8), radix: 36))"
@@ -45,7 +46,9 @@ struct CommitRun: Sendable {
         let result: Result<Deployment.Success, SourceFailure>
         do {
             result = .success(
-                try await workspace.withDirectory { try await deploy(in: $0, fetched: &commit) })
+                try await workspace.withDirectory { directory in
+                    try await workspace.withDirectory { try await deploy(in: directory, shelf: $0, fetched: &commit) }
+                })
             backend.log.info("deployed a commit", metadata: ["app": "\(app)", "commit": "\(commit ?? "")"])
         } catch {
             // The attempt stays open, and the next leader repeats it.
@@ -67,25 +70,55 @@ struct CommitRun: Sendable {
         }
     }
 
-    private func deploy(in directory: String, fetched: inout String?) async throws -> Deployment.Success {
+    /// - Parameter shelf: collects the parts of the checkout that are kept for the next deploy.
+    private func deploy(in directory: String, shelf: String, fetched: inout String?) async throws -> Deployment.Success
+    {
         // Nothing is fetched for an owner whose grant has ended.
         let owner: Caller = try await store.owner(of: source)
-        let branch: String = deployment.branch ?? ""
         let env: Secret? = try await VariableStore(backend: backend, key: source.key, ofPreviews: isPreview).read()
+        let isKept: Bool = workspace.checkouts.take(checkoutName, to: directory)
+        let checkout: CommitCheckout, success: Deployment.Success
+        do { (checkout, success) = try await checkOut(in: directory, as: owner, fetched: &fetched) } catch let error
+            where isKept && !Task.isCancelled
+        {
+            // The kept files may be damaged, or may have grown beyond the limit of the directory.
+            backend.log.info(
+                "cloning a repository again",
+                metadata: ["app": "\(app)", "error": "\(SourceFailure(error: error).message)"])
+            await ScratchDirectories.remove(directory)
+            return try await workspace.withDirectory { try await deploy(in: $0, shelf: shelf, fetched: &fetched) }
+        }
+        var job: ProjectJob = ProjectJob(success.commit, of: deployment, source.settings, env: env, in: directory)
+        job.notes = checkout.notes
+        try checkout.moveClones(to: shelf)
+        let result: Result<Deployment.Success, any Error>
+        do { result = .success(try await deploy(job, success)) } catch { result = .failure(error) }
+        if checkout.moveFiles(of: job.folder, to: shelf) { await workspace.checkouts.keep(shelf, as: checkoutName) }
+        return try result.get()
+    }
+
+    private func checkOut(in directory: String, as owner: Caller, fetched: inout String?) async throws -> (
+        CommitCheckout, Deployment.Success
+    ) {
+        let branch: String = deployment.branch ?? ""
         let git: GitClient = try await GitClient(source, store, in: directory)
         let (commit, subject): (String, String) = try await git.fetch(branch)
         fetched = commit
-        let job: ProjectJob = ProjectJob(commit, of: deployment, source.settings, env: env, in: directory)
         var checkout: CommitCheckout = CommitCheckout(source: source, store: store, owner: owner, directory: directory)
-        try await checkout.write(commit, of: git, to: job.folder)
+        try await checkout.write(
+            commit, of: git, to: ProjectJob(app: app, origin: .commit, directory: directory).folder)
         var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
-        success.notes = checkout.notes
         if !isPreview, deployment.attempted != nil, let old: String = deployment.success?.commit, old != commit {
             // The note must not keep the commit from being deployed.
             if let note: String = try? await git.forcePushNote(from: old, to: commit, branch: branch) {
                 success.notes.append(note)
             }
         }
+        return (checkout, success)
+    }
+
+    private func deploy(_ job: ProjectJob, _ begun: Deployment.Success) async throws -> Deployment.Success {
+        var success: Deployment.Success = begun
         for copy in isPreview ? source.settings.previewCopies : [] {
             let value: SecretBytes = try await store.secret(copy.source, of: source)
             _ = try await backend.perform(as: SourceGrants.work(of: source)) {
@@ -99,7 +132,7 @@ struct CommitRun: Sendable {
             success.warnings = lines.flatMap { lastLines(3, of: Array($0.utf8), hiding: secrets) }
         } catch {
             try Task.checkCancellation()
-            throw try await failure(error, of: commit, isLate: Clock.monotonic() >= deadline, hiding: secrets)
+            throw try await failure(error, of: success.commit, isLate: Clock.monotonic() >= deadline, hiding: secrets)
         }
         success.at = Clock.now()
         success.release = try await backend.state.read {
@@ -118,7 +151,10 @@ struct CommitRun: Sendable {
             without: owner.without)
         caller.grant = owner.grant
         var deploy: ProjectDeploy = ProjectDeploy(
-            job, as: owner, backend: backend, builder: builder, cacheKey: Self.cacheKey(of: source), deadline: deadline)
+            job, as: owner, backend: backend, builder: builder, deadline: deadline)
+        // The author of a branch could plant files in the cache.
+        if isPreview { deploy.cacheKey = Self.cacheKey(of: source) }
+        deploy.folderKey = checkoutName
         deploy.buildMemoryBytes = source.settings.buildMemoryBytes
         deploy.beforeApply = {
             let now: Caller = try await admittedOwner()

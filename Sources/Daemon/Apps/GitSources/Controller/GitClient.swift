@@ -25,6 +25,8 @@ struct GitClient: Sendable {
         """
     /// Prints the entries of `git ls-tree -z` that are submodules.
     private static let gitlinkProgram: String = #"git "$@" | grep -az '^160000 '"#
+    /// Prints the first names of `git ls-files -z`.
+    private static let headProgram: String = #"git "$@" | head -z -n 4"#
     private static let tooLarge = SourceFailure(
         "the repository is too large: a commit may have 1 GiB and 200,000 files, with its submodules",
         hint: "remove large files, or deploy from a smaller repository", permanent: true)
@@ -166,19 +168,22 @@ struct GitClient: Sendable {
         }
     }
 
-    /// Downloads the newest commit of a branch.
+    /// Downloads the newest commit of a branch. If the directory has a clone, git fetches only the objects that it lacks.
     func fetch(_ branch: String) async throws -> (commit: String, subject: String) {
-        let clone: [String] = [
-            "clone", "--quiet", "--bare", "--no-local", "--template=", "--no-tags", "--single-branch",
-            "--branch=\(branch)",
+        let isCloned: Bool = FileManager.default.fileExists(atPath: "\(directory)/clone")
+        let command: [String] =
+            isCloned
+            ? ["fetch", "--no-recurse-submodules"]
+            : ["clone", "--bare", "--no-local", "--template=", "--single-branch", "--branch=\(branch)"]
+        let rest: [String] = [
+            "--quiet", "--no-tags", "--", url.text, isCloned ? "+refs/heads/\(branch):refs/heads/\(branch)" : "clone",
         ]
         // Foreign text: git's message for a server without shallow clones.
-        do { try await git(clone + ["--depth=1", "--", url.text, "clone"], seconds: 600) } catch let failure
-            as SourceFailure
+        do { try await git(command + ["--depth=1"] + rest, seconds: 600) } catch let failure as SourceFailure
             where failure.message.contains("dumb http")
         {
             // A static web server cannot send a single commit.
-            try await git(clone + ["--", url.text, "clone"], seconds: 600)
+            try await git(command + rest, seconds: 600)
         }
         let line: Substring = try await git(["log", "-1", "--format=%H %s", "refs/heads/\(branch)", "--"]).text.prefix {
             !$0.isNewline
@@ -198,10 +203,33 @@ struct GitClient: Sendable {
         guard sums.count == 3, sums[0] <= ProjectJob.filesMax - used.files, sums[1] <= ProjectJob.bytesMax - used.bytes
         else { throw Self.tooLarge }
         used = (used.files + sums[0], used.bytes + sums[1])
-        try FileManager.default.createDirectory(
-            atPath: path, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
+        if FileManager.default.fileExists(atPath: path) {
+            try await prepareUpdate(of: path, to: commit)
+        } else {
+            try FileManager.default.createDirectory(
+                atPath: path, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
+        }
+        // This also restores a file that differs from the index, and leaves the others alone.
         try await git(["--work-tree=\(path)", "read-tree", "-u", "--reset", commit], seconds: 300)
         return sums[2] > 0
+    }
+
+    /// Removes the files of an earlier checkout that a new one would not have.
+    private func prepareUpdate(of path: String, to commit: String) async throws {
+        let changed: RunOutcome = try await git([
+            "diff-index", "--cached", "--name-only", commit, "--", ":(glob)**/.gitattributes",
+        ])
+        // Attributes such as `eol` and `ident` also change the files that have kept their content.
+        if !changed.output.isEmpty { try await git(["read-tree", "--empty"]) }
+        try await git(["--work-tree=\(path)", "clean", "-ffdxq"], seconds: 300)
+    }
+
+    /// Some of the checked-out files that a program such as Git LFS or git-crypt would convert on a developer's machine.
+    func filteredFiles(in path: String) async throws -> [String] {
+        let arguments: [String] = [
+            "--work-tree=\(path)", "ls-files", "-z", "--", ":(exclude,attr:!filter)", ":(exclude,attr:-filter)",
+        ]
+        return try await git(arguments, through: ["sh", "-c", Self.headProgram, "sh"]).text.splitBytes(at: "\0")
     }
 
     func submodules(of commit: String) async throws -> [Submodule] {
@@ -223,7 +251,8 @@ struct GitClient: Sendable {
         let format: [String] = commit.utf8.count == 64 ? ["--object-format=sha256"] : []
         try await git(["init", "--quiet", "--bare", "--template="] + format)
         let fetch: [String] = ["fetch", "--quiet", "--no-tags", "--no-recurse-submodules"]
-        do { try await git(fetch + ["--depth=1", "--", url.text, commit], seconds: 600) } catch let failure
+        do { try await git(fetch + ["--depth=1", "--", url.text, "+\(commit):refs/deployed"], seconds: 600) } catch let
+            failure
             as SourceFailure
             where !failure.permanent
         {

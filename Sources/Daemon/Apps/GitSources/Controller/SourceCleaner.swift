@@ -62,12 +62,17 @@ package struct SourceCleaner: Service {
             }
         }
         await controller.workspace.removeCaches(ofNoSource: Set(present).subtracting(caches))
+        let checkouts: KeptCheckouts = controller.workspace.checkouts
+        let wanted: [String] = sources.flatMap { source in
+            source.deployments.filter { $0.phase == .live }.map { KeptCheckouts.name(of: $0.app, in: source) }
+        }
+        await checkouts.removeUnused(wanted: Set(wanted))
         guard images else { return true }
         let now: Timestamp = Clock.now()
         let built: [ImageSummary] = try await disk.runtime.images().filter {
             ScopedName($0.name).name.hasPrefix(ProjectJob.imagePrefix)
         }
-        // A running deploy skips the build of an image that exists.
+        // A running deploy may have just built an old image again.
         let deploying = try await controller.backend.state.read { try $0.sources() }.flatMap(\.deployments)
             .filter { $0.run != nil }.map { "\(ProjectJob.imagePrefix)\($0.app.namespace)/\($0.app.name)/" }
         let old: [ImageSummary] = built.filter { image in

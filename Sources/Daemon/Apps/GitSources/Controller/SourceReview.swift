@@ -47,12 +47,12 @@ struct SourceReview: Sendable {
                 "branch")
         }
         let (commit, subject): (String, String) = try await git.fetch(branch)
-        let job: ProjectJob = ProjectJob(commit, of: checked.production, source.settings, env: env, in: directory)
+        var job: ProjectJob = ProjectJob(commit, of: checked.production, source.settings, env: env, in: directory)
         var checkout: CommitCheckout = CommitCheckout(source: source, store: store, owner: caller, directory: directory)
         try await checkout.write(commit, of: git, to: job.folder)
+        job.notes = checkout.notes
         var review: ProjectReview = try await ProjectDeploy(
-            job, as: caller, backend: store.backend, builder: builder, cacheKey: CommitRun.cacheKey(of: source),
-            deadline: Clock.monotonic()
+            job, as: caller, backend: store.backend, builder: builder, deadline: Clock.monotonic()
         ).review()
         (review.branch, review.commit, review.subject) = (branch, commit, subject)
         return review

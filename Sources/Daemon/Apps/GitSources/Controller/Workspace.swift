@@ -16,6 +16,7 @@ struct Workspace: Sendable {
     private var caches: String { BuildCache.root(in: dataDirectory) }
 
     var cacheNames: [String] { ScratchDirectories.names(in: caches) }
+    var checkouts: KeptCheckouts { KeptCheckouts(root: "\(dataDirectory)/checkouts") }
     var temporaryPaths: [String] { ScratchDirectories.names(in: temporary).map { "\(temporary)/\($0)" } }
 
     func withDirectory<Value>(_ body: (String) async throws -> Value) async throws -> Value {

@@ -51,6 +51,7 @@ extension Deployer {
             }
             return (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
         }
+        try await refuseUntrustedImages(of: sent, over: present, by: caller)
         var request: PutAppRequest = sent
         request.services = try sent.services(of: key.name, over: present)
         var asked: AppSpec = try Validation.app(AppSpec(key: key, services: request.services))
@@ -77,9 +78,10 @@ extension Deployer {
         try await PortConflicts(backend).refuseTakenPorts(of: asked.services)
         for serviceOperator in backend.serviceOperators { try await serviceOperator.prepare(asked, backend) }
 
-        let (chosen, images): (ImageChoice.ChosenApp, [String: ImagePlanView]) =
+        var (chosen, images): (ImageChoice.ChosenApp, [String: ImagePlanView]) =
             options.choosesImages
             ? try await chooseImages(of: asked, request, isPlan: isPlan) : (ImageChoice.ChosenApp(spec: asked), [:])
+        chosen.spec = try await publishingExposedPorts(of: chosen.spec, over: present)
         let unbuilt: [String] = asked.services.map(\.image).filter { isPlan && request.given?["image/\($0)"] != nil }
         let routes: PreparedRoutes = try await DeployRoutes(backend).prepareRoutes(
             of: chosen.spec, request, unbuilt: Set(unbuilt))
@@ -174,7 +176,7 @@ extension Deployer {
     }
 
     /// A plan that is not strict reports a missing image instead of failing.
-    private func chooseImages(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
+    func chooseImagesByName(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
         -> (ImageChoice.ChosenApp, [String: ImagePlanView])
     {
         let given: [String: String] = isPlan ? request.given ?? [:] : [:],

@@ -26,7 +26,8 @@ struct PlannedServices: Sendable {
         return Set((before + after).map(\.name)).sorted().map { name in
             let spec = after.first { $0.name == name }
             let future = forecast.services.first { $0.name == name }
-            let mine = changes[name] ?? []
+            let isBuilt = spec.map { built.contains($0.image) } ?? false
+            let mine = (changes[name] ?? []).map { $0.explainingBuild(of: isBuilt ? [name] : []) }
             let action: ServicePlanView.Action =
                 if spec == nil {
                     .removed
@@ -44,7 +45,7 @@ struct PlannedServices: Sendable {
                 let name = forecast.names[node] ?? node.raw
                 return PlacementPlanView(
                     node: name, starts: future.starts[node] ?? 0, stays: future.stays[node] ?? 0,
-                    image: built.contains(spec.image) ? .built : Self.source(of: image, for: name))
+                    image: isBuilt ? .built : Self.source(of: image, for: name))
             }.sorted { $0.node < $1.node }
             view.unplaced = future.unplaced
             view.reason = future.refusal

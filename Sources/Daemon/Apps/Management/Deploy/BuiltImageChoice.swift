@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import ContainerRuntime
+internal import HTTPAPI
+internal import Model
+internal import Store
+
+/// The steps of a deploy that concern the images of its own builds.
+extension Deployer {
+    private static let exposedPortsMax: Int = 8
+
+    /// Gives each service with a built image the digest of that build. The name may mean another image by now: another
+    /// namespace has built it too, or the app's namespace has an image of its own with that name.
+    func chooseImages(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
+        -> (ImageChoice.ChosenApp, [String: ImagePlanView])
+    {
+        let built = Dictionary((request.built ?? [:]).map { (NodeBackend.fullName($0.key), $0.value) }) { $1 }
+        let digests = spec.services.map { built[NodeBackend.fullName($0.image)] }
+        var request = request
+        for (service, digest) in zip(spec.services, digests) where digest != nil {
+            request.pull = (request.pull ?? [:]).merging([service.name: .never]) { $1 }
+        }
+        let byName = try await chooseImagesByName(of: spec, request, isPlan: isPlan)
+        var pinned = spec
+        for (index, digest) in digests.enumerated() {
+            guard let digest, digest != byName.0.spec.services[index].imageDigest else { continue }
+            pinned.services[index].image = "\(try ImageReference(spec.services[index].image).name)@\(digest)"
+        }
+        guard pinned != spec else { return byName }
+        var (chosen, views) = try await chooseImagesByName(of: try Validation.app(pinned), request, isPlan: isPlan)
+        for (index, service) in spec.services.enumerated() { chosen.spec.services[index].image = service.image }
+        return (chosen, views)
+    }
+
+    /// Until a workload with secrets uses a name, a token without `secret` can store an image under it.
+    func refuseUntrustedImages(of request: PutAppRequest, over present: [ServiceSpec], by caller: Caller?) async throws
+    {
+        guard let reused = request.reused, !reused.isEmpty else { return }
+        func imagesWithSecrets(_ services: [ServiceSpec]) -> Set<String> {
+            Set(services.filter { !$0[.secret].isEmpty }.map { NodeBackend.fullName($0.image) })
+        }
+        // A reused image may be the base of a built one.
+        let coming = (request.given ?? [:]).keys.filter { $0.hasPrefix("image/") }.map { String($0.dropFirst(6)) }
+        let own = (reused + coming + (request.built ?? [:]).keys).map(NodeBackend.fullName)
+        let first = imagesWithSecrets(request.services).subtracting(imagesWithSecrets(present))
+        guard let image = first.intersection(own).min() else { return }
+        // The answer must not tell other callers which tokens exist.
+        if caller?.role == .admin {
+            let tokens = try await backend.state.read { try $0.apiTokens() }
+            guard tokens.contains(where: { $0.without?.contains(.secret) == true }) else { return }
+        }
+        throw Problem(
+            .conflict,
+            "image `\(image)` would get its first secret, and a token without `secret` may have stored it or its base",
+            hint: "build the images again: hivemind up --build"
+        ).because(.untrustedImage)
+    }
+
+    /// Adds the ports of the services that have `ServiceSpec.publishExposedLabel`.
+    func publishingExposedPorts(of spec: AppSpec, over present: [ServiceSpec]) async throws -> AppSpec {
+        var result = spec
+        for (index, service) in spec.services.enumerated() where service.publishesExposedPorts && service.ports.isEmpty
+        {
+            let deployed = present.first { $0.name == service.name && $0.publishesExposedPorts }
+            // A plan assumes that an image which is not built yet exposes the same ports as the present one.
+            var numbers = deployed?.ports.map(\.containerPort) ?? []
+            if let digest = service.imageDigest {
+                let pinned = "\(try ImageReference(service.storedImage).name)@\(digest)"
+                numbers = try await ImageChoice(backend).storedImage(pinned)?.ports ?? numbers
+            }
+            result.services[index].ports = numbers.prefix(Self.exposedPortsMax).map {
+                PortSpec(
+                    hostPort: nil, containerPort: $0, protocol: .tcp, mode: .ingress,
+                    hostAddress: IPAddress("127.0.0.1"))
+            }
+        }
+        return result
+    }
+}
+
+extension SpecChange {
+    /// A plan has no digest for an image that is still to be built.
+    func explainingBuild(of services: Set<String>) -> SpecChange {
+        guard field == "image_digest", to == nil, services.contains(service) else { return self }
+        return SpecChange(service: service, field: field, from: from, to: "known after the build")
+    }
+}
