@@ -68,7 +68,7 @@ extension FuzzTarget {
         var headers: HTTPFields = HTTPFields()
         headers[.ifMatch] = input[3]
         headers[.cookie] = input[4]
-        _ = PageCookie.value(headers, idleAPI.node.page)
+        _ = PageCookie.value(headers, named: idleAPI.node.page.cookieName)
         let request: APIRequest = try makeRequest(query: input[0], headers: headers)
         _ = try? request.condition()
         _ = try? request.values("label")

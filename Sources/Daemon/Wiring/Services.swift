@@ -35,6 +35,7 @@ internal import Profiler
 internal import ProjectDeploys
 internal import Raft
 internal import Replication
+internal import Routes
 internal import SecretSources
 internal import Secrets
 internal import ServiceLifecycle
@@ -225,6 +226,7 @@ struct Services {
         ProjectRoutes.register(backend)
         backend.register(DeclarationCheck())
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
+        SessionRelay(backend, sessions: features.sessions).register(served: sessions)
         LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)
         LogTargetCall.register(with: calls, desk: logTargetDesk)
         TaskCall.register(with: calls, runtime: effects.runtime, seal: seal)
@@ -261,6 +263,7 @@ struct Services {
             CanaryWatcher(backend: backend, logs: appLogs, log: log),
             SecretRefresher(backend: backend),
             VerticalAutoscaler(backend: backend, history: features.history),
+            DomainRecordWatcher(core: core, state: state),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
             AlertWatcher(
                 node: identity.id, core: core, state: state, duties: peers?.duties, notifier: notifier,
@@ -341,6 +344,8 @@ struct Services {
         controllers += ClusterBackupService(backend).controllers(transfers: features.transfers)
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
+        services.append(
+            ProxiedAPI(backend, routes: routes, metrics: metrics, dataDirectory: configuration.dataDirectory))
         services += try containerServices(routes, backend, metrics, identities)
         services += try docker.services(backend, routes, metrics, builder, appLogs)
         if let runtime = effects.runtime as? any DeviceFinding {

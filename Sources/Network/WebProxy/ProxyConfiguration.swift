@@ -136,8 +136,10 @@ struct ProxyConfiguration: Hashable, Sendable {
     /// `ProxyKeeping` says.
     private func body(hasEmptySeats: Bool) -> String {
         let logins = ProxyLogins(table.targets)
+        let root: String? = ProxyDaemon.root(table, directory: directory)
         return
             ([
+                root.map { "    chroot \($0)\n" } ?? "",
                 """
                     stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
                     uid 65534
@@ -220,6 +222,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                 + "\"the request headers are larger than \(Self.headerBytesMax >> 10) KiB: "
                 + "try clearing your cookies for this site\\n\" if { req.hdrs,length gt \(Self.headerBytesMax) }"
         ]
+        lines += ProxyDaemon.frontendLines(table)
         if isTraced { lines += ProxyTracing.frontendLines }
         lines += [
             // What a client says of itself is not believed.
@@ -286,6 +289,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             }
             lines.append("    http-request redirect scheme https code 308 if \(isOpen)")
         }
+        if target.isDaemon { return (lines + ProxyDaemon.backendLines).joined(separator: "\n") + "\n" }
         lines += logins.lines(for: target)
         if spec.maintenance == true {
             lines.append(

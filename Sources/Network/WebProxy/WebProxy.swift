@@ -291,6 +291,11 @@ actor WebProxy {
         for folder in [directory, "\(directory)/certificates"] where mkdir(folder, 0o700) != 0 && errno != EEXIST {
             throw .system("cannot create `\(folder)`", errno: errno)
         }
+        if let root = ProxyDaemon.root(configuration.table, directory: directory), mkdir(root, 0o711) != 0,
+            errno != EEXIST
+        {
+            throw .system("cannot create `\(root)`", errno: errno)
+        }
         for file in files {
             let path = "\(directory)/\(file.name)", new = path + ".new"
             if hasCertificates, file.name.hasPrefix("certificates/"), access(path, F_OK) == 0 { continue }

@@ -36,7 +36,10 @@ enum StoredWorkTable {
         ),
         ("cluster_backup cluster_backup_exclusion cluster_backup_status cluster_backup_target", adminOnly),
         ("cluster_backup_excluded_path cluster_restore cluster_restore_part", adminOnly),
-        ("APITokenRow.rotationKind oidc_session oidc_used", .inert("it authenticates a caller, and runs nothing")),
+        (
+            "APITokenRow.rotationKind oidc_session oidc_used ui_login",
+            .inert("it authenticates a caller, and runs nothing")
+        ),
         (
             "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "
                 + "model_license model_status model_traits node_addresses resize_failures resource_change "

@@ -159,8 +159,8 @@ import Testing
         let sessions = OpenSessions()
         let owner = Caller.root
         let id = try await sessions.add(SimulatedProgram(ProgramSpec(command: ["cat"], hasInput: true)), of: owner)
-        _ = try await sessions.find(id, owner)
-        await #expect(throws: Problem.self) { try await sessions.find(id, Caller.nobody) }
+        _ = try await sessions.find(id, owner.identity)
+        await #expect(throws: Problem.self) { try await sessions.find(id, Caller.nobody.identity) }
         for _ in 1..<OpenSessions.sessionsMax {
             _ = try await sessions.add(SimulatedProgram(ProgramSpec(command: ["exit"])), of: owner)
         }

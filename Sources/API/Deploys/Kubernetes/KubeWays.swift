@@ -30,14 +30,20 @@ package struct KubeWays: Sendable {
     func put(_ routes: [KubePlan.Route]) async throws {
         for route in routes {
             let answer: Answer<WebRouteView>
+            // The final dot keeps the cluster domain from being added to the host.
+            let rest: Substring = route.address.description.dropFirst(route.address.domain.count)
+            let name: String = route.address.domain + (route.address.isShort ? "." : "") + rest
             do {
-                answer = try await client(route.namespace).call(RouteAPI.put, route.address, body: route.spec)
+                answer = try await client(route.namespace).call(RouteAPI.put, name, body: route.spec)
             } catch var error as CLIError {
                 error.message = "cannot route `\(route.address)` to `\(route.spec.app)`: \(error.message)"
                 throw error
             }
             output.tell("\(answer.value.url) routes to \(answer.value.spec.targetText)")
             if let reason = answer.value.reason { output.note("note: \(reason.message)") }
+            if let warning = answer.value.certificateWarning {
+                output.note("note: \(warning.message); \(warning.hint ?? "")")
+            }
         }
     }
 

@@ -18,6 +18,8 @@ package struct AuditEntry: Hashable, Codable, Sendable {
     package var app: String?
     package var detail: String?
     package var times: Int = 1
+    /// The client's IP address, for a request to `hivemind.DOMAIN`. The CSV format has no column for it.
+    package var address: String?
 
     package init(id: String, at: Timestamp, actor: String, what: String, kind: String, name: String) {
         self.id = id

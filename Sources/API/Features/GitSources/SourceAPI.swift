@@ -44,6 +44,8 @@ package struct SourceSettings: Hashable, Codable, Sendable {
     package var ca: String?
     /// The name of a secret.
     package var webhookSecret: String?
+    /// True deploys previews at `APP-BRANCH.DOMAIN`, and sets `previewDomain` to the cluster domain. False ends all previews.
+    package var previews: Bool?
     package var previewDomain: String?
     /// Branch names in which `*` matches any text.
     package var previewBranches: [String]?

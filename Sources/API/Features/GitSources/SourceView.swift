@@ -62,6 +62,8 @@ package struct SourceView: Hashable, Codable, Sendable {
     package var warnings: [String] = []
     package var previews: [Preview] = []
     package var webhookPath: String?
+    /// With `hivemind.DOMAIN`; nil unless the cluster serves that name.
+    package var webhookUrl: String?
     /// The names of the stored variables. Nil in a list, and while they cannot be decrypted.
     package var variables: [String]?
     package var previewVariables: [String]?

@@ -12,9 +12,10 @@ package struct UICommand: AsyncParsableCommand {
         discussion: """
             Prints a login link and opens it in a browser, if one is available. The link
             works once, expires after two minutes, and grants your current permissions.
-            The node serves the web UI only on 127.0.0.1. For remote access, use
-            `ssh -L 4480:127.0.0.1:4480 NODE`, or the API port of any node in a cluster:
-            `hivemind --context NAME ui`.
+
+            After `hivemind cluster set --serve-ui`, the link is at https://hivemind.DOMAIN
+            once that has a trusted certificate. Otherwise it is at the node: on 127.0.0.1
+            for a local or SSH connection, and on the API port for a context with a token.
 
             Example:
               hivemind ui
@@ -22,14 +23,19 @@ package struct UICommand: AsyncParsableCommand {
 
     @Flag(help: "Print the login link without opening a browser.")
     var noOpen = false
+    @Flag(
+        name: .customLong("public"), inversion: .prefixedNo,
+        help: "Always, or never, link to https://hivemind.DOMAIN.")
+    var isPublic: Bool?
     @OptionGroup(title: "Common") package var global: GlobalOptions
 
     package init() {}
 
     package func run() async throws {
         let (client, output) = try global.connect()
-        let link = try await client.call(TokenAPI.createPageLink)
+        let link = try await client.call(TokenAPI.createPageLink, query: [("public", isPublic?.description)])
         try output.show(json: link.body, names: [link.value.url]) { _ in "\(link.value.url)\n" }
+        output.warn(link.value.warning)
         guard let forward = try UIForward(link: link.value.url, global) else { return open(link.value.url, output) }
         try await forward.run(output) { open(link.value.url, output) }
     }

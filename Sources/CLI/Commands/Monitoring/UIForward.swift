@@ -11,6 +11,7 @@ struct UIForward {
     init?(link: String, _ global: GlobalOptions) throws {
         guard case .context(let context) = try Target.chosen(socket: global.socket, context: global.context, .current),
             let text = context.sshDestination, let host = link.split(separator: "/").dropFirst().first,
+            link.hasPrefix("http://"),
             let port = host.split(separator: ":").last.flatMap({ UInt16($0) })
         else { return nil }
         destination = try SSHDestination(text)

@@ -238,6 +238,11 @@ package final class Operations: Sendable {
         }
         let views: [WebRouteView] = try await webRoutes.webRoutes(checksPorts: false, own).items
         status.notes = views.map { "\($0.url) routes to \($0.spec.targetText)" } + status.notes
+        if let warning = views.compactMap(\.certificateWarning).first {
+            status.notes.insert("note: \(warning.message); \(warning.hint ?? "")", at: views.count)
+        }
+        let names: ShortNames = try await ShortNames(for: views.map(\.address), in: app.namespace, backend)
+        status.notes += views.compactMap { names.note(on: $0.address) }.prefix(3).map { "note: \($0)" }
         for route in views where route.state == .failing {
             guard let reason = route.reason else { continue }
             status.warnings.append(

@@ -96,7 +96,15 @@ struct TemplateDeploy: Sendable {
         return try await backend.state.read { view in
             var instance: TemplateInstance = TemplateInstance(
                 try view.template(body.template, of: body.source), app: app.name)
-            (instance.domain, instance.variables) = (body.domain, body.variables ?? [:])
+            // The app's settings contain its addresses, so they need the full names.
+            let names: ShortNames = try ShortNames(view, namespace: app.namespace)
+            (instance.domain, instance.variables) = (
+                body.domain.map { names.completed(host: $0) }, body.variables ?? [:]
+            )
+            for (name, value) in instance.variables
+            where name.hasPrefix("SERVICE_FQDN_") || name.hasPrefix("SERVICE_URL_") {
+                instance.variables[name] = Secret(names.completed(host: value.text))
+            }
             let services: [ServiceSpec] = try view.services(of: app).filter { !$0.removed }.map(\.spec)
             let isOwn: Bool = services.contains { $0.labels[TemplateInstance.label] == body.template }
             guard services.isEmpty || isOwn || body.replace == true else {

@@ -65,13 +65,14 @@ package final class ActRecorder: NodeLoop {
             ($0.actor, $0.what, $0.kind, $0.namespace, $0.name) == (
                 act.actor, act.what, act.kind, act.namespace, act.name
             )
-                && $0.refusal == act.refusal
+                && $0.refusal == act.refusal && $0.address == act.address
         }
         if let same { return acts[same].add(act) }
         guard act.refusal != nil, acts.count >= refusalsMax else { return acts.append(act) }
         if acts.count > refusalsMax { return acts[refusalsMax].add(act) }
         var rest = act
         (rest.what, rest.name, rest.app, rest.refusal) = ("more", "*", nil, "too many denied requests to list")
+        rest.address = nil
         acts.append(rest)
     }
 

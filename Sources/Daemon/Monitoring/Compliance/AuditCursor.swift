@@ -63,6 +63,7 @@ extension AuditEntry {
         app = row.app
         detail = row.detail
         times = row.times
+        address = row.address
     }
 
     func json() throws -> String { String(decoding: try JSON.encode(self), as: UTF8.self) }

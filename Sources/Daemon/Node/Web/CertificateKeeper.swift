@@ -49,13 +49,16 @@ package struct CertificateKeeper: Controller {
     package var limits: WorkLimits { WorkLimits(deadline: .seconds(3600), backoff: Self.interval ... .seconds(10)) }
 
     package func allKeys(in state: StateView) throws -> [Issuer] {
-        try state.webCertificates().isEmpty && state.webRoutes().isEmpty ? [] : Issuer.allCases
+        try state.webCertificates().isEmpty && state.servedRoutes().isEmpty ? [] : Issuer.allCases
     }
 
     package func keys(for touched: Touched, in state: StateView) -> [Issuer] {
         if rest.isResting.exchange(false, ordering: .sequentiallyConsistent) { return Issuer.allCases }
-        if touched.changes.contains(where: { if case .putWebRoute = $0 { true } else { false } }) {
-            return Issuer.allCases
+        for change in touched.changes {
+            switch change {
+            case .putWebRoute, .setDomain: return Issuer.allCases
+            default: continue
+            }
         }
         // The first route of a cluster may come with a release. From the first certificate on, the keys poll.
         guard !touched.apps.isEmpty, (try? state.webCertificates().isEmpty) != false else { return [] }
@@ -88,7 +91,7 @@ package struct CertificateKeeper: Controller {
     private func next(at now: Timestamp) async throws -> (step: CertificatePlan.Step?, known: [WebCertificateRow]) {
         try await state.read { view in
             // Without a route there may still be a proof to take away.
-            let (routes, known) = (try view.webRoutes(), try view.webCertificates())
+            let (routes, known) = (try view.servedRoutes(), try view.webCertificates())
             guard !routes.isEmpty || !known.isEmpty else { return (CertificatePlan.Step?.none, known) }
             let given = try view.givenCertificates()
             let level = try view.meta().level

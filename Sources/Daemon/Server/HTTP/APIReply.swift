@@ -70,7 +70,7 @@ extension HTTPField.Name {
     static let traceParent = hivemind("traceparent")
 
     /// - Precondition: `text` is a legal field name.
-    private static func hivemind(_ text: String) -> Self {
+    static func hivemind(_ text: String) -> Self {
         guard let name = HTTPField.Name(text) else { preconditionFailure("invalid field name `\(text)`") }
         return name
     }

@@ -30,7 +30,9 @@ package struct APIRequest: Sendable {
     package var dryRun: DryRun?
     /// Nobody on the way can read it.
     package var isEncrypted = false
-    /// The IP address of the client. Set only for public routes that are called over TCP.
+    /// It came to `hivemind.DOMAIN`, through the web proxy.
+    package var isProxied: Bool = false
+    /// The IP address of the client. Set only for public routes that are called over the network.
     package var remoteAddress: String?
     package var body = ByteBuffer()
     /// Where the uploaded archive is; it is deleted after the handler.

@@ -79,7 +79,7 @@ struct Responder: Sendable {
             if let attempt {
                 api.audit(problem, of: attempt.request, attempt.route, status: reply.status.code)
             } else if problem.code == .unauthenticated, request.headers[.authorization] != nil {
-                node.record(Authorization.refusal(problem, from: channel.remoteAddress?.ipAddress))
+                node.record(Authorization.refusal(problem, from: authentication.address(request.headers, channel)))
             }
             if problem.code == .unauthenticated { reply.headers[.wwwAuthenticate] = "Bearer" }
             if let allow = (error as? RouteFault)?.allow { reply.headers[.allow] = allow }
@@ -128,6 +128,8 @@ struct Responder: Sendable {
         }
         defer { resumeReading() }
 
+        let address: String? = authentication.address(request.headers, channel)
+        if authentication.isProxied { connections?.attribute(channel, to: address) }
         let (route, names) = try routes.find(request.method, path: request.uri.path)
         let caller = route.isPublic ? .nobody : try await authentication.caller(request.headers, node, channel)
         if !route.isPublic { try connections?.identify(channel, as: caller) }
@@ -135,7 +137,8 @@ struct Responder: Sendable {
             id: id, api: api, caller: try caller.narrowed(by: request.headers), names: names, query: request.uri.query,
             headers: request.headers)
         context.isEncrypted = authentication.isEncrypted
-        if route.isPublic { context.remoteAddress = channel.remoteAddress?.ipAddress }
+        context.isProxied = authentication.isProxied
+        if route.isPublic { context.remoteAddress = address }
         context.changeContext = Authorization.context(of: context, route)
         attempt = (context, route)
         if caller.standing == .overdue, !Authentication.acceptsOverdue(route) { throw Authentication.overdue(caller) }

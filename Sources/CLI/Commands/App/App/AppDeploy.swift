@@ -47,9 +47,10 @@ package struct AppDeploy: AsyncParsableCommand {
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Option(
         help: ArgumentHelp(
-            "Route a domain to the app over HTTP and HTTPS; repeatable. An existing route is not changed.",
+            "Route a domain, or a host below the cluster domain, to the app; repeatable. An existing route is not changed.",
             valueName: "domain[/path]"))
     var domain: [String] = []
+    @OptionGroup var route: RouteOption
     @Flag(
         name: .yes,
         help: "Do not ask for confirmation before removing settings or putting data at risk.")
@@ -90,7 +91,7 @@ package struct AppDeploy: AsyncParsableCommand {
         let output = try global.result(scope)
         let client = global.client(scope).confirmingSharedWrites(yes: yes)
         let timeout = try wait.deadline()
-        let domains: [String]? = try Self.domains(domain)
+        let domains: [String]? = try Self.domains(try await route.adding(to: domain, app: name, client))
         let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
         var request = PutAppRequest(services: [spec], canary: canary)
         request.domains = domains
@@ -117,7 +118,7 @@ package struct AppDeploy: AsyncParsableCommand {
         try review.report(answer.value, terminal)
         var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
         outcome.namedMounts = [name: Set(spec.mounts.map(\.target))]
-        if canary != nil, domain.isEmpty { await outcome.tellUnjudgedCanary(answer.value) }
+        if canary != nil, domains == nil { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)
     }
 

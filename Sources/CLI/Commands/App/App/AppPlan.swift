@@ -48,6 +48,7 @@ struct AppPlan: AsyncParsableCommand {
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Option(help: ArgumentHelp("Route a domain to the app; repeatable.", valueName: "domain[/path]"))
     var domain: [String] = []
+    @OptionGroup var route: RouteOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
@@ -73,7 +74,7 @@ struct AppPlan: AsyncParsableCommand {
             return try await planProject(client, output)
         }
         let name = try app.required()
-        let domains: [String]? = try AppDeploy.domains(domain)
+        let domains: [String]? = try AppDeploy.domains(try await route.adding(to: domain, app: name, client))
         let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
         var request = PutAppRequest(services: [spec])
         request.domains = domains

@@ -40,6 +40,7 @@ struct SourceSet: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]"))
     var domain: [String] = []
+    @OptionGroup var route: RouteOption
     @Option(
         name: [.customShort("e"), .long],
         help: ArgumentHelp(
@@ -68,6 +69,8 @@ struct SourceSet: AsyncParsableCommand {
     var deployTimeout: String?
     @Option(help: ArgumentHelp("Memory limit of a build (default: 2g).", valueName: "size"))
     var buildMemory: String?
+    @Flag(inversion: .prefixedNo, help: "Deploy other branches as previews at APP-BRANCH below the cluster domain.")
+    var previews: Bool?
     @Option(help: ArgumentHelp("Deploy other branches as previews at BRANCH.DOMAIN.", valueName: "domain"))
     var previewDomain: String?
     @Option(help: ArgumentHelp("Preview only these branches, such as 'feature/*'; repeatable.", valueName: "pattern"))
@@ -102,7 +105,13 @@ struct SourceSet: AsyncParsableCommand {
         (body.knownHosts, body.ca) = (try text(knownHosts), try text(caFile))
         (body.previewDomain, body.previewTtl) = (previewDomain, previewTtl)
         (body.previewBranches, body.previewSecrets) = (list(previewBranch), list(previewSecret))
-        body.domains = list(domain)
+        guard previews == nil || previewDomain == nil else {
+            throw CLIError.usage("--preview-domain cannot be used with --previews or --no-previews")
+        }
+        // A daemon before 0.5.0 knows only the domain.
+        (body.previews, body.previewDomain) = (previews, previews == false ? "" : previewDomain)
+        if previews == true { try await RouteOption.requireSupport(watch.client) }
+        body.domains = list(try await route.adding(to: domain, app: watch.name, watch.client))
         // In the API, an empty text removes all variables. An empty file must not do that.
         func variableFile(_ file: String?) throws -> Secret? {
             try text(file).map { Secret($0.isEmpty && file != "" ? "\n" : $0) }

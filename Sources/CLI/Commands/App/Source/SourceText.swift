@@ -29,7 +29,8 @@ enum SourceText {
             ("domains", settings.domains?.joined(separator: ", ")), ("subject", source.subject),
             ("release", source.release?.description),
             ("deployed", source.deployedAt?.description),
-            ("deploying", source.deployingCommit), ("interval", settings.interval), ("webhook", source.webhookPath),
+            ("deploying", source.deployingCommit), ("interval", settings.interval),
+            ("webhook", source.webhookUrl ?? source.webhookPath),
             ("credentials", settings.credentials), ("preview domain", settings.previewDomain), ("set by", source.owner),
             ("variables", list(source.variables)), ("preview variables", list(source.previewVariables)),
         ]

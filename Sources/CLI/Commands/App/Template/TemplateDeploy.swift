@@ -18,6 +18,7 @@ struct TemplateDeploy: AsyncParsableCommand {
 
             Examples:
               hivemind template deploy ghost --name blog --domain blog.example.com --dry-run
+              hivemind template deploy ghost --name blog --route
               hivemind template deploy ghost --name blog -e MAIL_OPTIONS_HOST=mail.example.com
             """)
 
@@ -26,6 +27,7 @@ struct TemplateDeploy: AsyncParsableCommand {
     var name: String
     @Option(help: ArgumentHelp("Domain of the app; further addresses get names below it.", valueName: "domain"))
     var domain: String?
+    @OptionGroup var route: RouteOption
     @Option(
         name: [.customShort("e"), .long],
         help: ArgumentHelp("Set a variable of the template; repeatable.", valueName: "name[=value]"))
@@ -51,7 +53,9 @@ struct TemplateDeploy: AsyncParsableCommand {
             try EnvironmentParser.variable($0, flag: "--env", environment: terminal.environment)
         }
         body.variables = Dictionary(pairs.map { ($0, Secret($1)) }) { $1 }
-        (body.domain, body.replace) = (domain, replace ? true : nil)
+        guard domain == nil || !route.route else { throw CLIError.usage("--route cannot be used with --domain") }
+        body.domain = try await route.adding(to: domain.map { [$0] } ?? [], app: name, client).first
+        body.replace = replace ? true : nil
 
         let planned: Answer<AppPlanView> = try await client.call(
             TemplateAPI.plan, name, query: [("dry_run", "true")], body: body, timeout: timeout)

@@ -50,7 +50,8 @@ struct AuthOIDCSet: AsyncParsableCommand {
             the same client. A change ends the current sessions.
 
             At the provider, allow the device flow and the authorization code flow, with
-            the redirect URI https://NODE:4483/oidc/callback.
+            the redirect URI https://hivemind.DOMAIN/oidc/callback (see `cluster set
+            --serve-ui`) or https://NODE:4483/oidc/callback.
 
             Examples:
               hivemind auth oidc set --issuer https://login.example.com --client-id hivemind \\

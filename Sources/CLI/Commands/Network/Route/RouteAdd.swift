@@ -18,12 +18,16 @@ package struct RouteAdd: AsyncParsableCommand {
             one whose --match-header matches. When you update a route, settings that you do
             not specify stay unchanged, unless you pass --reset.
 
+            In a cluster with a domain (`hivemind cluster set --domain`), a host such as
+            `shop` means shop.DOMAIN.
+
             The cluster's own certificate authority (CA) issues a certificate immediately.
             For a certificate that browsers trust, run
             `hivemind route acme --email YOU` to get one automatically, or supply your
             own with --certificate.
 
             Examples:
+              hivemind route create shop --app shop
               hivemind route create shop.example.com --app shop
               hivemind route create shop.example.com/api --app api --port 8080 --strip-path
               hivemind route create old.example.com --app shop --redirect https://shop.example.com
@@ -115,8 +119,10 @@ package struct RouteAdd: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let address = try target.address()
+        var address = try target.address()
         let (client, output) = try global.connect(scope)
+        // The daemon knows which route a short name means, and its settings must be kept.
+        if address.isShort, let existing = try await Self.find(address, client) { address = existing.address }
         let routes = try await client.call(RouteAPI.list)
         let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
         guard let name = app ?? known?.app else {
@@ -131,11 +137,13 @@ package struct RouteAdd: AsyncParsableCommand {
         }
         let wanted: WebRouteSpec = try spec(changing: known ?? WebRouteSpec(app: name))
         let answer = try await client.call(RouteAPI.put, address, body: wanted)
+        address = answer.value.address
         try output.show(json: answer.body, names: [address.description]) { _ in
             "\(answer.value.url) routes to \(RouteText.goal(answer.value))\n"
         }
-        for reason in [answer.value.reason, answer.value.certificateReason].compactMap(\.self) {
+        for reason in answer.value.notes {
             output.note("note: \(reason.message)")
+            if reason != answer.value.reason, let hint = reason.hint { output.note("hint: \(hint)") }
         }
         if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
             output.note("warning: the daemon ignored --circuit-breaker; upgrade it to 0.4.0 or later")
@@ -149,6 +157,14 @@ package struct RouteAdd: AsyncParsableCommand {
             output.note("warning: \(warning)")
         }
         output.next("route check \(address)")
+    }
+
+    private static func find(_ address: WebAddress, _ client: Client) async throws -> WebRouteView? {
+        do { return try await client.call(RouteAPI.get, address).value } catch let error as CLIError
+            where error.exit == .notFound
+        {
+            return nil
+        }
     }
 
     /// - Parameter known: what the route is now, or begins as.
@@ -210,6 +226,11 @@ package struct RouteAdd: AsyncParsableCommand {
         }
         return spec
     }
+}
+
+extension WebRouteView {
+    /// Its state's reason, and why browsers reject its certificate. A daemon before 0.5.0 reports only some causes of that.
+    var notes: [Reason] { [reason, certificateWarning ?? certificateReason].compactMap(\.self) }
 }
 
 /// Words for routes that several verbs share.

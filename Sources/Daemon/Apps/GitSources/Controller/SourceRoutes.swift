@@ -73,7 +73,8 @@ package enum SourceRoutes {
     private static func plan(_ request: APIRequest, _ store: SourceStore, _ builder: Builder?) async throws
         -> ProjectReview
     {
-        let (key, body): (ObjectKey, SourceSettings) = (try request.key("app"), try request.json(for: SourceAPI.plan))
+        let key: ObjectKey = try request.key("app")
+        let body: SourceSettings = try await store.completingPreviews(try request.json(for: SourceAPI.plan), of: key)
         try permitSetting(request.caller)
         try await store.backend.readBarrier(.linearizable)
         let (stored, grant): (Source?, StoredGrant) = (try await store.source(key), plainGrant(of: request.caller))
@@ -97,7 +98,7 @@ package enum SourceRoutes {
     private static func set(_ request: APIRequest, _ store: SourceStore) async throws -> Bool {
         let (backend, caller): (NodeBackend, Caller) = (store.backend, request.caller)
         let key: ObjectKey = try request.key("app")
-        let body: SourceSettings = try request.json(for: SourceAPI.set)
+        let body: SourceSettings = try await store.completingPreviews(try request.json(for: SourceAPI.set), of: key)
         try permitSetting(caller)
         // A leader of version 0.3.0 would drop the domains.
         try await backend.core.require(body.domains?.isEmpty == false ? .level7 : .level6)

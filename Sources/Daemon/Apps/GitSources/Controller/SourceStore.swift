@@ -33,7 +33,11 @@ struct SourceStore: Sendable {
 
     func view(_ key: ObjectKey) async throws -> SourceView? {
         guard let source: Source = try await source(key) else { return nil }
-        var view: SourceView = try await backend.state.read { try $0.view(of: source) }
+        var view: SourceView = try await backend.state.read { state in
+            var view: SourceView = try state.view(of: source)
+            try state.addAddresses(to: &view)
+            return view
+        }
         view.variables = try await VariableStore(backend: backend, key: key).names()
         view.previewVariables = try await VariableStore(backend: backend, key: key, ofPreviews: true).names()
         return view

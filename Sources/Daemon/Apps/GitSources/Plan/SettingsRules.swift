@@ -48,6 +48,9 @@ extension SourceSettings {
         take([\SourceSettings.domains, \SourceSettings.previewBranches, \SourceSettings.previewSecrets])
         if let bytes: Int64 = request.buildMemoryBytes { new.buildMemoryBytes = bytes == 0 ? nil : bytes }
         new.previewDomain = new.previewDomain?.lowercased()
+        if request.previews != nil || new.previewDomain != previewDomain {
+            new.previews = request.previews == true ? true : nil
+        }
         let files: [String?] = [request.env?.text, request.previewEnv?.text, request.ca, request.knownHosts]
         guard files.allSatisfy({ ($0 ?? "").utf8.count <= 65_536 }) else {
             throw Self.invalid("files with variables, certificates or host keys may have at most 64 KiB")

@@ -199,11 +199,15 @@ package struct Source: Hashable, Codable, Sendable {
             return words.joined(separator: "-").prefix(length).split(separator: "-").joined(separator: "-")
         }
         let hash = String(StableHash.of("\(branch)/\(id)".utf8), radix: 36)
-        var name: String = label(branch, 40)
-        if name.isEmpty || deployments.contains(where: { $0.domain?.hasPrefix("\(name).") == true }) {
-            name = label("\(label(branch, 26))-\(hash)", 40)
+        // All apps share the cluster domain, so a branch must not choose a whole name in it.
+        let owner: String = key.namespace == ObjectKey.defaultNamespace ? key.name : "\(key.name)-\(key.namespace)"
+        let prefix: String = settings.previews == true ? "\(label(owner, 30))-" : ""
+        let length: Int = min(40, 59 - prefix.count)
+        var name: String = label(branch, length)
+        if name.isEmpty || deployments.contains(where: { $0.domain?.hasPrefix("\(prefix)\(name).") == true }) {
+            name = label("\(label(branch, length - 14))-\(hash)", length)
         }
         let app = ObjectKey(namespace: "preview-\(hash)", name: label("\(key.name)-\(name)", 30))
-        return Deployment(app: app, branch: branch, domain: "\(name).\(settings.previewDomain ?? "")")
+        return Deployment(app: app, branch: branch, domain: "\(prefix)\(name).\(settings.previewDomain ?? "")")
     }
 }

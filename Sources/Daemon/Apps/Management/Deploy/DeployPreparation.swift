@@ -56,6 +56,7 @@ extension Deployer {
         request.services = try sent.services(of: key.name, over: present)
         var asked: AppSpec = try Validation.app(AppSpec(key: key, services: request.services))
         try Self.judge(request, asked, by: caller)
+        asked = try await DeployRoutes(backend).completingHosts(of: asked)
         let canary: CanaryShare? = try request.canary.map { try CanaryShare($0) }
         guard canary == nil || options.plan == nil else {
             throw Problem(.invalidSpec, "a plan cannot be combined with a canary", hint: "omit `canary` or `plan`")

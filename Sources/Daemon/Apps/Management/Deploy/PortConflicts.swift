@@ -72,7 +72,7 @@ struct PortConflicts: Sendable {
         guard let port = taken.first else { return }
         let web = backend.webPorts
         if port.protocol == .tcp, [web.http, web.https].contains(port.hostPort),
-            try await !backend.state.read({ try $0.webRoutes() }).isEmpty
+            try await !backend.state.read({ try $0.servedRoutes() }).isEmpty
         {
             throw Problem(
                 .portConflict,

@@ -32,6 +32,20 @@ struct DeployRoutes: Sendable {
         validation = RouteValidation(backend: backend)
     }
 
+    /// Completes the routes that name only a host. The hosts of Kubernetes manifests are exact.
+    func completingHosts(of given: AppSpec) async throws -> AppSpec {
+        let names: ShortNames = try await ShortNames(
+            for: given.routes.map(\.webAddress), in: given.key.namespace, backend)
+        var spec: AppSpec = given
+        for (index, service) in given.services.enumerated() where service.labels["hivemind.import"] == nil {
+            for (place, route) in (service.routes ?? []).enumerated() {
+                spec.services[index].routes?[place].address = names.completed(route.webAddress).description
+            }
+        }
+        // A short and a full name can be the same address.
+        return spec == given ? given : try Validation.app(spec)
+    }
+
     /// Checks the routes of a plan or a deploy with the permissions of the running request.
     /// - Parameter unbuilt: images that do not exist yet, so that their ports are unknown.
     func prepareRoutes(of given: AppSpec, _ request: PutAppRequest, unbuilt: Set<String>) async throws -> PreparedRoutes
@@ -81,7 +95,9 @@ struct DeployRoutes: Sendable {
     private func adding(_ domains: [String], to given: AppSpec) async throws -> AppSpec {
         guard !domains.isEmpty else { return given }
         let key: ObjectKey = given.key
-        let addresses: [WebAddress] = Set(try domains.map { try WebAddress($0) }).sorted()
+        let written: [WebAddress] = try domains.map { try WebAddress($0) }
+        let names: ShortNames = try await ShortNames(for: written, in: key.namespace, backend)
+        let addresses: [WebAddress] = Set(written.map(names.completed)).sorted()
         let (present, manual): ([ServiceSpec], [WebAddress]) = try await backend.state.read { view in
             let owned: [WebAddress] = try view.ownedRoutes(of: key)
             return (

@@ -25,6 +25,9 @@ package struct RouteCheck: Sendable {
 
     /// Tries what a browser would.
     package func checkWebRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteCheckView {
+        if try await backend.state.read({ try $0.servedUIHost() }) == address.description {
+            return try await checkUI(WebRouteRow(uiHost: address.domain))
+        }
         let route = try await routes.webRoute(address, namespace: namespace)
         typealias Step = WebRouteCheckView.Step
         // It comes first, so that the findings include it.
@@ -37,6 +40,32 @@ package struct RouteCheck: Sendable {
             .findings
             .filter { $0.object.kind == "app" && $0.severity == .error && $0.affects.contains(object) && !$0.guess }
         var steps: [Step] = [Self.appStep(route, fault: faults.first, obstacles: routes.webObstacles.all.map(\.reason))]
+        steps += try await nodeSteps(address)
+        steps.append(request)
+        steps += try await tryName(address)
+        if route.spec.https != .off {
+            let refusal: Reason? = try await backend.state.read { view -> Reason? in
+                guard let row = try view.webRoute(address) else { return nil }
+                return try RouteLook(view, []).certificateRefusal(of: row)
+            }
+            steps.append(Self.certificateStep(route, refusal: refusal))
+        }
+        return WebRouteCheckView(route: route, steps: steps)
+    }
+
+    /// The web UI has no app, and the daemon that answers this check serves it.
+    private func checkUI(_ row: WebRouteRow) async throws -> WebRouteCheckView {
+        let (route, refusal): (WebRouteView, Reason?) = try await backend.state.read { view in
+            var look: RouteLook = try RouteLook(view, [])
+            return (try look.view(row), look.certificateRefusal(of: row))
+        }
+        let steps: [WebRouteCheckView.Step] = try await nodeSteps(row.address) + tryName(row.address)
+        return WebRouteCheckView(route: route, steps: steps + [Self.certificateStep(route, refusal: refusal)])
+    }
+
+    private func nodeSteps(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
+        typealias Step = WebRouteCheckView.Step
+        var steps: [Step] = []
         for (node, answer) in try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3)) {
             let isOut = node.labels[WebPlan.label] == "no"
             do {
@@ -53,16 +82,7 @@ package struct RouteCheck: Sendable {
                 steps.append(Step("node \(node.name)", passed: false, "not responding: \(failureText(error))"))
             }
         }
-        steps.append(request)
-        steps += try await tryName(address)
-        if route.spec.https != .off {
-            let refusal: Reason? = try await backend.state.read { view -> Reason? in
-                guard let row = try view.webRoute(address) else { return nil }
-                return try RouteLook(view, []).certificateRefusal(of: row)
-            }
-            steps.append(Self.certificateStep(route, refusal: refusal))
-        }
-        return WebRouteCheckView(route: route, steps: steps)
+        return steps
     }
 
     /// Only the request shows that the app answers, so this step does not claim it.

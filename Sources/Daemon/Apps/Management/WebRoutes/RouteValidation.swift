@@ -3,6 +3,7 @@ internal import APIModel
 internal import Backend
 internal import DaemonSupport
 internal import FoundationEssentials
+internal import HTTPAPI
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -17,6 +18,7 @@ struct RouteValidation: Sendable {
     func refuseUnfit(
         _ spec: WebRouteSpec, for domain: String, in namespace: String, files: [AppFile] = []
     ) async throws {
+        try await refuseAllNames(domain)
         let certificates = WebCertificates(seal: backend.seal)
         func text(_ name: String) async throws -> String {
             if let data = files.first(where: { $0.key == FileKey(.secret, name) })?.data {
@@ -45,6 +47,16 @@ struct RouteValidation: Sendable {
                     "users")
             }
         }
+    }
+
+    /// A wildcard owns the names below it, so one namespace would take the cluster domain from all others.
+    private func refuseAllNames(_ domain: String) async throws {
+        guard domain.hasPrefix("*."), let caller = try RequestContext.required()?.caller, let own = caller.namespace,
+            try await backend.state.read({ try $0.clusterDomain()?.name }) == String(domain.dropFirst(2))
+        else { return }
+        throw Problem(
+            .forbidden, "\(caller) is limited to namespace `\(own)` and may not route all names of the cluster domain",
+            hint: "route single names, or a wildcard below one of them, such as `*.shop\(domain.dropFirst())`")
     }
 
     /// The one that is named. Nil where the service publishes one, which the route then follows; else what its image says.

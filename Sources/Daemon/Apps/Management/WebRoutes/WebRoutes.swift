@@ -26,6 +26,13 @@ package final class WebRoutes: Sendable {
         try await webRoutes { try $0.webRoutes(namespace: namespace) }
     }
 
+    /// The address that a request names. A host with a final dot is exact, as in DNS.
+    package func address(_ text: String, in namespace: String) async throws -> WebAddress {
+        let address: WebAddress = try WebAddress(text)
+        if text.prefix(while: { $0 != "/" && $0 != "#" }).hasSuffix(".") { return address }
+        return try await ShortNames(for: [address], in: namespace, backend).completed(address)
+    }
+
     /// Also those that the app shares with others.
     package func webRoutes(leadingTo app: ObjectKey) async throws -> [WebRouteView] {
         try await webRoutes { view in
@@ -85,6 +92,8 @@ package final class WebRoutes: Sendable {
         let owner: ObjectKey? = try await declaringApp(of: address, in: namespace)
         let (index, effect) = try await backend.write(.putWebRoute(change))
         if effect != .unchanged { Self.warnOfDeclaration(address, by: owner) }
+        let names: ShortNames = try await ShortNames(for: effect == .created ? [] : [address], in: namespace, backend)
+        if let note = names.note(on: address) { RequestContext.current?.warn(note) }
         let end = ContinuousClock.now + .seconds(5)
         while webObstacles.index < index, ContinuousClock.now < end { try await Task.sleep(for: .milliseconds(20)) }
         // A route may be added before its app listens.
@@ -197,7 +206,7 @@ struct RouteLook {
     mutating func view(_ row: WebRouteRow) throws -> WebRouteView {
         var spec = row.spec, looks: [GoalLook] = []
         let domain = row.address.domain
-        for (place, goal) in row.spec.goals.enumerated() {
+        for (place, goal) in row.spec.goals.enumerated() where !row.isUI {
             let look = try look(at: goal, of: row)
             if place == 0 { spec.port = look.port } else { spec.shares?[place - 1].port = look.port }
             if goal.weight > 0 { looks.append(look) }
@@ -217,6 +226,9 @@ struct RouteLook {
         if try view.routeOwners(row.address).contains(row.app) { answer.declared = true }
         if let acme, spec.https != .off, !isGiven, shown?.source != .acme {
             answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme)
+        }
+        if spec.https != .off, !isGiven {
+            answer.certificateWarning = CertificateTrust.warning(for: domain, certificates, acme)
         }
         if spec.effectiveSampleRate(hasTraceTarget: exportsTraces) != nil {
             answer.traceState = exportsTraces ? .exporting : .propagating

@@ -197,7 +197,7 @@ public struct CertificatePlan: Hashable, Sendable {
 
     /// Certificates that end soon and were not renewed, of all kinds; of short lives, when a sixth is left.
     static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
-        let routes = try state.webRoutes().filter { $0.spec.https != .off }
+        let routes = try state.servedRoutes().filter { $0.spec.https != .off }
         // Most clusters have none.
         if routes.isEmpty { return [] }
         let known = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })

@@ -26,16 +26,21 @@ public struct WebPlan: Hashable, Sendable {
     public var certificates: [String: Source]
     public var accountThumbprint: String?
     public var fronts = WebFronts()
+    /// See `WebTable.reservedHost`.
+    public var reservedHost: String?
 
     /// - Parameter node: the one whose proxy it is.
     public static func make(_ state: StateView, node: NodeID) throws -> WebPlan {
-        let rows = try state.webRoutes()
+        let rows = try state.servedRoutes()
         // Most clusters have none.
         guard !rows.isEmpty, try state.node(node)?.labels[label] != "no" else { return .empty }
         let made = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         var plan = WebPlan(
             routes: [], certificates: [:], accountThumbprint: try state.acme() == nil ? nil : made[account]?.open,
             fronts: try state.webFronts())
+        if let host = try state.clusterDomain()?.uiHost, !rows.contains(where: { $0.address.domain == host }) {
+            plan.reservedHost = host
+        }
         var services: [ObjectKey: [ServiceRow]] = [:]
         let sleepers = try state.autoscalers().filter { $0.rule.min == 0 }
         let hasTraceTarget: Bool = try exportsTraces(state)
@@ -56,6 +61,11 @@ public struct WebPlan: Hashable, Sendable {
                 }
             }
             var target = WebTarget(address: row.address, spec: row.spec, servers: [], port: row.spec.port ?? 80)
+            if row.isUI {
+                (target.isDaemon, target.isSecured) = (true, true)
+                plan.routes.append(Route(target: target, users: nil))
+                continue
+            }
             var places: [Place] = []
             for goal in row.spec.goals {
                 let app = ObjectKey(namespace: row.namespace, name: goal.app)

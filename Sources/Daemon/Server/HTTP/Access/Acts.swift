@@ -93,6 +93,7 @@ extension Act {
         self.init(
             at: Clock.now(), actor: Self.capped(caller.label), what: what, kind: kind.rawValue,
             namespace: Self.capped(namespace), name: Self.capped(name))
+        address = caller.address
         // A tenant can start any number of tasks, so those of one namespace count as one source.
         source =
             switch caller.kind {

@@ -20,6 +20,8 @@ package enum Authentication: Sendable {
     case remote(RateLimitedLogger)
     /// Browsers of this machine: by a token, or a login to the page.
     case browser(RateLimitedLogger)
+    /// Clients of `hivemind.DOMAIN`, over a socket that only the web proxy can open: by a token, or a shared login.
+    case proxy(any SharedLoginReader, RateLimitedLogger)
     /// Containers of this node, over a socket that is mounted into them: by the token of their task.
     case container(any TaskAuthenticator, RateLimitedLogger)
 
@@ -37,22 +39,49 @@ package enum Authentication: Sendable {
         case .browser:
             if let caller = try await Self.shown(headers, node) { return caller }
             throw Problem(.unauthenticated, "not logged in", hint: "open the web UI with: hivemind ui")
+        case .proxy(let logins, _):
+            var caller: Caller = try await Self.caller(behindProxy: headers, logins, node)
+            caller.address = address(headers, channel)
+            return caller
         case .container(let identities, _):
             return try await identities.caller(headers[.authorization], now: Clock.now(), isOpen: false)
         }
     }
 
+    /// The client's IP address. The web proxy replaces what a client says about itself.
+    func address(_ headers: HTTPFields, _ channel: any Channel) -> String? {
+        isProxied ? headers[.realIP] : channel.remoteAddress?.ipAddress
+    }
+
+    var isProxied: Bool { if case .proxy = self { true } else { false } }
+
+    private static func caller(behindProxy headers: HTTPFields, _ logins: any SharedLoginReader, _ node: any APINode)
+        async throws -> Caller
+    {
+        if let text = headers[.authorization] { return try await caller(text, node) }
+        guard let cookie = PageCookie.value(headers, named: PageCookie.sharedName) else {
+            throw Problem(.unauthenticated, "not logged in", hint: "send a token, or open the web UI with: hivemind ui")
+        }
+        guard let proof = headers[.pageProof], !PageCookie.isForeign(headers) else { throw PageCookie.stranger }
+        guard let known = try await logins.caller(cookie, proof: proof), let renewed = try await today(known, node)
+        else { throw loginEnded }
+        return renewed
+    }
+
+    private static let loginEnded: Problem = Problem(
+        .unauthenticated, "the login has expired or was revoked", hint: "log in again: hivemind ui")
+
     /// By a token or a cookie; nil for neither.
     private static func shown(_ headers: HTTPFields, _ node: any APINode) async throws -> Caller? {
         if let text = headers[.authorization] { return try await caller(text, node) }
-        guard let cookie = PageCookie.value(headers, node.page) else { return nil }
+        guard let cookie = PageCookie.value(headers, named: node.page.cookieName) else { return nil }
         guard let proof = headers[.pageProof] else { throw PageCookie.stranger }
         if let known = node.page.caller(cookie, proof: proof, now: Clock.now()),
             let renewed = try await today(known, node)
         {
             return renewed
         }
-        throw Problem(.unauthenticated, "the login has expired or was revoked", hint: "log in again: hivemind ui")
+        throw loginEnded
     }
 
     /// What whoever logged in to the page may do by now; nil where the token was revoked, or the node removed.
@@ -72,7 +101,7 @@ package enum Authentication: Sendable {
     }
 
     /// What is sent can be read by nobody on the way.
-    package var isEncrypted: Bool { if case .remote = self { true } else { false } }
+    package var isEncrypted: Bool { if case .remote = self { true } else { isProxied } }
 
     /// Checks the caller again while a stream is sent; nil for a caller whose right never ends.
     package func watch(
@@ -185,10 +214,10 @@ package enum Authentication: Sendable {
         let rateLimitedLog: RateLimitedLogger
         switch self {
         case .socket: return
-        case .remote(let log), .browser(let log), .container(_, let log): rateLimitedLog = log
+        case .remote(let log), .browser(let log), .proxy(_, let log), .container(_, let log): rateLimitedLog = log
         }
         guard problem.code == .unauthenticated || problem.code == .forbidden else { return }
-        let from = channel.remoteAddress?.ipAddress ?? "unknown"
+        let from = address(request.headers, channel) ?? "unknown"
         rateLimitedLog.log(
             .warning, "request denied", key: "\(from) \(problem.code.rawValue)",
             metadata: [

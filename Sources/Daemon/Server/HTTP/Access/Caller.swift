@@ -25,6 +25,8 @@ package struct Caller: Hashable, Sendable {
     package var session: TokenSession?
     /// Set when stored work acts. Work that it stores in turn ends with the same grant.
     package var grant: StoredGrant?
+    /// The client's IP address, if the request came through the web proxy.
+    package var address: String?
 
     package init(
         kind: Kind, name: String, token: String? = nil, role: APIRole, namespace: String? = nil,

@@ -12,29 +12,46 @@ package enum PageCookie {
         .forbidden, "the request does not come from this node's web UI",
         hint: "open the web UI, or send a token instead of the cookie")
 
+    /// The cookie of a login at `hivemind.DOMAIN`. Browsers let no other host set a cookie with this prefix, so an app on a
+    /// sibling name cannot replace it.
+    package static let sharedName: String = "__Host-hivemind"
+
     package static func text(_ value: String, until: Timestamp, _ request: APIRequest, _ sessions: PageSessions)
         -> String
     {
         let seconds = max(0, until - Clock.now()) / 1000
-        return "\(sessions.cookieName)=\(value); Path=/; HttpOnly; SameSite=Strict; Max-Age=\(seconds)"
+        return "\(name(for: request, sessions))=\(value); Path=/; HttpOnly; SameSite=Strict; Max-Age=\(seconds)"
             + (request.isEncrypted ? "; Secure" : "")
     }
 
-    package static func value(_ headers: HTTPFields, _ sessions: PageSessions) -> String? {
+    package static func name(for request: APIRequest, _ sessions: PageSessions) -> String {
+        request.isProxied ? sharedName : sessions.cookieName
+    }
+
+    /// Whether the browser says that a page of another origin caused the request. `SameSite` does not stop sibling names.
+    package static func isForeign(_ headers: HTTPFields) -> Bool {
+        headers[.secFetchSite].map { $0 != "same-origin" && $0 != "none" } ?? false
+    }
+
+    package static func value(_ headers: HTTPFields, named name: String) -> String? {
         for line in headers[values: .cookie] {
             for pair in line.split(separator: ";") {
                 let halves = pair.split(separator: "=", maxSplits: 1).map { $0.drop { $0 == " " } }
-                if halves.count == 2, halves[0] == sessions.cookieName, !halves[1].isEmpty { return String(halves[1]) }
+                if halves.count == 2, halves[0] == name, !halves[1].isEmpty { return String(halves[1]) }
             }
         }
         return nil
     }
 }
 
+/// Reads the logins at `hivemind.DOMAIN`, which all nodes share.
+package protocol SharedLoginReader: Sendable {
+    /// - Returns: the caller as it logged in; nil if a half is wrong or the login has ended.
+    func caller(_ cookie: String, proof: String) async throws -> Caller?
+}
+
 extension HTTPField.Name {
-    /// - Precondition: it is a legal field name.
-    package static let pageProof: Self = {
-        guard let name = Self(PageCookie.proof) else { preconditionFailure("invalid field name `\(PageCookie.proof)`") }
-        return name
-    }()
+    package static let pageProof: Self = hivemind(PageCookie.proof)
+    static let secFetchSite: Self = hivemind("Sec-Fetch-Site")
+    static let realIP: Self = hivemind("X-Real-IP")
 }

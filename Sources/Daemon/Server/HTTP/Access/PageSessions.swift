@@ -13,9 +13,15 @@ package final class PageSessions: Sendable {
         package var cookie: String
         package var proof: String
         package var until: Timestamp
+
+        package init(of caller: Caller, now: Timestamp) {
+            cookie = PageSessions.secret()
+            proof = PageSessions.secret()
+            until = min(now + PageSessions.sessionMilliseconds, caller.expiresAt ?? Timestamp(milliseconds: .max))
+        }
     }
 
-    static let linkMilliseconds: Int64 = 120_000
+    package static let linkMilliseconds: Int64 = 120_000
     static let sessionMilliseconds: Int64 = 43_200_000
     /// The limit for logins, and for links. Beyond it the token that has the most loses its oldest.
     static let countMax = 1_000
@@ -76,9 +82,8 @@ package final class PageSessions: Sendable {
     }
 
     package func begin(_ caller: Caller, now: Timestamp) -> Login {
-        let until = min(now + Self.sessionMilliseconds, caller.expiresAt ?? Timestamp(milliseconds: .max))
-        let login = Login(cookie: Self.secret(), proof: Self.secret(), until: until)
-        let entry = Entry(caller: caller, until: until, proof: Array(login.proof.utf8))
+        let login = Login(of: caller, now: now)
+        let entry = Entry(caller: caller, until: login.until, proof: Array(login.proof.utf8))
         state.withLock { $0.sessions.add(entry, as: login.cookie, now: now) }
         return login
     }
@@ -135,7 +140,7 @@ package final class PageSessions: Sendable {
     }
 
     /// 256 random bits.
-    private static func secret() -> String {
+    package static func secret() -> String {
         var generator = SystemRandomNumberGenerator()
         return Hexadecimal.text((0..<32).map { _ in UInt8.random(in: 0...255, using: &generator) })
     }

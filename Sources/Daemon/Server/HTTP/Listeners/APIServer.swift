@@ -56,10 +56,10 @@ package struct APIServer: Service {
         // Containers see the directory of theirs: one that held the lock would keep the daemon from starting again.
         let name: Substring = socketPath.split(separator: "/").last ?? ""
         let lockPath: String = "\(dataDirectory)/\(name == "hivemind.sock" ? "api" : name).lock"
-        let lock = try SocketLock(socketPath: socketPath, lockPath: isForContainers ? lockPath : nil)
+        let lock = try SocketLock(socketPath: socketPath, lockPath: isShared ? lockPath : nil)
         let spool = Spool(dataDirectory: dataDirectory, limits: limits)
         // The other one has made it ready.
-        if !isForContainers { try spool.prepare() }
+        if !isShared { try spool.prepare() }
         let responder = Responder(
             routes: routes, authentication: authentication, node: node, spool: spool,
             limits: limits, metrics: metrics, logger: logger)
@@ -70,7 +70,7 @@ package struct APIServer: Service {
             connectionsMax: limits.connectionsMax, eventLoopGroup: eventLoopGroup, logger: serverLogger)
         try await server.run { channel in
             // Until here the umask decides; the daemon's lets nobody else in.
-            guard chmod(socketPath, isForContainers ? 0o666 : 0o660) == 0 else {
+            guard chmod(socketPath, isShared ? 0o666 : 0o660) == 0 else {
                 opened.fail(.system("set the permissions of", socketPath, errno))
                 channel.close(promise: nil)
                 return
@@ -84,7 +84,8 @@ package struct APIServer: Service {
         if let error = opened.error { throw error }
     }
 
-    private var isForContainers: Bool { if case .container = authentication { true } else { false } }
+    /// Its clients are not root, and authenticate with each request.
+    private var isShared: Bool { if case .container = authentication { true } else { authentication.isProxied } }
 
     /// The server's own lines repeat ours; what it warns of is kept.
     private var serverLogger: Logger {

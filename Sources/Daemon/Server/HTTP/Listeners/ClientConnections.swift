@@ -25,7 +25,7 @@ final class ClientConnections: Sendable {
     }
 
     func opened(_ channel: any Channel) {
-        let id = ObjectIdentifier(channel), owner = Self.owner(channel.remoteAddress)
+        let id = ObjectIdentifier(channel), owner = Self.owner(channel.remoteAddress?.ipAddress)
         let evicted: (any Channel)? = state.withLock { state in
             state.anonymous[id] = channel
             return state.pool.add(id, of: owner).flatMap { state.anonymous.removeValue(forKey: $0) }
@@ -38,6 +38,15 @@ final class ClientConnections: Sendable {
             }
         }
         if let evicted { Self.drop(evicted) }
+    }
+
+    /// Counts an anonymous connection of the web proxy against the client that it is for.
+    func attribute(_ channel: any Channel, to address: String?) {
+        let id = ObjectIdentifier(channel)
+        state.withLock { state in
+            // It replaces its own entry, so nothing is evicted.
+            if state.anonymous[id] != nil { _ = state.pool.add(id, of: Self.owner(address)) }
+        }
     }
 
     /// A connection stays with the first caller that used it.
@@ -54,8 +63,8 @@ final class ClientConnections: Sendable {
     }
 
     /// One host usually has a whole /64 of IPv6.
-    private static func owner(_ address: SocketAddress?) -> String {
-        guard let text = address?.ipAddress else { return "" }
+    private static func owner(_ address: String?) -> String {
+        guard let text = address else { return "" }
         guard case .v6(let value)? = IPAddress(text) else { return text }
         let subnet = IPSubnet("\(value)/64")
         return text.utf8.contains(UInt8(ascii: ".")) ? text : subnet.map { "\($0.network)" } ?? text

@@ -74,12 +74,7 @@ enum BrowserRoutes {
         }
         let backend: NodeBackend = logins.backend
         let caller: Caller = try await Authentication.caller(Authentication.header + (session.token ?? ""), backend)
-        let login: PageSessions.Login = backend.page.begin(caller, now: Clock.now())
-        var reply = APIReply(.noContent)
-        reply.headers[.setCookie] = PageCookie.text(login.cookie, until: login.until, request, backend.page)
-        reply.headers[.pageProof] = login.proof
-        reply.headers[.cacheControl] = "no-store"
-        return reply
+        return try await backend.logIn(caller, for: request)
     }
 
     /// The provider accepts only the redirect URIs that are registered with it.

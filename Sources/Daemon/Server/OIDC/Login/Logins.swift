@@ -45,6 +45,7 @@ final class Logins: Sendable {
                 at: Clock.now(), actor: actor ?? "unknown", what: "login", kind: "token", namespace: "",
                 name: "from \(address)")
             (act.source, act.refusal) = ("unknown", Claims.line(problem.detail))
+            if request.isProxied { act.address = address }
             backend.record(act)
             throw problem
         }

@@ -11,7 +11,8 @@ package actor OpenSessions {
 
     private struct Entry {
         var session: any ContainerSession
-        var owner: Caller
+        /// See `Caller.identity`.
+        var owner: String
         var slot: CallerPool.Slot
         var isRead = false
     }
@@ -22,16 +23,19 @@ package actor OpenSessions {
     package init() {}
 
     /// Takes it over.
+    /// - Parameter suffix: ends the id.
     /// - Returns: its id, which nobody can guess.
     /// - Throws: `busy`; the session is closed then.
-    package func add(_ session: any ContainerSession, of owner: Caller) async throws(Problem) -> String {
+    package func add(_ session: any ContainerSession, of owner: Caller, suffix: String = "") async throws(Problem)
+        -> String
+    {
         let slot: CallerPool.Slot
         do { slot = try pool.take(for: owner) } catch {
             await session.close()
             throw error
         }
-        let id = newID() + newID()
-        entries[id] = Entry(session: session, owner: owner, slot: slot)
+        let id = newID() + newID() + suffix
+        entries[id] = Entry(session: session, owner: owner.identity, slot: slot)
         Task { [weak self] in
             try? await Task.sleep(for: Self.patience)
             await self?.closeUnread(id)
@@ -40,8 +44,8 @@ package actor OpenSessions {
     }
 
     /// For whoever reads the output, once.
-    package func begin(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
-        let session = try find(id, caller)
+    package func begin(_ id: String, _ owner: String) throws(Problem) -> any ContainerSession {
+        let session = try find(id, owner)
         guard entries[id]?.isRead == false else {
             throw Problem(
                 .conflict, "another client is already reading the output of this session", hint: "open another session")
@@ -50,9 +54,9 @@ package actor OpenSessions {
         return session
     }
 
-    package func find(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
+    package func find(_ id: String, _ owner: String) throws(Problem) -> any ContainerSession {
         // That there is one is nobody else's to know.
-        guard let entry = entries[id], entry.owner.identity == caller.identity else {
+        guard let entry = entries[id], entry.owner == owner else {
             throw Problem(
                 .notFound, "session not found on this node",
                 hint: "open a new session: this session has ended or was opened through another node")
@@ -72,10 +76,8 @@ package actor OpenSessions {
 }
 
 extension Caller {
-    /// The caller without the secret that it sent, because a token's secret can be rotated during a session.
-    fileprivate var identity: Caller {
-        var caller: Caller = self
-        (caller.secretHash, caller.standing) = (nil, .valid)
-        return caller
+    /// The caller and its permissions, without its secret and its address, which can change during a session.
+    package var identity: String {
+        "\(kind.rawValue) \(token ?? "") \(role.rawValue) \(namespace ?? "") \(without.map(\.rawValue)) \(name)"
     }
 }

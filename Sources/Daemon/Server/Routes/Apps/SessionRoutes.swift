@@ -14,8 +14,11 @@ package enum SessionRoutes {
     /// For input nobody reads; what is not taken by then is sent again.
     private static let inputLimit = Duration.seconds(20)
 
-    package static func routes(_ backend: NodeBackend, transfers: VolumeTransfers, sessions: OpenSessions) -> [Route] {
-        [
+    package static func routes(_ backend: NodeBackend, transfers: VolumeTransfers, sessions local: OpenSessions)
+        -> [Route]
+    {
+        let sessions: SessionRelay = SessionRelay(backend, sessions: local)
+        return [
             Route(SessionAPI.create) { request in
                 let wanted = try request.json(for: SessionAPI.create)
                 request.audit(name: wanted.task)
@@ -48,7 +51,7 @@ package enum SessionRoutes {
                         }
                     }
                 }
-                let id = try await sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, for: request)
                 await backend.recordDurably(Authorization.entering(task, by: request.caller, for: wanted.purpose))
                 return try .json(SessionView(id: id, task: task.id, node: task.node), .created)
             },
@@ -68,18 +71,16 @@ package enum SessionRoutes {
                 let (session, node) =
                     try await purpose == .write && request.flag("stop")
                     ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
-                let id = try await sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(SessionAPI.output) { request in
-                let id = request.names["id"] ?? ""
                 var reply = APIReply(.ok)
-                reply.body = .stream(
-                    SessionStream(id: id, session: try await sessions.begin(id, request.caller), sessions: sessions))
+                reply.body = .stream(SessionStream(session: try await sessions.begin(request)))
                 return reply
             },
             Route(SessionAPI.writeInput) { request in
-                let session = try await sessions.find(request.names["id"] ?? "", request.caller)
+                let session = try await sessions.find(request)
                 let bytes = request.body.array
                 let taken = bytes.isEmpty ? 0 : try await session.write(bytes, within: inputLimit)
                 if try request.flag("end"), taken == bytes.count { try await session.endInput() }
@@ -89,12 +90,12 @@ package enum SessionRoutes {
                 APIReply(.noContent)
             },
             Route(SessionAPI.resize) { request in
-                let session = try await sessions.find(request.names["id"] ?? "", request.caller)
+                let session = try await sessions.find(request)
                 try await session.resize(try request.json(for: SessionAPI.resize))
                 return APIReply(.noContent)
             },
             Route(SessionAPI.signal) { request in
-                let session = try await sessions.find(request.names["id"] ?? "", request.caller)
+                let session = try await sessions.find(request)
                 try await session.signal(try SignalName.asked(try request.json(for: SessionAPI.signal).signal))
                 return APIReply(.noContent)
             },
@@ -102,11 +103,11 @@ package enum SessionRoutes {
     }
 
     /// All of the input in one request.
-    private static func pass(_ request: APIRequest, _ sessions: OpenSessions, _ bytes: [UInt8]) async throws {
+    private static func pass(_ request: APIRequest, _ sessions: SessionRelay, _ bytes: [UInt8]) async throws {
         var rest = bytes[...]
         repeat {
             // One that has ended is not found any more.
-            let session = try await sessions.find(request.names["id"] ?? "", request.caller)
+            let session = try await sessions.find(request)
             guard !bytes.isEmpty else { return try await session.endInput() }
             rest = rest.dropFirst(try await session.write(Array(rest), within: inputLimit))
         } while !rest.isEmpty

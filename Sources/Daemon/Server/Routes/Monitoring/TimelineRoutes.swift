@@ -49,9 +49,11 @@ extension StateView {
     /// Newest first.
     func timelineViews(_ filter: TimelineFilter) throws -> [TimelineView] {
         try timeline(filter).map { row in
-            TimelineView(
+            var view: TimelineView = TimelineView(
                 at: row.at, kind: row.kind, namespace: row.namespace.isEmpty ? nil : row.namespace, name: row.name,
                 app: row.app, actor: row.actor, what: row.what, detail: row.detail, times: row.times, index: row.index)
+            view.address = row.address
+            return view
         }
     }
 }

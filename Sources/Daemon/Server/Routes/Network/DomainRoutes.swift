@@ -23,31 +23,40 @@ package enum DomainRoutes {
     }
 
     package static func routes(_ backend: NodeBackend, web: WebRoutes, check: RouteCheck, logs: AppLogs) -> [Route] {
-        [
+        @Sendable func address(_ request: APIRequest) async throws -> WebAddress {
+            try await web.address(request.name, in: request.namespace())
+        }
+        return [
             .list(RouteAPI.list) { try await web.webRoutes(namespace: $0.namespaceFilter()) },
             // The name is the address, with its slashes.
             .get(RouteAPI.get, version: \.version) { request in
-                try await web.webRoute(WebAddress(request.name), namespace: request.namespace())
+                try await web.webRoute(address(request), namespace: request.namespace())
             },
             .put(RouteAPI.put, isImageWork: true, version: \.version) { request in
-                let address = try Problem.at("name", WebAddress(request.name))
+                _ = try Problem.at("name", WebAddress(request.name))
                 let spec = try request.json(for: RouteAPI.put)
                 if spec.users != nil || spec.certificate != nil { try request.permit(.read, .secret) }
                 try spec.validate()
-                return try await web.putWebRoute(address, namespace: request.namespace(), spec)
+                let route: WebAddress = try await address(request)
+                request.audit(name: route.description)
+                return try await web.putWebRoute(route, namespace: request.namespace(), spec)
             },
-            .delete(RouteAPI.delete) { try await web.removeWebRoute(WebAddress($0.name), namespace: $0.namespace()) },
+            .delete(RouteAPI.delete) { try await web.removeWebRoute(address($0), namespace: $0.namespace()) },
             Route(RouteAPI.check, endsByItself: true, reads: .local) { request in
                 let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)
                 defer { slot?.release() }
                 return try .json(
                     try await check.checkWebRoute(
-                        try WebAddress(request.name), namespace: try request.namespace()))
+                        try await address(request), namespace: try request.namespace()))
             },
             Route(RouteAPI.checkDomain, reads: .local) { request in
                 let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)
                 defer { slot?.release() }
-                return try .json(try await check.checkDomain(try WebAddress(request.name)))
+                return try .json(try await check.checkDomain(try await address(request)))
+            },
+            .get(RouteAPI.appDomain) { request in
+                let app: ObjectKey = try request.key("app")
+                return AppDomainView(domain: try await backend.state.read { try $0.defaultDomain(of: app) })
             },
             Route(RouteAPI.logs, reads: .local) { request in
                 var selection = try request.logSelection()
@@ -55,8 +64,9 @@ package enum DomainRoutes {
                     throw Problem(
                         .badRequest, "request logs can be selected only by route", hint: "?route=shop.example.com")
                 }
-                selection.requests = LogSelection.Requests(
-                    address: try request.query["route"].map { text throws(Problem) in try WebAddress(text) })
+                var route: WebAddress?
+                if let text = request.query["route"] { route = try await web.address(text, in: request.namespace()) }
+                selection.requests = LogSelection.Requests(address: route)
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
                 reply.body = .stream(
                     LogStream(lines: try await logs.read(selection), follow: selection.follow))

@@ -13,7 +13,7 @@ package enum PageRoutes {
         [
             Route(PageAPI.index) { try file("index.html", $0) },
             Route(PageAPI.enter) { request in
-                guard let login = backend.page.enter(request.names["code"] ?? "", now: Clock.now()) else {
+                guard let login = try await enter(request, backend) else {
                     // Who opens it again in the same browser is logged in; all others are asked for a token.
                     if request.headers[.accept]?.contains("text/html") == true {
                         return APIReply(.seeOther).location("/")
@@ -35,53 +35,36 @@ package enum PageRoutes {
                 let token = try request.json(for: PageAPI.logIn).token.text
                 let caller = try await Authentication.caller("\(Authentication.header)\(token)", backend)
                 guard caller.standing != .overdue else { throw Authentication.overdue(caller) }
-                let login = backend.page.begin(caller, now: Clock.now())
-                var reply = APIReply(.noContent)
-                reply.headers[.setCookie] = PageCookie.text(login.cookie, until: login.until, request, backend.page)
-                reply.headers[.pageProof] = login.proof
-                reply.headers[.cacheControl] = "no-store"
-                return reply
+                return try await backend.logIn(caller, for: request)
             },
             Route(PageAPI.logOut) { request in
                 try judge(request)
-                if let cookie = PageCookie.value(request.headers, backend.page) { backend.page.end(cookie) }
+                if let cookie = PageCookie.value(request.headers, named: PageCookie.name(for: request, backend.page)) {
+                    backend.page.end(cookie)
+                    if request.isProxied { try await SharedLogins(backend).end(cookie, from: request.remoteAddress) }
+                }
                 var reply = APIReply(.noContent)
                 reply.headers[.setCookie] = PageCookie.text("", until: Clock.now(), request, backend.page)
                 return reply
             },
             Route(TokenAPI.createPageLink) { request in
-                try JSONReply.json(try await pageLink(for: request.caller, backend, listener), .created).uncached
+                try JSONReply.json(
+                    try await PageLinks(backend: backend, listener: listener).link(for: request), .created
+                ).uncached
             },
         ]
     }
 
-    /// A link that logs its reader in once, as whoever asks for it.
-    private static func pageLink(for caller: Caller, _ backend: NodeBackend, _ listener: PageListener) async throws
-        -> PageLinkView
-    {
-        // A browser of this machine needs no certificate; whoever asks over TCP has a way to that address.
-        guard caller.kind != .task else {
-            throw Problem(.forbidden, "a container cannot log in to the web UI", hint: "run `hivemind ui` on a node")
-        }
-        guard caller.kind != .fleet else {
-            throw Problem(.forbidden, "a fleet hub cannot log in to the web UI", hint: "run `hivemind ui` on a node")
-        }
-        let origin: String
-        if caller.kind == .socket {
-            origin = "http://127.0.0.1:\(try await listener.open())"
-        } else if let address = try await backend.state.read({ try $0.node(backend.identity.id)?.apiAddress }),
-            !address.isEmpty
-        {
-            origin = "https://\(address)"
-        } else if let address = backend.membership.api {
-            origin = "https://\(address)"
-        } else {
+    private static func enter(_ request: APIRequest, _ backend: NodeBackend) async throws -> PageSessions.Login? {
+        let code: String = request.names["code"] ?? ""
+        guard request.isProxied else { return backend.page.enter(code, now: Clock.now()) }
+        // An app could otherwise replace a visitor's login with its author's.
+        guard !PageCookie.isForeign(request.headers) else {
             throw Problem(
-                .conflict, "this node does not serve the web UI to remote clients",
-                hint: "run `hivemind ui` on the node itself")
+                .forbidden, "a login link cannot be opened from another page",
+                hint: "if the link is yours, paste it into the browser's address bar")
         }
-        let (code, until) = backend.page.invite(caller, now: Clock.now())
-        return PageLinkView(url: "\(origin)/page/enter/\(code)", expiresAt: until)
+        return try await SharedLogins(backend).enter(code, from: request.remoteAddress)
     }
 
     /// Any site can have a browser send a form here, but none can have it add a header.

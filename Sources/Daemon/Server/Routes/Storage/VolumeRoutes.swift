@@ -70,7 +70,7 @@ package enum VolumeRoutes {
                 try await backend.permit(request.caller, toUseContentOf: copy)
                 try await backend.permit(toOverwrite: copy)
                 let (session, node) = try await transfers.cloneVolume(key, wanted)
-                let id = try await sessions.add(session, of: request.caller)
+                let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             .get(VolumeAPI.files) { request in
@@ -106,7 +106,7 @@ package enum VolumeRoutes {
                 let order = try request.json(for: VolumeAPI.backUp).validated()
                 try judge(request, order)
                 let (session, node) = try await transfers.backUpVolume(key, order)
-                let id = try await sessions.add(session, of: request.caller)
+                let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(VolumeAPI.restore, isImageWork: true) { request in
@@ -124,7 +124,7 @@ package enum VolumeRoutes {
                 let (session, node) =
                     try await wanted.stop == true && wanted.test != true
                     ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
-                let id = try await sessions.add(session, of: request.caller)
+                let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
         ]

@@ -7,9 +7,7 @@ internal import NIOCore
 
 /// What comes out of a session, as frames. Its end, also the client's, is that of the session.
 struct SessionStream: BodySource {
-    let id: String
     let session: any ContainerSession
-    let sessions: OpenSessions
 
     var contentType: String { "application/vnd.hivemind.session" }
     var isEndless: Bool { true }
@@ -19,16 +17,16 @@ struct SessionStream: BodySource {
             try await withTaskCancellationHandler {
                 while let output = try await session.read() { try await send(SessionFrame(output), writer) }
             } onCancel: {
-                Task { [sessions, id] in await sessions.close(id) }
+                Task { [session] in await session.close() }
             }
         } catch  where !Task.isCancelled {
-            await sessions.close(id)
+            await session.close()
             return try await send(.failed(of: error), writer)
         } catch {
-            await sessions.close(id)
+            await session.close()
             throw error
         }
-        await sessions.close(id)
+        await session.close()
     }
 
     private func send(_ frame: SessionFrame, _ writer: BodyStreamWriter) async throws {
