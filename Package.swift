@@ -78,7 +78,9 @@ let targets: [Target] = [
     // The daemon's core.
     module(
         "DaemonSupport", "Daemon/Core/Support", [.loose],
-        uses: "APIModel CLauncher ContainerNetwork Store Logging NIOCore NIOPosix NIOSSL NIOTLS ServiceLifecycle"),
+        uses:
+            "APIModel CLauncher ContainerNetwork HTTPClient Store Logging NIOCore NIOPosix NIOSSL NIOTLS ServiceLifecycle"
+    ),
     module("Orchestrator", "Daemon/Core/Orchestrator", [.optimized], uses: "Store"),
     module(
         "Replication", "Daemon/Core/Replication", [.optimized, .loose],

@@ -59,7 +59,7 @@ upgrade_with_installer() {
 }
 
 remove_node() {
-    apt-get purge -qy hivemind restic </dev/null
+    apt-get purge -qy hivemind </dev/null
     rm -f /etc/apt/sources.list.d/hivemind.list /etc/apt/keyrings/hivemind.gpg /etc/hivemind/release-url
     [[ ! -e /var/lib/hivemind ]]
 }
@@ -69,9 +69,6 @@ upgrade_with_old_cli() {
     local package
     package=$(echo /srv/www/release/hivemind_*_amd64.deb)
     hivemind cluster init --advertise 10.0.2.15 >/dev/null
-    rejects 7 'apt install restic' hivemind cluster upgrade "$package"
-    hivemind --version | has -F 0.3.0
-    apt-get install -qy --no-install-recommends restic </dev/null
     without_downtime hivemind cluster upgrade "$package" --timeout 5m
     is_upgraded
 }

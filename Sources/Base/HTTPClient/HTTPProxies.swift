@@ -5,8 +5,8 @@ internal import Synchronization
 
 /// Proxies as the environment names them: `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy`, in lower or upper case.
 public struct HTTPProxies: Hashable, Sendable {
-    private var plain: String?
-    private var secure: String?
+    public private(set) var plain: String?
+    public private(set) var secure: String?
     /// Hosts that are reached without one, as `no_proxy` lists them.
     let exceptions: String
 
@@ -40,6 +40,27 @@ public struct HTTPProxies: Hashable, Sendable {
         plain = find("http_proxy") ?? any
         secure = find("https_proxy") ?? any
         exceptions = find("no_proxy") ?? ""
+    }
+
+    /// `no_proxy` together with this machine's loopback and the cluster's own hosts.
+    public var allExceptions: [String] {
+        let listed: [String] = exceptions.split { $0 == "," || $0 == " " }.map { $0.lowercased() }
+        // curl takes `*` only as the whole list.
+        return listed.contains("*") ? ["*"] : listed + ["localhost", "127.0.0.1", "::1"] + Self.standingExceptions
+    }
+
+    /// The same proxies for a child program. Go ignores `ALL_PROXY`, and curl ignores `HTTP_PROXY` in upper case.
+    public var variables: [String: String] {
+        guard plain != nil || secure != nil else { return [:] }
+        let values: [String: String?] = [
+            "http_proxy": plain, "https_proxy": secure, "no_proxy": allExceptions.joined(separator: ","),
+        ]
+        var variables: [String: String] = [:]
+        for (name, value) in values {
+            variables[name] = value
+            variables[name.uppercased()] = value
+        }
+        return variables
     }
 
     /// Nil for a host that is reached without; the addresses of this machine and what is exempt always are.

@@ -13,9 +13,10 @@ import socket
 import ssl
 import time
 from dataclasses import dataclass
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
 from .link import Json, Link, Unreachable, call
+from .proxy import dial, login_headers, proxy_for
 from .settings import TOOLS, Fault
 
 # The error codes of S3, in a user's words.
@@ -170,8 +171,12 @@ class Bucket:
         else:
             signed = self.signed(method, path, text, described, digest)
         try:
-            client.sock = client.sock or connect((self.host, self.port), self.authority)
+            proxy = proxy_for(self.host, self.port, self.authority is not None)
+            client.sock = client.sock or connect((self.host, self.port), self.authority, proxy)
             headers = unsigned | signed | {"content-length": str(len(body))}
+            if proxy and proxy.scheme == "http" and self.authority is None:
+                path = f"http://{f'[{self.host}]' if ':' in self.host else self.host}:{self.port}{path}"
+                headers |= login_headers(proxy)
             # With a file as the body, the timeout applies to each block instead of the whole upload.
             client.request(method, f"{path}?{text}" if text else path, io.BytesIO(body), headers)
             return client.getresponse()
@@ -225,8 +230,8 @@ def elements(tag: str, document: bytes) -> list[str]:
     return [html.unescape(text) for text in re.findall(f"<{tag}>([^<]*)</{tag}>", document.decode(errors="replace"))]
 
 
-def connect(address: tuple[str, int], authority: str | None) -> socket.socket:
-    plain = socket.create_connection(address, 15)
+def connect(address: tuple[str, int], authority: str | None, proxy: SplitResult | None) -> socket.socket:
+    plain = dial(proxy, *address, authority is not None) if proxy else socket.create_connection(address, 15)
     plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if authority is None:
         return plain

@@ -46,9 +46,17 @@ package enum DatabaseService {
     /// The mount that holds the data directory of an ordinary service.
     package static func dataMount(of spec: ServiceSpec) -> MountSpec? {
         let directory: String = spec.environment["PGDATA"] ?? "/var/lib/postgresql/data"
-        return spec.mounts.filter { "\(directory)/".hasPrefix("\($0.target)/") }.max {
-            $0.target.count < $1.target.count
-        }
+        return spec.mounts.filter { mount in
+            if "\(directory)/".hasPrefix("\(mount.target)/") { return true }
+            // A running database may have other kinds of mounts at such a path, and must keep its data volume.
+            guard spec.environment["PGDATA"] == nil, case .volume(let name) = mount.source else { return false }
+            return !ReplicaVolumes.isOwn(name) && isImageDirectory(mount.target)
+        }.max { $0.target.count < $1.target.count }
+    }
+
+    /// Images set their own PGDATA: `postgres` from version 18 on, and `timescaledb-ha`.
+    private static func isImageDirectory(_ path: String) -> Bool {
+        path.wholeMatch(of: #//var/lib/postgresql/[0-9]+(/docker)?|/home/postgres/pgdata(/data)?/#) != nil
     }
 
     package static func expanded(_ plain: ServiceSpec, app: String, isSynchronous: Bool) throws(Problem) -> ServiceSpec
@@ -175,7 +183,8 @@ package enum DatabaseService {
             (
                 shared != nil,
                 "share the volume at \(Validation.shown(shared?.target ?? "")), which would keep all replicas on one node",
-                "remove the mount, or put {replica} in the volume's name"
+                "if it holds the data, set PGDATA to that path; otherwise remove the mount, or put {replica} in the "
+                    + "volume's name"
             ),
         ]
         if let fault = faults.first(where: \.isFound) {

@@ -28,7 +28,8 @@ struct DatabaseEngine: Hashable, Sendable {
         DatabaseEngine(
             name: "PostgreSQL", images: ["postgres", "postgresql", "postgis", "pgvector", "timescaledb"],
             servers: ["postgres", "postmaster", "pg_ctl"],
-            directories: ["/var/lib/postgresql/data", "/bitnami/postgresql/data"],
+            directories: ["/var/lib/postgresql/data", "/bitnami/postgresql/data", "/home/postgres/pgdata/data"]
+                + (18...30).map { "/var/lib/postgresql/\($0)/docker" },
             mountTargets: ["/var/lib/postgresql/data", "/var/lib/postgresql"], directoryFlags: ["-D"],
             directoryVariable: "PGDATA", files: ["PG_VERSION"]),
         DatabaseEngine(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Glibc
+internal import HTTPClient
 internal import Model
 
 /// A program for the runner, and what it may see.
@@ -31,8 +32,8 @@ package struct RunnerJob: Sendable {
         self.directory = directory
         command = ["--exec"] + words
         let own: [String: String] = ProcessInfo.processInfo.environment
-        let kept: [String] = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR"]
-        environment = own.filter { kept.contains($0.key.uppercased()) }
+        let kept: [String] = ["SSL_CERT_FILE", "SSL_CERT_DIR"]
+        environment = own.filter { kept.contains($0.key) }.merging(HTTPProxies.environment().variables) { $1 }
         let path: String =
             (own["PATH"].map { "\($0):" } ?? "") + "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
         environment.merge(["PATH": path, "HOME": directory, "TMPDIR": directory, "LC_ALL": "C"]) { $1 }

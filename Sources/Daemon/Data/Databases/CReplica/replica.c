@@ -51,6 +51,9 @@ static const struct {
     {"pgbackrest.py", (const unsigned char[]){
 #embed "../../../../Python/replica/pgbackrest.py"
     , 0}},
+    {"proxy.py", (const unsigned char[]){
+#embed "../../../../Python/replica/proxy.py"
+    , 0}},
     {"push.py", (const unsigned char[]){
 #embed "../../../../Python/replica/push.py"
     , 0}},

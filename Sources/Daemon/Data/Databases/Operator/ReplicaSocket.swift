@@ -5,6 +5,7 @@ internal import DaemonSupport
 internal import DatabasePlan
 internal import FeatureAPI
 package import HTTPAPI
+internal import HTTPClient
 internal import HTTPTypes
 internal import Model
 internal import NIOCore
@@ -21,6 +22,22 @@ package enum ReplicaSocket {
         query: ["after"])
     private static let target = Endpoint<TargetSigner.Question, TargetSigner.Answer>(
         .post, "/replica/target", access: .read(.app), group: nil, summary: "Sign a request to the cluster's target")
+
+    private static let proxies = Endpoint<NoBody, Proxies>(
+        .get, "/replica/proxies", access: .read(.app), group: nil, summary: "Get the node's proxies for buckets")
+
+    /// A database's owner can read these, so a proxy with a password is left out.
+    private struct Proxies: Codable, Sendable {
+        var http: String?
+        var https: String?
+        var exceptions: [String]
+
+        init(_ own: HTTPProxies) {
+            http = own.plain.flatMap { $0.contains("@") ? nil : $0 }
+            https = own.secure.flatMap { $0.contains("@") ? nil : $0 }
+            exceptions = http == nil && https == nil ? [] : own.allExceptions
+        }
+    }
 
     package static func server(_ backend: NodeBackend, dataDirectory: String) throws -> APIServer {
         let identities: TaskIdentities = try TaskIdentities(
@@ -51,6 +68,7 @@ package enum ReplicaSocket {
                     try await TargetSigner(backend: backend).answer(
                         try request.json(for: target), of: TaskID(request.caller.token ?? "")))
             },
+            Route(proxies) { _ in try .json(Proxies(.environment())) },
             Route(changes) { request in
                 try await wait(
                     for: TaskID(request.caller.token ?? ""), after: UInt64(request.query["after"] ?? "") ?? 0, backend)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import Glibc
+internal import HTTPClient
 internal import Model
 internal import Programs
 internal import Synchronization
@@ -9,10 +10,7 @@ internal import Synchronization
 final class ResticProcess: Sendable {
     private static let folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]
     /// What its connections and files need to know of the daemon's own environment.
-    private static let passed = [
-        "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy", "SSL_CERT_FILE",
-        "SSL_CERT_DIR", "TMPDIR", "XDG_CACHE_HOME",
-    ]
+    private static let passed = ["SSL_CERT_FILE", "SSL_CERT_DIR", "TMPDIR", "XDG_CACHE_HOME"]
     private static let pieceBytes = 1 << 18
     /// When it has taken or said nothing for so long, it will not: it tries again itself for a quarter of an hour.
     static let silenceMax = Duration.seconds(1_200)
@@ -31,10 +29,11 @@ final class ResticProcess: Sendable {
     ///   empty one, never a part of the file.
     /// - Throws: `Problem` when there is no such program.
     init(_ arguments: [String], _ variables: [String: String], takesInput: Bool, program: String?) throws(Problem) {
-        guard let path = program ?? Self.folders.map({ "\($0)/restic" }).first(where: { access($0, X_OK) == 0 }) else {
+        let candidates = [ShippedArchive.path(of: "restic")].compactMap(\.self) + Self.folders.map { "\($0)/restic" }
+        guard let path = program ?? candidates.first(where: { access($0, X_OK) == 0 }) else {
             throw Problem(
-                .conflict, "`restic` is not installed on the volume's node (package restic is missing)",
-                hint: "run `apt-get install restic` on that node")
+                .conflict, "`restic` is not installed on the volume's node (lib/hivemind/restic is missing)",
+                hint: "install Hivemind's package on that node; in a checkout, run: packaging/restic")
         }
         var ends: [Int32] = [-1, -1], said: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
@@ -55,7 +54,7 @@ final class ResticProcess: Sendable {
         // Restic writes a megabyte at a time. With the default buffer, both sides would wake up for each small part.
         var bufferBytes: Int32 = 2 << 20
         setsockopt(ends[1], SOL_SOCKET, SO_SNDBUFFORCE, &bufferBytes, socklen_t(MemoryLayout<Int32>.size))
-        var environment = variables
+        var environment = variables.merging(HTTPProxies.environment().variables) { $1 }
         for name in Self.passed { if let value = getenv(name) { environment[name] = String(cString: value) } }
         environment["PATH"] = Self.folders.joined(separator: ":")
         environment["HOME"] = getenv("HOME").map { String(cString: $0) } ?? "/root"

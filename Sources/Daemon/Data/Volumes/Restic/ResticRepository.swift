@@ -25,7 +25,7 @@ package struct ResticRepository: Sendable {
     /// Nil in the target of the cluster's backups.
     let secret: ObjectKey?
     let keys: ResticSecret
-    /// The path of restic; nil for the node's own.
+    /// The path of restic; nil for the shipped one.
     var program: String?
     /// The repository as restic spells it, if that differs from `place`.
     var location: String?
@@ -216,6 +216,12 @@ package struct ResticRepository: Sendable {
         let cache = place.isLocal || !usesCache ? "--no-cache" : "--cleanup-cache"
         var variables = keys.variables(for: place)
         if let location { variables["RESTIC_REPOSITORY"] = location }
+        var options = options
+        if let amazon = AmazonLocation(location ?? place.location) {
+            variables["RESTIC_REPOSITORY"] = amazon.location
+            variables["AWS_DEFAULT_REGION"] = amazon.region
+            options = ["--option", "s3.bucket-lookup=\(amazon.lookup)"]
+        }
         // Without a terminal restic prints no progress unless it is asked to: here once in ten seconds.
         if arguments.first == "forget" { variables["RESTIC_PROGRESS_FPS"] = "0.1" }
         return try ResticProcess([cache] + options + arguments, variables, takesInput: takesInput, program: program)
