@@ -467,6 +467,21 @@ struct ServiceMapping: Sendable {
         }
         spec[.secret] = files(.secret, service.secrets) + mounts.secrets
         spec[.config] = files(.config, service.configs) + mounts.configs
+        copyWritableConfigs(&spec)
+    }
+
+    /// A config with the target of a volume's subpath is copied to that subpath, where the container can change it.
+    private mutating func copyWritableConfigs(_ spec: inout ServiceSpec) {
+        for (index, var file) in spec[.config].enumerated() {
+            file.copied = true
+            guard let mount: MountSpec = spec.mount(ofWritable: file) else { continue }
+            if mounts.ground.level >= .level8 {
+                spec[.config][index] = file
+            } else {
+                spec.mounts.removeAll { $0 == mount }
+                say(.changed, "volumes[\(mount.target)]", "the file is read-only until all nodes run version 0.5.0")
+            }
+        }
     }
 
     private mutating func files(_ kind: FileKind, _ uses: [Project.FileUse]) -> [FileSpec] {

@@ -91,6 +91,7 @@ extension ContainerdRuntime {
         defer { for export in exports { export.detach() } }
         try files.write(whole)
         defer { SubPathMount.detachAll(in: files.directory(given.id)) }
+        try await deliver(FileDelivery.alone(of: whole), of: whole.app, for: nil)
         let container = try await withPodMounts(whole, image: image.config)
         var readiness = Readiness.of(container.service, image.config)
         // The main container of a pod waits for the published ports, whichever container listens on them.
@@ -235,7 +236,8 @@ extension ContainerdRuntime {
             if !user.additionalGids.contains(gid) { user.additionalGids.append(gid) }
         }
         try memory.write(container, for: user)
-        try await deliverFiles(of: container, for: user)
+        try await deliver(FileDelivery.all(of: container), of: container.app, for: user)
+        try FileDelivery.handOverFiles(of: container, to: user)
         let edits = try NamedDevices.edits(for: service, user: user, in: configuration.deviceDirectories)
         user.additionalGids += edits.groups.filter { !user.additionalGids.contains($0) }
         try checkPropagation(of: service)
@@ -281,8 +283,8 @@ extension ContainerdRuntime {
         try await uninterrupted { [client, request] in _ = try await client.call(ContainersRPC.create, request) }
     }
 
-    private func deliverFiles(of container: ContainerSpec, for user: OCIDocument.User) async throws {
-        for delivery in FileDelivery.all(of: container) {
+    private func deliver(_ deliveries: [FileDelivery], of app: ObjectKey, for user: OCIDocument.User?) async throws {
+        for delivery in deliveries {
             let result = await Blocking.runLong { Result { () throws(RuntimeError) in try delivery.run(for: user) } }
             for path in try result.get() {
                 log.warning(
@@ -290,7 +292,7 @@ extension ContainerdRuntime {
                     kept a file that a container modified; the new version has the suffix \
                     \(FileDelivery.conflictSuffix)
                     """,
-                    metadata: ["app": "\(container.app)", "file": "\(delivery.directory)/\(path)"])
+                    metadata: ["app": "\(app)", "file": "\(delivery.directory)/\(path)"])
             }
         }
     }

@@ -102,7 +102,7 @@ struct CatalogDownload: Sendable {
     }
 
     private static func isFile(_ location: String) -> Bool {
-        location.hasBytePrefix("http") && fileEndings.contains(where: location.hasByteSuffix)
+        location.hasBytePrefix("http") && fileEndings.contains(where: location.lowercased().hasByteSuffix)
     }
 
     private static func filled(_ text: String?) -> String? { text?.isEmpty == false ? text : nil }

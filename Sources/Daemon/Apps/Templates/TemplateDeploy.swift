@@ -93,6 +93,9 @@ struct TemplateDeploy: Sendable {
         guard (body.variables ?? [:]).count <= Self.variablesMax else {
             throw Problem(.badRequest, "at most \(Self.variablesMax) variables can be set").at("variables")
         }
+        guard (1...86_400).contains(body.startPeriodSeconds ?? 1) else {
+            throw Problem(.badRequest, "the start period must be between 1 second and 24 hours").at("start_period_seconds")
+        }
         return try await backend.state.read { view in
             var instance: TemplateInstance = TemplateInstance(
                 try view.template(body.template, of: body.source), app: app.name)
@@ -105,6 +108,7 @@ struct TemplateDeploy: Sendable {
             where name.hasPrefix("SERVICE_FQDN_") || name.hasPrefix("SERVICE_URL_") {
                 instance.variables[name] = Secret(names.completed(host: value.text))
             }
+            instance.startPeriodSeconds = body.startPeriodSeconds
             let services: [ServiceSpec] = try view.services(of: app).filter { !$0.removed }.map(\.spec)
             let isOwn: Bool = services.contains { $0.labels[TemplateInstance.label] == body.template }
             guard services.isEmpty || isOwn || body.replace == true else {

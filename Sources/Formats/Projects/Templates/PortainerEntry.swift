@@ -21,7 +21,7 @@ struct PortainerEntry: Sendable {
         template.categories = (entry["categories"]?.entries ?? []).compactMap(\.text)
         template.note = entry["note"]?.text.map(Self.withoutTags)
         template.variables = (entry["env"]?.entries ?? []).compactMap(Self.variable)
-        if entry["type"]?.scalar ?? "1" == "1", let image: String = entry["image"]?.text {
+        if Double(entry["type"]?.scalar ?? "1") == 1, let image: String = entry["image"]?.text {
             template.compose = try compose(image: image, service: name, template.variables).yamlText()
             return template
         }

@@ -9,10 +9,14 @@ internal import YAMLOutput
 
 /// Turns a template into an ordinary Compose file that needs no other file and contains no secret value.
 struct TemplateConversion {
+    /// Coolify and Portainer never give up on a container that migrates its data, so templates allow no time for that.
+    private static let startPeriodSeconds: Int = 240
+
     private let template: TemplateView
     private let document: TemplateDocument
     private let values: TemplateValues
     private let repository: StackFiles?
+    private let isUpdate: Bool
     private var mounts: TemplateMounts
     private var notes: [String] = []
 
@@ -35,13 +39,21 @@ struct TemplateConversion {
         var conversion: TemplateConversion = TemplateConversion(
             template: template, document: document,
             values: try TemplateValues(instance, document, using: &random), repository: repository,
-            mounts: TemplateMounts(document.services, repository: repository))
+            isUpdate: !instance.deployed.isEmpty, mounts: TemplateMounts(document.services, repository: repository))
         return try conversion.run()
     }
 
     private mutating func run() throws -> TemplateProject {
         var services: [String: JSONValue] = [:]
-        for service in document.services { services[service.name] = .object(try convert(service)) }
+        let deployed: [TemplateDocument.Service] = document.services.filter { $0.keys["profiles"] == nil }
+        let choices: [String: TemplateChoices] = values.choices(of: deployed.map { ($0.name, dependencies(of: $0)) })
+        for service in document.services {
+            services[service.name] = .object(try convert(service, storing: choices[service.name]))
+        }
+        if isUpdate, !mounts.writableTargets.isEmpty {
+            let paths: String = mounts.writableTargets.sorted().prefix(10).joined(separator: ", ")
+            notes.append("a file that the app has changed is kept, and does not get the template's content: \(paths)")
+        }
         var top: [String: JSONValue] = try document.sections.mapValues { try $0.mapTexts(values.expand) }
         var volumes: [String: JSONValue] = top["volumes"]?.fields ?? [:]
         for name in mounts.volumes where volumes[name] == nil { volumes[name] = [:] }
@@ -93,14 +105,16 @@ struct TemplateConversion {
         return TemplateProject(compose: try file.yamlText(), secrets: variables, notes: notes)
     }
 
-    private mutating func convert(_ service: TemplateDocument.Service) throws -> [String: JSONValue] {
+    private mutating func convert(_ service: TemplateDocument.Service, storing choices: TemplateChoices?) throws -> [String: JSONValue] {
         var keys: [String: JSONValue] = [:]
         for (key, value) in service.keys {
             keys[key] =
                 try key == "volumes" && value.array != nil
                 ? .array(value.entries.map(expand(mount:))) : value.mapTexts(values.expand)
         }
-        try mounts.adapt(&keys)
+        let scripts: [String] = try mounts.adapt(&keys) + ["command", "entrypoint", "healthcheck"].flatMap { keys[$0]?.texts ?? [] }
+        allowSlowStart(&keys)
+        leaveOutWebPorts(&keys, of: service.name)
         if template.format == .coolify { applyCoolifyDefaults(to: &keys, of: service.name) }
         var environment: [String: String] = [:]
         for entry in service.environment {
@@ -109,15 +123,23 @@ struct TemplateConversion {
                 || template.format == .coolify && TemplateAddresses.declares(entry) && entry.value?.first != "$"
             environment[entry.name] = isOpen ? values.value(of: entry.name) : try values.expand(entry.value ?? "")
         }
-        let words: Set<String> = reachable(from: service)
+        var words: Set<String> = reachable(from: service)
         // Coolify gives every container all variables. Here a script gets those that it names.
-        for word in template.format == .coolify ? service.words : [] where word.hasBytePrefix("SERVICE_") {
-            environment[word] = environment[word] ?? values.addresses.value(of: word)
+        if template.format == .coolify {
+            words.formUnion(TemplateDocument.words(in: scripts))
+            for word in words where word.hasBytePrefix("SERVICE_") {
+                environment[word] = environment[word] ?? values.addresses.value(of: word)
+            }
+            for name in template.variables.map(\.name) where words.contains(name) && environment[name] == nil {
+                guard scripts.contains(where: { $0.containsBytes("$\(name)") || $0.containsBytes("${\(name)") })
+                else { continue }
+                environment[name] = values.value(of: name)
+            }
         }
         var extra: [String: JSONValue] = keys[RouteMapping.key]?.fields ?? [:]
         try moveSecrets(named: words, of: service.name, &keys, &environment, &extra)
         if !environment.isEmpty { keys["environment"] = .object(environment.mapValues { .text($0) }) }
-        keys["labels"] = labels(keys["labels"], of: service, words: words)
+        keys["labels"] = labels(keys["labels"], of: service, storing: choices)
         let routes: [JSONValue] = values.addresses.routes.compactMap { route in
             guard route.service == service.name, let host: String = route.host else { return nil }
             var entry: [String: JSONValue] = ["domain": .text(host + route.path)]
@@ -136,6 +158,40 @@ struct TemplateConversion {
         return service.words.union(sources.compactMap { document.sections["secrets"]?[$0]?["environment"]?.text })
     }
 
+    /// The words that it can reach, and those of its configs.
+    private func dependencies(of service: TemplateDocument.Service) -> Set<String> {
+        let sources: [String] = (service.keys["configs"]?.entries ?? []).compactMap { ($0["source"] ?? $0).text }
+        let texts: [String] = sources.flatMap { document.sections["configs"]?[$0]?.texts ?? [] }
+        return reachable(from: service).union(TemplateDocument.words(in: texts))
+    }
+
+    /// Without a `test`, the start period applies to the image's health check.
+    private func allowSlowStart(_ keys: inout [String: JSONValue]) {
+        var check: [String: JSONValue] = keys["healthcheck"]?.fields ?? [:]
+        let own: Int64 = check["start_period"]?.text.flatMap { try? DurationParser.milliseconds($0, flag: "") } ?? 0
+        guard values.startPeriodSeconds != nil || own < Self.startPeriodSeconds * 1_000 else { return }
+        check["start_period"] = .text("\(values.startPeriodSeconds ?? Self.startPeriodSeconds)s")
+        keys["healthcheck"] = .object(check)
+    }
+
+    /// The proxy needs these ports for the app's routes, and the user cannot remove them from a template.
+    private mutating func leaveOutWebPorts(_ keys: inout [String: JSONValue], of service: String) {
+        guard values.addresses.routes.contains(where: { $0.host != nil }), let ports = keys["ports"]?.array else {
+            return
+        }
+        var kept: [JSONValue] = []
+        for entry in ports {
+            let published: String? = entry["published"]?.scalar ?? entry.text?.splitBytes(at: ":").dropLast().last
+            let isUDP: Bool = entry["protocol"] == "udp" || entry.text?.hasByteSuffix("/udp") == true
+            if let published, ["80", "443"].contains(published), !isUDP {
+                notes.append("service `\(service)` does not publish port \(published), because routes need that port")
+            } else {
+                kept.append(entry)
+            }
+        }
+        keys["ports"] = .array(kept)
+    }
+
     private func expand(mount: JSONValue) throws -> JSONValue {
         let expanded: JSONValue = try mount.without("content").mapTexts(values.expand)
         guard let content: JSONValue = mount["content"], content != .null else { return expanded }
@@ -148,6 +204,11 @@ struct TemplateConversion {
         }
         // Such a service is usually a setup step, which must not start again after its work.
         let mayEnd: Bool = keys.removeValue(forKey: "exclude_from_hc")?.scalar == "true"
+        let isNeeded: Bool =
+            values.addresses.routes.contains { $0.service == name }
+            || document.services.contains { $0.keys["depends_on"]?[name]?["condition"] == "service_healthy" }
+        // Its health must not decide about the release.
+        if mayEnd, !isNeeded { keys["healthcheck"] = ["disable": true] }
         if keys["restart"] == false { keys["restart"] = "no" }
         keys["restart"] = keys["restart"] ?? (isAwaited || mayEnd ? "on-failure" : "unless-stopped")
         // Coolify replaces it, so no template relies on it.
@@ -191,7 +252,7 @@ struct TemplateConversion {
         if !expanded.isEmpty { extra[SecretVariableMapping.expandKey] = .array(expanded) }
     }
 
-    private mutating func labels(_ written: JSONValue?, of service: TemplateDocument.Service, words: Set<String>)
+    private mutating func labels(_ written: JSONValue?, of service: TemplateDocument.Service, storing choices: TemplateChoices?)
         -> JSONValue
     {
         var labels: [String: JSONValue] = written?.fields ?? [:]
@@ -206,7 +267,7 @@ struct TemplateConversion {
         }
         labels = labels.filter { !$0.key.hasBytePrefix(TemplateInstance.label) }
         labels[TemplateInstance.label] = .text(template.name)
-        for (name, value) in values.labels(of: service, words: words) { labels[name] = .text(value) }
+        for (name, value) in choices?.labels ?? [:] { labels[name] = .text(value) }
         return .object(labels)
     }
 

@@ -26,11 +26,7 @@ struct TemplateDocument: Sendable {
 
         /// All that may be the name of a variable, also in scripts, which read them from their environment.
         var words: Set<String> {
-            let all: [String] = environment.map { $0.value ?? $0.name } + keys.values.flatMap(\.texts)
-            return Set(
-                all.flatMap { (text: String) -> [String] in
-                    text.utf8.split { !TemplateDocument.isNameByte($0) }.map { String(decoding: $0, as: UTF8.self) }
-                })
+            TemplateDocument.words(in: environment.map { $0.value ?? $0.name } + keys.values.flatMap(\.texts))
         }
     }
 
@@ -49,6 +45,13 @@ struct TemplateDocument: Sendable {
         for (key, value) in top.entries where !["services", "name", "version"].contains(key) {
             if !key.hasBytePrefix("x-") || key == RouteMapping.key { sections[key] = Self.json(value) }
         }
+        // The deploy has no environment from which Compose could read such a config.
+        if case .object(var configs)? = sections["configs"] {
+            for (key, config) in configs {
+                if let name: String = config["environment"]?.text { configs[key] = ["content": .text("${\(name)}")] }
+            }
+            sections["configs"] = .object(configs)
+        }
         for (name, value) in list.entries {
             guard case .object(var keys) = Self.json(value) else {
                 throw Problem(.invalidSpec, "\(value.place): service \(Validation.shown(name)) is not a map")
@@ -60,6 +63,16 @@ struct TemplateDocument: Sendable {
             services.append(
                 Service(name: name, keys: keys, environment: try Self.environment(value["environment"])))
         }
+    }
+
+    static func words(in texts: [String]) -> Set<String> {
+        var words: Set<String> = []
+        for text in texts {
+            for word in text.utf8.split(whereSeparator: { !isNameByte($0) }) {
+                words.insert(String(decoding: word, as: UTF8.self))
+            }
+        }
+        return words
     }
 
     static func isNameByte(_ byte: UInt8) -> Bool {

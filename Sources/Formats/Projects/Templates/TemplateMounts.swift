@@ -5,43 +5,67 @@ internal import Compose
 internal import Model
 
 /// Replaces the mounts of a template that need a project directory: files become configs, and directories volumes.
+///
+/// A file with `content` that a service may write to is copied into a volume of its own.
 struct TemplateMounts: Sendable {
     /// The top-level entries that the services need.
     private(set) var volumes: Set<String> = []
     private(set) var configs: [String: JSONValue] = [:]
+    /// The paths in containers of the files that keep an app's changes.
+    private(set) var writableTargets: Set<String> = []
     /// The `content` of mounts, by source.
     private var contents: [String: String] = [:]
+    /// The sources that some service mounts writable.
+    private var writableSources: Set<String> = []
     private let repository: StackFiles?
 
     init(_ services: [TemplateDocument.Service], repository: StackFiles?) {
         self.repository = repository
-        for mount in services.flatMap({ $0.keys["volumes"]?.entries ?? [] }) {
-            guard let source: String = mount["source"]?.text, let text: String = mount["content"]?.scalar else {
-                continue
-            }
-            contents[PathText.clean(source)] = contents[PathText.clean(source)] ?? text
+        for mount in services.flatMap({ $0.keys["volumes"]?.entries ?? [] }).compactMap(Mount.init) {
+            let path: String = PathText.clean(mount.source)
+            contents[path] = contents[path] ?? mount.content
+            if !mount.isReadOnly { writableSources.insert(path) }
+        }
+    }
+
+    /// A bind mount or a volume, in the short or the long syntax.
+    private struct Mount {
+        var source: String
+        var target: String
+        var content: String?
+        var isReadOnly: Bool
+
+        init?(_ entry: JSONValue) {
+            let parts: [String] = entry.text?.splitBytes(at: ":", omittingEmpty: false).map { String($0) } ?? []
+            guard ["bind", "volume"].contains(entry["type"]?.text ?? "bind"),
+                let source: String = parts.count > 1 ? parts[0] : entry["source"]?.text,
+                let target: String = parts.count > 1 ? parts[1] : entry["target"]?.text
+            else { return nil }
+            (self.source, self.target, content) = (source, target, entry["content"]?.scalar)
+            isReadOnly = entry["read_only"]?.scalar == "true" || parts.dropFirst(2).contains { $0.containsBytes("ro") }
+            // Coolify's catalogue has this mix of both syntaxes.
+            if target.hasByteSuffix(":ro") { (self.target, isReadOnly) = (String(target.dropLast(3)), true) }
         }
     }
 
     /// - Parameter keys: of a service, with its variables replaced.
-    mutating func adapt(_ keys: inout [String: JSONValue]) throws(Problem) {
-        guard let listed: [JSONValue] = keys["volumes"]?.array else { return }
-        var (mounts, files): ([JSONValue], [String: JSONValue]) = ([], [:])
+    /// - Returns: the texts of the files that the service gets.
+    mutating func adapt(_ keys: inout [String: JSONValue]) throws(Problem) -> [String] {
+        guard let listed: [JSONValue] = keys["volumes"]?.array else { return [] }
+        var (mounts, files): ([JSONValue], [String: File]) = ([], [:])
         for entry in listed {
-            let parts: [String] = entry.text?.splitBytes(at: ":", omittingEmpty: false).map { String($0) } ?? []
-            let source: String? = parts.count > 1 ? parts[0] : entry["source"]?.text
-            let type: String = entry["type"]?.text ?? "bind"
-            guard let source, let target: String = parts.count > 1 ? parts[1] : entry["target"]?.text,
-                type == "bind" || type == "volume"
-            else {
+            guard let mount: Mount = Mount(entry) else {
                 mounts.append(entry)
                 continue
             }
+            let (source, target, isLong): (String, String, Bool) = (mount.source, mount.target, entry.text == nil)
             let path: String = PathText.clean(source)
             let isPath: Bool = source.isEmpty || ".~".utf8.contains(source.utf8.first ?? 0) || source.containsBytes("/")
             let shared: String? = isPath ? try content(of: path, isOwn: source.hasBytePrefix(".")) : nil
-            if let text: String = entry["content"]?.scalar ?? shared {
-                files[PathText.clean(target)] = use(text, of: path, at: target)
+            if let text: String = mount.content ?? shared {
+                let isInline: Bool = mount.content != nil || contents[path] != nil
+                files[PathText.clean(target)] = File(
+                    path: path, text: text, isInline: isInline, isReadOnly: mount.isReadOnly)
                 continue
             }
             if source.hasBytePrefix("/") {
@@ -49,15 +73,14 @@ struct TemplateMounts: Sendable {
                     !["is_directory", "isDirectory", "content"].contains($0.key)
                 }
                 long["type"] = "bind"
-                mounts.append(parts.isEmpty ? .object(long) : entry)
+                mounts.append(isLong ? .object(long) : entry)
                 continue
             }
             let name: String = isPath ? Self.key(source.isEmpty || path == "." ? target : path) : source
             volumes.insert(name)
-            let isReadOnly: Bool = entry["read_only"] == true || parts.dropFirst(2).contains { $0.containsBytes("ro") }
             var long: [String: JSONValue] = ["type": "volume", "source": .text(name), "target": .text(target)]
-            (long["read_only"], long["volume"]) = (isReadOnly ? JSONValue.bool(true) : .none, entry["volume"])
-            mounts.append(isPath || parts.isEmpty ? .object(long) : entry)
+            (long["read_only"], long["volume"]) = (mount.isReadOnly ? JSONValue.bool(true) : .none, entry["volume"])
+            mounts.append(isPath || isLong ? .object(long) : entry)
             guard isPath, !source.isEmpty else { continue }
             var inner: [String: String] = try repository?.files(below: path) ?? [:]
             for (file, text) in contents where file.hasBytePrefix("\(path)/") {
@@ -65,12 +88,34 @@ struct TemplateMounts: Sendable {
             }
             for (file, text) in inner {
                 let place: String = PathText.clean("\(target)/\(file)")
-                files[place] = files[place] ?? use(text, of: "\(path)/\(file)", at: place)
+                let inside: String = "\(path)/\(file)"
+                guard files[place] == nil else { continue }
+                files[place] = File(
+                    path: inside, text: text, isInline: contents[inside] != nil, isReadOnly: mount.isReadOnly)
+            }
+        }
+        var uses: [JSONValue] = keys["configs"]?.entries ?? []
+        for (target, file) in files.sorted(by: { $0.key < $1.key }) {
+            let key: String = addConfig(file)
+            var use: [String: JSONValue] = ["source": .text(key), "target": .text(target)]
+            // Coolify makes every inline file executable.
+            if file.isInline || file.text.hasBytePrefix("#!") || target.hasByteSuffix(".sh") { use["mode"] = "0555" }
+            uses.append(.object(use))
+            if file.isInline, !file.isReadOnly || writableSources.contains(file.path) {
+                mounts.append(addVolume(key, for: file, at: target))
             }
         }
         keys["volumes"] = .array(mounts)
-        guard !files.isEmpty else { return }
-        keys["configs"] = .array((keys["configs"]?.entries ?? []) + files.sorted { $0.key < $1.key }.map(\.value))
+        if !uses.isEmpty { keys["configs"] = .array(uses) }
+        return files.values.map(\.text)
+    }
+
+    private struct File {
+        var path: String
+        var text: String
+        /// Its text is the `content` of a mount, and not from a repository.
+        var isInline: Bool
+        var isReadOnly: Bool
     }
 
     private func content(of path: String, isOwn: Bool) throws(Problem) -> String? {
@@ -78,15 +123,23 @@ struct TemplateMounts: Sendable {
         return isOwn ? try repository?.text(of: path) : nil
     }
 
-    private mutating func use(_ text: String, of path: String, at target: String) -> JSONValue {
-        // Compose has no empty config.
-        let config: JSONValue = ["content": .text(text.isEmpty ? "\n" : text)]
-        var key: String = Self.key(path)
-        if configs[key] != nil, configs[key] != config { key += "-\(StableHash.short(text))" }
+    /// - Returns: its key.
+    private mutating func addConfig(_ file: File) -> String {
+        let config: JSONValue = ["content": .text(file.text)]
+        var key: String = Self.key(file.path)
+        if configs[key] != nil, configs[key] != config { key += "-\(StableHash.short(file.text))" }
         configs[key] = config
-        var entry: [String: JSONValue] = ["source": .text(key), "target": .text(target)]
-        if text.hasBytePrefix("#!") || target.hasByteSuffix(".sh") { entry["mode"] = "0555" }
-        return .object(entry)
+        return key
+    }
+
+    /// - Returns: a mount with a subpath, into which the config with the same target is copied.
+    private mutating func addVolume(_ name: String, for file: File, at target: String) -> JSONValue {
+        volumes.insert(name)
+        writableTargets.insert(target)
+        return [
+            "type": "volume", "source": .text(name), "target": .text(target), "read_only": .bool(file.isReadOnly),
+            "volume": ["subpath": "file"],
+        ]
     }
 
     /// The hash keeps `./a-b`, `./a/b` and a volume `a-b` apart.

@@ -45,7 +45,7 @@ package enum TemplateReader {
                 try? FileManager.default.contentsOfDirectory(atPath: $0)
             }
             return (names ?? []).filter { name in
-                !name.hasBytePrefix(".") && [".yaml", ".yml", ".json"].contains(where: name.hasByteSuffix)
+                !name.hasBytePrefix(".") && [".yaml", ".yml", ".json"].contains(where: name.lowercased().hasByteSuffix)
             }.map { "\(directory)/\($0)" }.filter { confined.real($0) != nil && local.kind($0) == .file }
         }
         let places: [String] = folders.map { "\(start)/\($0)" } + [start, "\(start)/templates"]
@@ -76,12 +76,14 @@ package enum TemplateReader {
             }
         }
         let names: [String] = files.keys.sorted()
-        for file in names where !file.hasByteSuffix(".json") {
-            add(file) { try coolify(file: file, files[file] ?? "") }
+        let indexes: [String] = names.filter { $0.lowercased().hasByteSuffix(".json") }
+        func text(of file: String) -> String { String((files[file] ?? "").trimmingPrefix("\u{FEFF}")) }
+        func rank(_ file: String) -> Int { catalogs.firstIndex(of: file.lowercased()) ?? catalogs.count }
+        for file in names where !indexes.contains(file) {
+            add(file) { try coolify(file: file, text(of: file)) }
         }
-        for file in catalogs + names.filter({ $0.hasByteSuffix(".json") && !catalogs.contains($0) }) {
-            guard let text: String = files[file] else { continue }
-            guard let json: JSONValue = JSONValue(parsing: String(text.trimmingPrefix("\u{FEFF}"))) else {
+        for file in indexes.sorted(by: { (rank($0), $0) < (rank($1), $1) }) {
+            guard let json: JSONValue = JSONValue(parsing: text(of: file)) else {
                 add(file) { throw Problem(.invalidSpec, "it is not valid JSON") }
                 continue
             }
@@ -100,8 +102,10 @@ package enum TemplateReader {
             if catalog.templates.count > before { break }
         }
         guard !catalog.templates.isEmpty else {
+            let cause: String? = names.first.map { "\(Validation.shown($0)) has neither `services` nor `templates`" }
             throw Problem(
-                .invalidSpec, "the source has no templates" + (catalog.skipped.first.map { ": \($0)" } ?? ""),
+                .invalidSpec,
+                "the source has no templates: \(catalog.skipped.first ?? cause ?? "it has no YAML or JSON file")",
                 hint:
                     "use Compose files named NAME.yaml, Coolify's service-templates.json, or Portainer's format 2 or 3"
             ).at("location")

@@ -17,13 +17,12 @@ final class TemplateValues {
     }
 
     static let markerStart: String = "\u{E000}"
-    private static let domainLabel: String = "\(TemplateInstance.label).domain"
-    private static let variableLabel: String = "\(TemplateInstance.label).variable."
     private static let depthMax: Int = 20
-    private static let labelBytesMax: Int = 4_096
 
     let addresses: TemplateAddresses
     let domain: String?
+    /// Nil unless the user has chosen one.
+    let startPeriodSeconds: Int?
     /// By variable.
     private(set) var secrets: [String: StoredSecret] = [:]
     private let isCoolify: Bool
@@ -41,16 +40,14 @@ final class TemplateValues {
     ) throws(Problem) {
         let template: TemplateView = instance.template
         let variables: TemplateVariables = TemplateVariables(document, of: template)
-        let labels: [String: String] = instance.deployed.reduce(into: [:]) { $0.merge($1.labels) { $1 } }
-        var values: [String: String] = instance.variables.mapValues(\.text)
-        for (key, value) in labels where key.hasBytePrefix(Self.variableLabel) {
-            let name: String = String(key.dropFirst(Self.variableLabel.count))
-            values[name] = values[name] ?? value
-        }
+        let earlier: TemplateChoices = TemplateChoices(storedIn: instance.deployed)
+        let values: [String: String] = earlier.variables.merging(instance.variables.mapValues(\.text)) { $1 }
+        startPeriodSeconds = instance.startPeriodSeconds ?? earlier.startPeriodSeconds
         isCoolify = template.format == .coolify
-        domain = try Self.domain(instance.domain ?? labels[Self.domainLabel] ?? "")
+        domain = try Self.domain(instance.domain ?? earlier.domain ?? "")
         addresses = try TemplateAddresses(document.services, of: template, domain: domain, chosen: values)
-        chosen = values
+        let known: Set<String> = Set(variables.all.map(\.name))
+        chosen = values.filter { known.contains($0.key) || TemplateAddresses.Variable($0.key) != nil }
         for variable in isCoolify ? [] : template.variables { presets[variable.name] = variable.default }
         try check(instance, variables.all)
 
@@ -70,6 +67,11 @@ final class TemplateValues {
                 secrets[name] = StoredSecret(name: stored, value: Secret(given))
             } else if given == nil, deployed != nil, canHide {
                 secrets[name] = StoredSecret(name: stored)
+            } else if given == nil, deployed != nil {
+                throw Problem(
+                    .invalidSpec, "`\(name)` is stored as a secret, but the template now uses it where it is visible",
+                    hint: "to accept that, set it again: -e \(name)=VALUE"
+                ).at("variables.\(name)")
             } else if variable.generated, chosen[name] == nil {
                 secrets[name] = StoredSecret(name: stored, isGenerated: true)
                 kinds.append((name, GeneratedValue(variable: name) ?? .letters(count: 32)))
@@ -116,16 +118,26 @@ final class TemplateValues {
         return value
     }
 
-    /// The labels that remember the user's choices for the next deploy. A service has only those that concern it, so
-    /// that a new value restarts no other service.
-    func labels(of service: TemplateDocument.Service, words: Set<String>) -> [String: String] {
-        let isRouted: Bool = addresses.routes.contains { $0.service == service.name }
-        var labels: [String: String] = [:]
-        for (name, value) in chosen where words.contains(name) || isRouted && TemplateAddresses.Variable(name) != nil {
-            if value.utf8.count <= Self.labelBytesMax { labels[Self.variableLabel + name] = value }
+    /// The choices that each service stores. It has only those that concern it, so that a new value restarts no other
+    /// service. The first service also stores those that concern none.
+    /// - Parameter services: the names and words of the services that are deployed.
+    func choices(of services: [(name: String, words: Set<String>)]) -> [String: TemplateChoices] {
+        var all: [String: TemplateChoices] = [:]
+        for (service, words) in services {
+            let isRouted: Bool = addresses.routes.contains { $0.service == service }
+            var own: TemplateChoices = TemplateChoices()
+            own.variables = chosen.filter {
+                words.contains($0.key) || isRouted && TemplateAddresses.Variable($0.key) != nil
+            }
+            (own.domain, own.startPeriodSeconds) = (isRouted ? domain : nil, startPeriodSeconds)
+            all[service] = own
         }
-        if isRouted { labels[Self.domainLabel] = domain }
-        return labels
+        guard let first: String = services.first?.name else { return all }
+        for (name, value) in chosen where all.values.allSatisfy({ $0.variables[name] == nil }) {
+            all[first]?.variables[name] = value
+        }
+        if all.values.allSatisfy({ $0.domain == nil }) { all[first]?.domain = domain }
+        return all
     }
 
     private func check(_ instance: TemplateInstance, _ variables: [TemplateView.Variable]) throws(Problem) {

@@ -54,14 +54,44 @@ struct FileDelivery: Sendable {
         return all.values.sorted { $0.directory < $1.directory }
     }
 
+    /// The files that are mounted alone. They must be written before their subpaths are mounted.
+    static func alone(of container: ContainerSpec) -> [FileDelivery] {
+        var all: [String: FileDelivery] = [:]
+        for (file, mount, source) in writableFiles(of: container) {
+            all[source, default: FileDelivery(directory: source)].files[mount.subPath ?? ""] = file
+        }
+        return all.values.sorted { $0.directory < $1.directory }
+    }
+
+    /// Gives the files that are mounted alone to the container's user, who could not write to them otherwise.
+    /// - Parameter container: with its subpaths mounted.
+    static func handOverFiles(of container: ContainerSpec, to user: OCIDocument.User) throws(RuntimeError) {
+        for (_, mount, source) in writableFiles(of: container) where !mount.readOnly && user.uid != 0 {
+            var info = stat()
+            guard stat(source, &info) == 0, info.st_uid != 0 || chown(source, user.uid, user.gid) == 0 else {
+                throw FileTree.failure("change the owner of", mount.target)
+            }
+        }
+    }
+
+    private static func writableFiles(of container: ContainerSpec) -> [(ContainerFile, MountSpec, source: String)] {
+        container.files.compactMap { file in
+            guard let mount = container.service.mount(ofWritable: file.spec),
+                case .bind(let source)? = container.mounts.first(where: { $0.target == mount.target })?.kind
+            else { return nil }
+            return (file, mount, source)
+        }
+    }
+
     private init(directory: String) { self.directory = directory }
 
     private static func isBelow(_ path: String, _ places: [String]) -> Bool {
         places.contains { path == $0 || path.utf8.starts(with: "\($0)/".utf8) }
     }
 
+    /// - Parameter user: nil if it is not known yet.
     /// - Returns: the paths of files that a container has changed, and that therefore did not get their new content.
-    func run(for user: OCIDocument.User) throws(RuntimeError) -> [String] {
+    func run(for user: OCIDocument.User?) throws(RuntimeError) -> [String] {
         while !Self.busy.withLock({ $0.insert(directory).inserted }) { usleep(2_000) }
         defer { Self.busy.withLock { _ = $0.remove(directory) } }
         let root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -70,12 +100,12 @@ struct FileDelivery: Sendable {
         return try update(root, for: user)
     }
 
-    private func update(_ root: Int32, for user: OCIDocument.User) throws(RuntimeError) -> [String] {
+    private func update(_ root: Int32, for user: OCIDocument.User?) throws(RuntimeError) -> [String] {
         let before = Self.record(in: root)
         var record = before
         var owner = stat()
         guard fstat(root, &owner) == 0 else { throw FileTree.failure("read", directory) }
-        if isWritable, owner.st_uid == 0, user.uid != 0 {
+        if isWritable, owner.st_uid == 0, let user, user.uid != 0 {
             // The container could not write otherwise. A service that only reads may have started first.
             (owner.st_uid, owner.st_gid) = (user.uid, user.gid)
             try Self.handOver(Array(before.keys), in: root, to: owner)

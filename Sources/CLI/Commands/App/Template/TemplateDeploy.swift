@@ -32,6 +32,8 @@ struct TemplateDeploy: AsyncParsableCommand {
         name: [.customShort("e"), .long],
         help: ArgumentHelp("Set a variable of the template; repeatable.", valueName: "name[=value]"))
     var env: [String] = []
+    @Option(help: ArgumentHelp("Time for a new container to become healthy (default: 4m).", valueName: "duration"))
+    var healthStartPeriod: String?
     @Flag(help: "Replace an app that does not come from this template.")
     var replace: Bool = false
     @Flag(help: "Show the plan, without changing anything.")
@@ -56,6 +58,10 @@ struct TemplateDeploy: AsyncParsableCommand {
         guard domain == nil || !route.route else { throw CLIError.usage("--route cannot be used with --domain") }
         body.domain = try await route.adding(to: domain.map { [$0] } ?? [], app: name, client).first
         body.replace = replace ? true : nil
+        if let healthStartPeriod {
+            let milliseconds: Int64 = try DurationParser.milliseconds(healthStartPeriod, flag: "--health-start-period")
+            body.startPeriodSeconds = Int(milliseconds / 1_000)
+        }
 
         let planned: Answer<AppPlanView> = try await client.call(
             TemplateAPI.plan, name, query: [("dry_run", "true")], body: body, timeout: timeout)

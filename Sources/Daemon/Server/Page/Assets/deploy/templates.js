@@ -24,7 +24,7 @@ const catalogue = () => need('/v1/templates', () => get('/v1/templates'), { ever
 /** The files of a folder that the CLI would send. */
 async function readFolder(files) {
   const inner = file => file.webkitRelativePath.replace(/^[^/]*\//, '');
-  const inside = folder => files.filter(file => inner(file) === folder + file.name && /^[^.].*\.(ya?ml|json)$/.test(file.name));
+  const inside = folder => files.filter(file => inner(file) === folder + file.name && /^[^.].*\.(ya?ml|json)$/i.test(file.name));
   const chosen = FOLDERS.map(inside).find(found => found.length) ?? [];
   return { location: files[0].webkitRelativePath.split('/')[0], files: Object.fromEntries(await Promise.all(chosen.map(async file => [file.name, await file.text()]))) };
 }
