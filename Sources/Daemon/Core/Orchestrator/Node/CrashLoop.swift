@@ -32,13 +32,25 @@ public struct CrashLoop: Hashable, Sendable {
         } else {
             // An exit with code 0 is no incident, so only the rate of restarts shows such a loop.
             guard task.status.restarts >= Rollout.restartsUntilCrashLoop, started > stableAt ?? started + -1,
-                (started - task.createdAt) / Int64(task.status.restarts) < Self.cycleMillisecondsMax
+                (started - task.createdAt) / Int64(task.status.restarts) < Self.cycleMillisecondsMax,
+                !Self.isRoutine(task, in: picture)
             else { return nil }
         }
         let uptime = now - started
         guard !isUp || abs(uptime) < max(Backoff.forgivenAfterMilliseconds, 2 * lastRun) else { return nil }
         self.task = task
         cause = (isUp ? nil : task.status.reason) ?? exits.first?.reason
+    }
+
+    /// Whether the task is a worker that ends with code 0 after runs that are too long to delay its restarts.
+    static func isRoutine(_ task: TaskRow, in picture: AppPicture) -> Bool {
+        let status: TaskStatus = task.status
+        guard status.restarts > 0, let started = status.startedAt,
+            picture.incidents[task.id]?.count(where: { $0.exitCode != nil }) ?? 0 < exitsMin
+        else { return false }
+        // A node gives a reason only for the end of a short run.
+        guard status.pid != nil else { return status.reason == nil && status.exitCode == 0 }
+        return (started - task.createdAt) / Int64(status.restarts) >= Backoff.forgivenAfterMilliseconds
     }
 
     public var reason: Reason {

@@ -267,6 +267,12 @@ extension NodeReconciler {
         local.attempt += 1
         local.status.restarts += 1
         local.phase = .waiting(until: now + delay)
+        // A worker that has done its work and starts again has no fault to report.
+        guard exit.code != 0 || replaced != nil || started.hookFailure != nil || ran < Backoff.forgivenAfterMilliseconds
+        else {
+            local.status.reason = nil
+            return
+        }
         var reason = replaced ?? cause
         reason.message +=
             delay == 0 ? "; restarted immediately" : "; restart \(local.status.restarts) in \(seconds(delay)) s"

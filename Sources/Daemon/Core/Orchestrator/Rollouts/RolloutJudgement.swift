@@ -129,7 +129,7 @@ extension Rollout {
         // Init containers often wait for another app by failing, so they get about a minute.
         let isInitializing = task.spec.hasInitContainers && task.status.state < .running
         guard !task.isPaused, restarts >= (isInitializing ? Self.initRestartsMax : Self.restartsUntilCrashLoop),
-            !hasProved(task),
+            !hasProved(task), isInitializing || !CrashLoop.isRoutine(task, in: picture),
             !lacksCompany(task)
         else { return nil }
         let last: Reason? = task.status.reason ?? picture.incidents[task.id]?.first?.reason
@@ -165,12 +165,13 @@ extension Rollout {
     func deadline(of rollout: RolloutRow) -> Int64 {
         let services = picture.services.filter { !$0.removed }
         let patience = services.compactMap { $0.spec.patienceMilliseconds }.max() ?? 0
+        let startPeriod = services.compactMap { $0.spec.options?.healthTiming?.startPeriodMilliseconds }.max() ?? 0
         let pauses = services.map { service in
             let rules = rules(of: service)
             return (rules?.delayMilliseconds ?? 0) + (rules?.monitorMilliseconds ?? 0)
         }
         let initializing = services.contains(where: \.spec.hasInitContainers) ? Self.initMilliseconds : 0
-        return max(rollout.progressDeadlineMilliseconds, patience + 10_000, initializing) + (pauses.max() ?? 0)
+        return max(rollout.progressDeadlineMilliseconds, max(patience, startPeriod) + 10_000, initializing) + (pauses.max() ?? 0)
     }
 }
 
