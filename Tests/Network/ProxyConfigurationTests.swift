@@ -32,7 +32,7 @@ import Testing
             address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: [], port: 80)
         target.spec.bodyBytesMax = 10
         let text: String = Self.configuration([target]).text
-        #expect(text.contains("wait-for-body time 10s at-least 11 "))
+        #expect(text.contains("wait-for-body time 5m at-least 11 "))
         #expect(!text.contains("method POST"))
         #expect(!text.contains("application/grpc"))
         target.spec.http2 = true

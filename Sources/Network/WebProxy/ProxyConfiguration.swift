@@ -54,6 +54,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         var files: [(name: String, content: [UInt8])] = [
             (Self.file, Array(text.utf8)), ("exact.map", map { !$0.isWildcard }), ("wildcard.map", map(\.isWildcard)),
         ]
+        if limitsBodies { files.append((ProxyBodyLimit.scriptFile, Array(ProxyBodyLimit.script.utf8))) }
         guard servesHTTPS else { return files }
         var list = ""
         for (domain, certificate) in table.certificates.sorted(by: { $0.key < $1.key }) {
@@ -65,6 +66,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         return files
     }
 
+    private var limitsBodies: Bool { table.targets.contains { $0.spec.bodyBytesMax != nil } }
     private var servesHTTPS: Bool { httpsPort != nil && !table.certificates.isEmpty }
 
     private func map(_ isIn: (WebAddress) -> Bool) -> [UInt8] {
@@ -137,8 +139,10 @@ struct ProxyConfiguration: Hashable, Sendable {
     private func body(hasEmptySeats: Bool) -> String {
         let logins = ProxyLogins(table.targets)
         let root: String? = ProxyDaemon.root(table, directory: directory)
+        let scripts: [String] = limitsBodies ? ProxyBodyLimit.loadingLines(directory: directory) : []
         return
             ([
+                scripts.map { "\($0)\n" }.joined(),
                 root.map { "    chroot \($0)\n" } ?? "",
                 """
                     stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
@@ -169,12 +173,19 @@ struct ProxyConfiguration: Hashable, Sendable {
                 """, frontend,
                 """
                 backend none
+                \(Self.awaitingBody)
                     http-request return status 404 content-type text/plain string "no route is configured for this address\\n"
 
                 """,
                 ProxyKeeping.section, sleepers, logins.sections,
             ] + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }).joined()
     }
+
+    /// Over HTTP/2, HAProxy resets a stream that it answers before the body has arrived, and some clients then discard the
+    /// answer. This waits for as much of the body as the buffer holds.
+    private static let awaitingBody: String =
+        "    http-request wait-for-body time 5m if { fc_http_major eq 2 } { req.hdr(content-length) -m found } "
+        + "!{ req.hdr(expect) -m found }"
 
     /// Sends a GET or HEAD to another replica when the first closed the connection without an answer. Only once, because the
     /// request may be what crashed it. HAProxy has one count for all kinds of retries.
@@ -224,6 +235,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         ]
         lines += ProxyDaemon.frontendLines(table)
         if isTraced { lines += ProxyTracing.frontendLines }
+        if servesHTTPS, table.targets.contains(where: \.isSecured) { lines += ProxyFronts.noticingLines }
         lines += [
             // What a client says of itself is not believed.
             "    http-request set-header X-Forwarded-For %[src]",
@@ -265,6 +277,11 @@ struct ProxyConfiguration: Hashable, Sendable {
         var lines = ["backend \(name)"]
         if let rate = target.traceSampleRate { lines += ProxyTracing.backendLines(sampleRate: rate) }
         if spec.logQueries == true { lines.append("    http-request set-var(txn.asked) pathq") }
+        let mayAnswer: [Bool] = [
+            spec.redirect != nil, spec.maintenance == true, spec.allow != nil, spec.requestsPerSecond != nil,
+            spec.users != nil, spec.bodyBytesMax != nil,
+        ]
+        if mayAnswer.contains(true) { lines.append(Self.awaitingBody) }
         if let allow = spec.allow {
             lines += Self.list("allowed", "src", allow)
             lines.append("    http-request deny deny_status 403 unless allowed")
@@ -281,6 +298,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         }
         if target.isSecured, servesHTTPS {
             let (port, isOpen) = (httpsPort.flatMap { $0 == 443 ? nil : $0 }, "{ var(txn.scheme) -m str http }")
+            lines.append("    http-request set-var(txn.bounced) var(txn.forwarded) if \(isOpen)")
             if let port {
                 // Whoever came by a front goes back there, and that has its own ports.
                 lines.append(

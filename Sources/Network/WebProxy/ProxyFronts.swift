@@ -6,6 +6,14 @@ struct ProxyFronts: Hashable, Sendable {
     /// So many fronts may stand one behind the other.
     static let depthMax = 5
 
+    /// Set `txn.forwarded` for a request by plain HTTP that another proxy has forwarded, unless that proxy reports a client
+    /// without TLS. They run before its headers are replaced, and serve only to explain redirect loops.
+    static let noticingLines: [String] = [
+        "    http-request set-var(txn.forwarded) str(unknown) if !{ ssl_fc } { req.hdr(x-forwarded-for) -m found } "
+            + "!{ req.hdr(x-forwarded-proto) -m found }",
+        "    http-request set-var(txn.forwarded) str(https) if !{ ssl_fc } { req.hdr(x-forwarded-proto,-1) -i -m str https }",
+    ]
+
     let fronts: WebFronts
 
     init(_ fronts: WebFronts) { self.fronts = fronts }

@@ -11,7 +11,8 @@ struct ProxyRequestLine: Hashable, Sendable {
 
     private static let mark = "request"
     static let format = [
-        mark, "%[date(0,ms)]", "%Ta", "%ST", "%ts", "%B", "%U", "%b", "%bi:%bp", "%si:%sp", "%ci", "%HM",
+        mark, "%[date(0,ms)]", "%Ta", "%ST", "%ts%[var(txn.bounced)]", "%B", "%U", "%b", "%bi:%bp", "%si:%sp", "%ci",
+        "%HM",
         "%[var(txn.user),url_enc]", "%[var(txn.host),url_enc]", "%[var(txn.asked),url_enc]",
     ].joined(separator: " ")
 
@@ -47,7 +48,12 @@ struct ProxyRequestLine: Hashable, Sendable {
         request.span = trace?.span
         request.sentBytes = Self.number(words[5]) ?? 0
         request.receivedBytes = Self.number(words[6]) ?? 0
-        request.fault = Self.fault(Self.text(words[4]))
+        let state: Word = Word(rebasing: words[4].prefix(2))
+        // The filter for large bodies ends a request in the same state as an invalid answer does.
+        request.fault = status == 413 ? nil : Self.fault(Self.text(state))
+        if words[4].count > 3 {
+            request.forwarded = WebRequest.ForwardedScheme(rawValue: Self.text(Word(rebasing: words[4].dropFirst(2))))
+        }
         request.user = Self.shown(words[12], isEncoded: true)
         backend = Self.text(words[7])
         if let (source, sourcePort) = Self.end(words[8]), let (destination, port) = Self.end(words[9]) {

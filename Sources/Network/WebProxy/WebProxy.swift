@@ -76,8 +76,9 @@ actor WebProxy {
                     .portInUse,
                     "cannot serve web routes on port \(port) of this node: the port is in use by another program or "
                         + "published by an app",
-                    hint: "find the program with `ss -ltnp 'sport = :\(port)'` and stop it, or start the daemon "
-                        + "with other ports: --web-ports 8080,8443"))
+                    hint: "if `hivemind app ls` shows an app that publishes it, remove that port. Otherwise stop the "
+                        + "program that `ss -ltnp 'sport = :\(port)'` shows, or start the daemon with other ports: "
+                        + "--web-ports 8080,8443"))
             return nil
         }
         var configuration = ProxyConfiguration(

@@ -262,8 +262,8 @@ package final class Operations: Sendable {
             status.waitsFor = "service `\(first.key.service)` to listen on port \(first.key.port)"
         }
         status.warnings += found.map { (finding: Finding) -> Reason in
-            let doubt: String = finding.guess ? " (unless it opens the port later)" : ""
-            return Reason(.networkFailed, "\(finding.subject): \(finding.message)\(doubt)", hint: finding.advice)
+            let effect: String = "; requests get status 503" + (finding.guess ? " until it opens the port" : "")
+            return Reason(.networkFailed, "\(finding.subject): \(finding.message)\(effect)", hint: finding.advice)
         }
         if found.isEmpty {
             status.notes.append(

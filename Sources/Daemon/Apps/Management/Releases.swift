@@ -90,6 +90,7 @@ package struct Releases: Sendable {
         let tasks: [TaskRow] = try await backend.state.read { try $0.tasks(app: key) }
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
         try await PortConflicts(backend).refuseTakenPorts(of: target.services)
+        try await PortConflicts(backend).refuseWebPorts(of: AppSpec(key: key, services: target.services))
         let present: [ServiceSpec] = try await backend.state.read {
             try $0.services(of: key).filter { !$0.removed }.map(\.spec)
         }

@@ -94,7 +94,8 @@ struct TemplateDeploy: Sendable {
             throw Problem(.badRequest, "at most \(Self.variablesMax) variables can be set").at("variables")
         }
         guard (1...86_400).contains(body.startPeriodSeconds ?? 1) else {
-            throw Problem(.badRequest, "the start period must be between 1 second and 24 hours").at("start_period_seconds")
+            throw Problem(.badRequest, "the start period must be between 1 second and 24 hours").at(
+                "start_period_seconds")
         }
         return try await backend.state.read { view in
             var instance: TemplateInstance = TemplateInstance(

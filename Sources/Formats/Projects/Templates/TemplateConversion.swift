@@ -105,14 +105,17 @@ struct TemplateConversion {
         return TemplateProject(compose: try file.yamlText(), secrets: variables, notes: notes)
     }
 
-    private mutating func convert(_ service: TemplateDocument.Service, storing choices: TemplateChoices?) throws -> [String: JSONValue] {
+    private mutating func convert(_ service: TemplateDocument.Service, storing choices: TemplateChoices?) throws
+        -> [String: JSONValue]
+    {
         var keys: [String: JSONValue] = [:]
         for (key, value) in service.keys {
             keys[key] =
                 try key == "volumes" && value.array != nil
                 ? .array(value.entries.map(expand(mount:))) : value.mapTexts(values.expand)
         }
-        let scripts: [String] = try mounts.adapt(&keys) + ["command", "entrypoint", "healthcheck"].flatMap { keys[$0]?.texts ?? [] }
+        let scripts: [String] =
+            try mounts.adapt(&keys) + ["command", "entrypoint", "healthcheck"].flatMap { keys[$0]?.texts ?? [] }
         allowSlowStart(&keys)
         leaveOutWebPorts(&keys, of: service.name)
         if template.format == .coolify { applyCoolifyDefaults(to: &keys, of: service.name) }
@@ -252,7 +255,9 @@ struct TemplateConversion {
         if !expanded.isEmpty { extra[SecretVariableMapping.expandKey] = .array(expanded) }
     }
 
-    private mutating func labels(_ written: JSONValue?, of service: TemplateDocument.Service, storing choices: TemplateChoices?)
+    private mutating func labels(
+        _ written: JSONValue?, of service: TemplateDocument.Service, storing choices: TemplateChoices?
+    )
         -> JSONValue
     {
         var labels: [String: JSONValue] = written?.fields ?? [:]

@@ -68,7 +68,9 @@ enum StartFailure {
             if lower.contains("permission denied") || lower.contains("is a directory") {
                 return Reason(
                     .commandNotExecutable, "command `\(command)` is not executable in the image",
-                    hint: "the command must be a file that the container's user has permission to execute")
+                    hint: lower.contains("is a directory")
+                        ? "specify the path of a program, not of its directory"
+                        : "run `chmod +x` on the file, or copy it with `COPY --chmod=755`, and rebuild the image")
             }
             if lower.contains("exec format error") { return wrongFormat("command `\(command)`") }
         }

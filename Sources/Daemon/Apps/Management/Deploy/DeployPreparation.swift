@@ -87,6 +87,7 @@ extension Deployer {
         let routes: PreparedRoutes = try await DeployRoutes(backend).prepareRoutes(
             of: chosen.spec, request, unbuilt: Set(unbuilt))
         command.spec = routes.spec
+        try await PortConflicts(backend).refuseWebPorts(of: routes.spec, routes: routes.puts)
         let newVolumes: Set<String> = try await VolumeOwners(backend).checkVolumeOwners(
             chosen.spec, imageVolumes: chosen.imageVolumes, request.volumes)
         if !isPlan || request.strict == true {

@@ -63,6 +63,34 @@ struct PortConflicts: Sendable {
         return found.sorted { $0.node < $1.node }
     }
 
+    /// Rejects a release after which an app publishes a port that the proxy needs for a route.
+    /// - Parameter routes: those that are written beside the release.
+    func refuseWebPorts(of spec: AppSpec, routes: [PutWebRoute] = []) async throws {
+        let web: WebPorts = backend.webPorts
+        try await backend.state.read { view in
+            guard let before = try WebPortClaims(view, web: web, services: spec.services) else { return }
+            var after: WebPortClaims = before
+            after.publish(spec.services, as: spec.key)
+            let present: [ServiceSpec] = try view.services(of: spec.key).filter { !$0.removed }.map(\.spec)
+            let kept: [DeclaredRoute] = spec.keepingRoutes(of: present).routes
+            for address in try view.ownedRoutes(of: spec.key) { after.put(address, nil) }
+            for route in kept { after.put(route.webAddress, route.spec) }
+            for route in routes { after.put(route.address, route.spec) }
+            try after.refuseCollisions(since: before, by: spec.key)
+        }
+    }
+
+    /// The same for one route.
+    func refuseWebPorts(for route: PutWebRoute) async throws {
+        let web: WebPorts = backend.webPorts
+        try await backend.state.read { view in
+            guard let before = try WebPortClaims(view, web: web) else { return }
+            var after: WebPortClaims = before
+            after.put(route.address, route.spec)
+            try after.refuseCollisions(since: before, by: ObjectKey(namespace: route.namespace, name: route.spec.app))
+        }
+    }
+
     /// Publishing a port takes its connections away from a program of this machine that listens there, which would not
     /// notice.
     func refuseTakenPorts(of services: [ServiceSpec]) async throws {

@@ -19,7 +19,8 @@ struct PreparedRoutes: Sendable {
     fileprivate var announced: [PutWebRoute] = []
 
     /// The writes that follow the deploy, for its preview.
-    var changes: [Change] { (outside + announced).map(Change.putWebRoute) }
+    var changes: [Change] { puts.map(Change.putWebRoute) }
+    var puts: [PutWebRoute] { outside + announced }
 }
 
 /// Checks and writes the routes that a deploy declares.

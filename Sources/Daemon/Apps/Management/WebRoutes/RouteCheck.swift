@@ -36,12 +36,17 @@ package struct RouteCheck: Sendable {
             ObjectKey(namespace: namespace, name: $0)
         }
         let object: Finding.Object = Finding.Object("route", namespace: namespace, name: address.domain)
-        let faults: [Finding] = try await diagnoses.findings(in: FindingScope(apps: apps, visibleNamespace: namespace))
-            .findings
-            .filter { $0.object.kind == "app" && $0.severity == .error && $0.affects.contains(object) && !$0.guess }
+        let findings: [Finding] = try await diagnoses.findings(
+            in: FindingScope(apps: apps, visibleNamespace: namespace)
+        )
+        .findings.filter { $0.object.kind == "app" && $0.affects.contains(object) }
+        let faults: [Finding] = findings.filter { $0.severity == .error && !$0.guess }
         var steps: [Step] = [Self.appStep(route, fault: faults.first, obstacles: routes.webObstacles.all.map(\.reason))]
         steps += try await nodeSteps(address)
         steps.append(request)
+        if let loop = findings.first(where: { $0.code == ProxyRedirectLoop.code || $0.code == "redirect_loop" }) {
+            steps.append(Step("redirects", passed: false, loop.message, hint: loop.advice))
+        }
         steps += try await tryName(address)
         if route.spec.https != .off {
             let refusal: Reason? = try await backend.state.read { view -> Reason? in

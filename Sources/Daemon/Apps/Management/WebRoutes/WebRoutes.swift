@@ -64,8 +64,10 @@ package final class WebRoutes: Sendable {
             throw Problem(.notFound, "no route `\(address)`", hint: "run `hivemind route ls` to list the routes")
         }
         let others: [DeclaredRoute] = try await backend.state.read { view in
-            try view.webRoutes(namespace: namespace).filter { $0.address.domain == address.domain }
-                .map { DeclaredRoute(address: $0.address.description, spec: $0.spec) }
+            try view.webRoutes(namespace: namespace).filter {
+                $0.address.domain == address.domain || $0.spec.redirect != nil
+            }
+            .map { DeclaredRoute(address: $0.address.description, spec: $0.spec) }
         }
         let warnings: [String] = RouteWarnings.all(
             of: [DeclaredRoute(address: address.description, spec: route.spec)], among: others)
@@ -89,6 +91,7 @@ package final class WebRoutes: Sendable {
         }
         try await validation.refuseUnfit(spec, for: address.domain, in: namespace)
         let change = PutWebRoute(address: address, namespace: namespace, spec: spec)
+        try await PortConflicts(backend).refuseWebPorts(for: change)
         let owner: ObjectKey? = try await declaringApp(of: address, in: namespace)
         let (index, effect) = try await backend.write(.putWebRoute(change))
         if effect != .unchanged { Self.warnOfDeclaration(address, by: owner) }

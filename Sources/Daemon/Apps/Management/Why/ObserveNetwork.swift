@@ -58,12 +58,20 @@ extension NodeObserver {
                 try view.remoteNodes(of: own).filter { ready.contains($0.id) }
             )
         }
+        func target(of request: WebRequest) -> UInt64 { StableHash.of("\(request.method) \(request.url)".utf8) }
+        seen.bounces = [:]
         for route in routes {
+            for request in requests.recent.bounces(of: route.address, version: route.version).map(\.request) {
+                seen.bounces?[route.address, default: []].append(
+                    NetworkObservation.Bounce(
+                        at: request.endedAt, client: request.client, scheme: request.forwarded ?? .unknown,
+                        target: target(of: request)))
+            }
             seen.requests[route.address] = requests.recent.records(of: route.address, version: route.version)
                 .map { record in
                     NetworkObservation.Request(
                         at: record.request.endedAt, status: record.request.status, fault: record.request.fault,
-                        target: StableHash.of("\(record.request.method) \(record.request.url)".utf8),
+                        target: target(of: record.request),
                         app: record.answerer?.app.name, task: record.answerer?.task)
                 }
         }

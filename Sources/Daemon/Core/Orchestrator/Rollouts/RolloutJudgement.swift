@@ -171,7 +171,8 @@ extension Rollout {
             return (rules?.delayMilliseconds ?? 0) + (rules?.monitorMilliseconds ?? 0)
         }
         let initializing = services.contains(where: \.spec.hasInitContainers) ? Self.initMilliseconds : 0
-        return max(rollout.progressDeadlineMilliseconds, max(patience, startPeriod) + 10_000, initializing) + (pauses.max() ?? 0)
+        return max(rollout.progressDeadlineMilliseconds, max(patience, startPeriod) + 10_000, initializing)
+            + (pauses.max() ?? 0)
     }
 }
 

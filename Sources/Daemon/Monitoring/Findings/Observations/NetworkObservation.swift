@@ -97,12 +97,30 @@ package struct NetworkObservation: Codable, Sendable {
         }
     }
 
+    /// A request from another proxy that the node's proxy redirected to HTTPS.
+    package struct Bounce: Hashable, Codable, Sendable {
+        package var at: Timestamp
+        package var client: String
+        package var scheme: WebRequest.ForwardedScheme
+        /// As in `Request`.
+        package var target: UInt64
+
+        package init(at: Timestamp, client: String, scheme: WebRequest.ForwardedScheme, target: UInt64) {
+            self.at = at
+            self.client = client
+            self.scheme = scheme
+            self.target = target
+        }
+    }
+
     /// The sockets of the examined tasks, and of tasks that they may call.
     package var sockets: [TaskID: Sockets] = [:]
     package var calls: [Calls] = []
     package var misses: [Miss] = []
     /// The last ones of each route to the examined apps.
     package var requests: [WebAddress: [Request]] = [:]
+    /// The same for redirects. Nodes before 0.5.0 do not send them.
+    package var bounces: [WebAddress: [Bounce]]?
     /// The broken paths to other nodes.
     package var paths: [PathDiagnosis] = []
     /// Published ports at which a client was refused.

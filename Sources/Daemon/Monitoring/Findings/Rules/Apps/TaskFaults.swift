@@ -119,6 +119,8 @@ package enum TaskFaults {
     static func crash(_ original: Finding, of task: TaskRow, in app: AppPicture, _ facts: Facts) -> Finding {
         var finding: Finding = original.showingCrash(facts.log(of: task), of: task)
         guard finding.advice == nil else { return finding }
+        let empty: [String] = EmptyVariableRule.emptyVariables(of: task.spec)
+        if !empty.isEmpty { finding.evidence.append(EmptyVariableRule.statement(empty, of: task.spec)) }
         let (name, flag): (String, String) = (task.app.name, task.app.namespaceFlag)
         var fix: String = "correct the error and \(app.job == nil ? "deploy" : "run the job") again"
         if app.job == nil, app.app.release > 1, app.rollout?.state == .succeeded {

@@ -18,6 +18,7 @@ enum ContainerRules {
         HiddenByMountRule.find, MissingLibraryRule.find, MissingProgramRule.find, FullMountRule.find,
         ReadOnlyRule.find, PrivilegedPortRule.find, PermissionRule.find, CapabilityRule.find, OpenFilesRule.find,
         ProcessLimitRule.find, UnexpandedVariableRule.find, MissingVariableRule.find, KnownErrorRule.find,
+        EmptyVariableRule.find,
         MissingFileRule.find, MemoryRule.find, SignalRule.find, EarlyExitRule.find, HealthCheckRule.find,
         ThrottlingRule.find, ZombieRule.find,
     ]

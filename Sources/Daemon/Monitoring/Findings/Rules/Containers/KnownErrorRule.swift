@@ -112,7 +112,10 @@ enum KnownErrorRule {
             guard let entry = entry(for: error.line), entry.source != .crash || task.exitCode != nil,
                 entry.source != .databaseClient || !isDatabase
             else { continue }
-            return task.finding(code, entry.cause, error: error, fix: entry.fix)
+            // An empty password may be why a login is rejected.
+            let empty: Finding? = entry.source == .databaseClient ? EmptyVariableRule.find(task) : nil
+            return task.finding(
+                code, entry.cause, error: error, evidence: empty.map { [$0.message] } ?? [], fix: entry.fix)
         }
         return nil
     }

@@ -12,10 +12,12 @@ enum MissingVariableRule {
         // The first one states the error, and later ones list alternatives.
         for error in errors.reversed() where task.exitCode != nil || error.mentions("error", "fatal", "sh: ") {
             guard let name = error.subject, !task.inspected.variables.contains(name) else { continue }
+            let isEmpty: Bool = task.spec.environment[name] == ""
+            let fix: String = "set it with `--env \(name)=VALUE`, or from a secret with `--secret NAME:env:\(name)`"
             return task.finding(
-                "missing_variable", "the program needs the environment variable `\(name)`, which is not set",
-                error: error,
-                fix: "set it with `--env \(name)=VALUE`, or from a secret with `--secret NAME:env:\(name)`",
+                "missing_variable",
+                "the program needs the environment variable `\(name)`, which is \(isEmpty ? "empty" : "not set")",
+                error: error, fix: isEmpty ? EmptyVariableRule.fix : fix,
                 guess: error.mentions("keyerror"))
         }
         return nil
