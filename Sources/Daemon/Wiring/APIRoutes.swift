@@ -43,6 +43,7 @@ extension RouteTable {
             ImageRoutes.routes(backend),
             BuildRoutes.routes(builder),
             ScanRoutes.routes(backend),
+            UpdateRoutes.routes(backend),
             ConfigRoutes.routes(backend),
             SecretRoutes.routes(backend),
             SecretSourceRoutes.routes(backend),

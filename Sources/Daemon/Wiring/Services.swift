@@ -225,6 +225,7 @@ struct Services {
         HelmRoutes.register(backend)
         ProjectRoutes.register(backend)
         backend.register(DeclarationCheck())
+        backend.register(UpdateCheck())
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
         SessionRelay(backend, sessions: features.sessions).register(served: sessions)
         LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)
@@ -262,6 +263,7 @@ struct Services {
             LevelRaiser(core: core, state: state, log: log),
             CanaryWatcher(backend: backend, logs: appLogs, log: log),
             SecretRefresher(backend: backend),
+            UpdateController(backend: backend),
             VerticalAutoscaler(backend: backend, history: features.history),
             DomainRecordWatcher(core: core, state: state),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
@@ -276,6 +278,7 @@ struct Services {
                     { try await declarations.alerts(known: $0, now: $1) },
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
+                    { [state] _, now in try await state.read { try UpdateAlerts.all(in: $0, now: now) } },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
                     AlertWatcher.paced { _, _ in try await GrantReports(backend).grantAlerts() },
                 ]),
@@ -306,7 +309,7 @@ struct Services {
             publisher, networkRepair, release, agent, coreFailure, restart, bootstrap(addresses), acts,
             socketServer(routes, backend, metrics), CertificateReload(transport: peers?.transport, log: log),
             MemoryTrimmer(state: state, log: log),
-            ImageCleaner(disk: disk, log: log), pageListener,
+            DiskCleaner(disk: disk, sourceCaches: SourceCaches.names(in:)), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
             upgrades, upgrades.coordinator,
             VolumeMover(

@@ -19,6 +19,7 @@ enum AutomationExport {
         entries["standbys"] = all.standbys.map { .array($0.map(standby)) }
         entries["no_cluster_backup"] = words(all.noClusterBackup)
         entries["autoscale"] = all.autoscale.map(autoscale)
+        entries["auto_update"] = text(all.autoUpdate)
         return entries
     }
 

@@ -4,9 +4,9 @@ internal import Compose
 internal import FeatureAPI
 internal import Model
 
-/// Reads the schedules, backups, standbys and autoscaling under `x-hivemind` into the specs of a project's services.
+/// Reads the schedules, backups, standbys, autoscaling and updates under `x-hivemind` into a project's services.
 struct AutomationMapping {
-    static let keys: [String] = ["schedules", "backups", "standbys", "autoscale", "no_cluster_backup"]
+    static let keys: [String] = ["schedules", "backups", "standbys", "autoscale", "no_cluster_backup", "auto_update"]
     private static let volumeKeys: [String] = ["backup", "standby", "cluster_backup"]
 
     /// In the order of the project's services.
@@ -52,6 +52,13 @@ struct AutomationMapping {
         }
         for value in Self.entries(extra["no_cluster_backup"]) {
             declare(index, "\(root).no_cluster_backup", value) { try $0.exclude(value.text, of: index, &$1) }
+        }
+        if let value = extra["auto_update"] {
+            declare(index, "\(root).auto_update", value) { try $0.autoUpdate(value, &$1) }
+            if project.services[index].build != nil, services[index].automation?.autoUpdate != nil {
+                findings[findings.count - 1].verdict = .changed
+                findings[findings.count - 1].message = "a built image is not updated unless you push it to its registry"
+            }
         }
         guard let value = extra["autoscale"] else { return }
         declare(index, "\(root).autoscale", value) { try $0.autoscale(value, of: index, &$1) }
@@ -151,6 +158,15 @@ struct AutomationMapping {
         }
         all.schedules = (all.schedules ?? []) + [try Validation.schedule(item, of: services[index])]
         return "schedule `\(item.name)` runs at `\(item.schedule)` (\(item.zone ?? "UTC"))"
+    }
+
+    private func autoUpdate(_ value: Value, _ all: inout ServiceAutomation) throws -> String {
+        guard let text = try? ExtensionEntry.scalar(value), !["true", "false"].contains(text) else {
+            throw CLIError.usage("expected a cron expression", hint: "for example: auto_update: \"0 4 * * *\"")
+        }
+        let schedule = try Validation.cronExpression(text)
+        all.autoUpdate = schedule
+        return "deploys a newer image of the same tag at `\(schedule)` (UTC)"
     }
 
     private func exclude(_ mount: String?, of index: Int, _ all: inout ServiceAutomation) throws -> String {

@@ -12,8 +12,10 @@ struct PruneTests {
         .volume, name: "rest", namespace: "default", node: "beta", sizeBytes: 1 << 20)
 
     @Test func `what would go is listed before it asks, and a no keeps it`() async {
-        let daemon = FakeDaemon().on("GET /v1/system/prune?volumes=true", .ok(Self.list(Self.image, Self.volume)))
-            .on("POST /v1/system/prune", .ok(Self.list(Self.image, Self.volume)))
+        let daemon = FakeDaemon().on(
+            "GET /v1/system/prune?volumes=true&build_cache=true", .ok(Self.list(Self.image, Self.volume))
+        )
+        .on("POST /v1/system/prune", .ok(Self.list(Self.image, Self.volume)))
         let asked = await hivemind(
             "system", "prune", "--volumes", daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
         #expect(asked.status == 1 && asked.err.contains("docker.io/library/old:1"), "\(asked)")
@@ -28,6 +30,7 @@ struct PruneTests {
         var kept = Self.image
         kept.refusal = "it is being read"
         let daemon = FakeDaemon().on("GET /v1/system/prune", .ok(Self.list(Self.image)))
+            .on("GET /v1/system/prune?build_cache=true", .ok(Self.list(Self.image)))
             .on("POST /v1/system/prune", .ok(Self.list(kept)))
         for words in [["image", "prune", "--yes"], ["system", "prune", "--yes"]] {
             let result = await hivemind(words, daemon: daemon)
@@ -35,8 +38,8 @@ struct PruneTests {
             #expect(result.err.contains("image `docker.io/library/old:1` was not removed: it is being read"))
         }
         let dry = await hivemind("system", "prune", "--dry-run", daemon: daemon)
-        #expect(dry.out.contains("3 MiB") && daemon.log.last == "GET /v1/system/prune", "\(dry)")
-        let empty = FakeDaemon().on("GET /v1/system/prune", .ok(Self.list()))
+        #expect(dry.out.contains("3 MiB") && daemon.log.last == "GET /v1/system/prune?build_cache=true", "\(dry)")
+        let empty = FakeDaemon().on("GET /v1/system/prune?build_cache=true", .ok(Self.list()))
         await expectEqual(hivemind("system", "prune", daemon: empty).out, "nothing to remove\n")
     }
 

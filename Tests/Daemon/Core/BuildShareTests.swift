@@ -64,13 +64,6 @@ struct BuildShareTests {
         expectEqual(KeptCheckouts.unused(idleSeconds: idle, wanted: wanted), ["deleted", "live33", "old"])
     }
 
-    @Test func `a namespace keeps its newest caches and those that may be in use`() {
-        let (hour, month) = (3_600, 30 * 86_400)
-        var idle = ["b_upload1": month, "b_api1": 9 * hour, "b_docker": month, "b_git1": month, "a_apiold": 4 * hour]
-        for number in 1...5 { idle["a_api\(number)"] = number }
-        expectEqual(Workspace.staleClientCaches(idleSeconds: idle), ["a_apiold", "b_upload1"])
-    }
-
     @Test func `deploys without a caller's share do not wait for the registries of other namespaces`() async throws {
         try await withSimulatedNode { node in
             let shares = Noted<[String?]>([])

@@ -30,7 +30,7 @@ struct StoredWorkCase: Sendable, CustomTestStringConvertible {
 
     var testDescription: String { kind }
 
-    static var all: [StoredWorkCase] { [schedule, autoscale, backup, hook] + features }
+    static var all: [StoredWorkCase] { [schedule, autoscale, backup, hook, update] + features }
 
     private static let schedule = StoredWorkCase(
         kind: "schedule", name: "report",
@@ -92,6 +92,27 @@ struct StoredWorkCase: Sendable, CustomTestStringConvertible {
             }
             // A simulated node cannot read files, so a backup that may run fails later, for another reason.
             return after.reason?.message.contains("is paused") != true
+        })
+
+    private static let update = StoredWorkCase(
+        kind: "update", name: "web",
+        store: { scene in
+            var service = WorkScene.web()
+            service.automation = ServiceAutomation()
+            service.automation?.autoUpdate = "* * * * *"
+            try await scene.deploy(service, by: scene.team)
+        },
+        raise: { scene in
+            var neighbour = WorkScene.web(onNode: true)
+            neighbour.name = "neighbour"
+            try await scene.deploy(neighbour, by: scene.admin)
+        },
+        runs: { scene in
+            let (node, app) = (scene.server.node, WorkScene.key("web"))
+            let service = try #require(try await scene.backend.state.read { try $0.services(of: app).first })
+            let digest = node.publishNewDigest(of: service.spec.storedImage)
+            try await node.checkForUpdates(of: app)
+            return try await node.services(of: app, running: digest) == ["web"]
         })
 
     private static let hook = StoredWorkCase(

@@ -46,7 +46,7 @@ enum StoredWorkTable {
                 + "resource_large_change resource_ownership service_roles volume_origin weights_use",
             report
         ),
-        ("volume_backup_test", report),
+        ("auto_update volume_backup_test", report),
         ("docker-network docker-volume", data),
         ("app_project", .limited(test: "Tests/Operations/apps/test_upload.py")),
         ("template_source template_part", .limited(test: "Tests/Operations/apps/slow_templates.py")),
@@ -54,7 +54,7 @@ enum StoredWorkTable {
 
     /// By the name of the case of `Change`.
     static let commands: [(names: String, verdict: Verdict)] = [
-        ("putApp rollBackApp", .work(["hook", "schedule", "autoscale", "backup"])),
+        ("putApp rollBackApp", .work(["hook", "schedule", "autoscale", "backup", "update"])),
         ("putCron", .work(["schedule"])),
         ("putAutoscaler", .work(["autoscale"])),
         ("putVolumeBackup", .work(["backup"])),

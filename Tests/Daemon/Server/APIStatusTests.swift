@@ -377,6 +377,7 @@ import Testing
                 ("POST", "/v1/images/pull", #"{"image":"redis"}"#, 200),
                 ("GET", "/v1/images", "", 200), ("GET", "/v1/images/pulls", "", 200),
                 ("GET", "/v1/images/pulls?all=true", "", 200),
+                ("GET", "/v1/images/outdated", "", 200), ("GET", "/v1/images/outdated?max_age=-1", "", 400),
                 ("GET", "/v1/images/builder", "", 200), ("POST", "/v1/images/build", "tar", 409),
                 ("GET", "/v1/images/blobs", "", 400), ("GET", "/v1/images/blobs?digest=sha256:0a", "", 400),
                 ("GET", "/v1/image-scanner", "", 404), ("POST", "/v1/image-scans", #"{"image":"nginx"}"#, 404),

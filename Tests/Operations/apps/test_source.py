@@ -4,7 +4,6 @@
 import base64
 import hmac
 import json
-import os
 
 from git_servers import Repository, SourceTest, compose
 from nodes import Node, eventually, run
@@ -34,25 +33,6 @@ class Sources(SourceTest):
         self.source("rm")
         self.assertEqual([release["commit"] for release in self.history()], [forced, first])
         self.assertEqual(self.spec()["image"], "web:2")
-
-    def test_a_deploy_does_not_wait_for_the_deletion_of_an_unused_cache(self):
-        folder = self.repo.directory
-        pause = f"touch {folder}/held; while [ -e {folder}/held ]; do sleep 0.1; done"
-        (folder / "rm").write_text(f'#!/bin/sh\ncase $3 in */build-cache/*) {pause};; esac\nexec /bin/rm "$@"\n')
-        (folder / "rm").chmod(0o755)
-        self.one = self.keep(Node("--min-healthy", "100ms", env={"PATH": f"{folder}:{os.environ['PATH']}"}))
-        self.addCleanup(delattr, self, "one")
-        self.addCleanup((folder / "held").unlink, missing_ok=True)
-        for path in ("build-cache/team_git1", "build-cache/team_api1", "git/interrupted"):
-            (self.one.data / path / "files").mkdir(parents=True)
-        self.one.start()
-        eventually((folder / "held").exists, "the start of the deletion")
-        commit = self.repo.push(compose())
-        self.set()
-        self.deployed(commit)
-        (folder / "held").unlink()
-        eventually(lambda: os.listdir(self.one.data / "build-cache") == ["team_api1"], "the end of the deletion")
-        self.assertFalse((self.one.data / "git/interrupted").exists())
 
     def test_a_repository_on_the_node_is_deployed(self):
         commit = self.repo.push({"ops/live/compose.yml": compose()["compose.yaml"]})

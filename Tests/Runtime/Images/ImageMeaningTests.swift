@@ -119,5 +119,9 @@ import Testing
         expectEqual(left([elsewhere: time(1)], [elsewhere: time(2)]), nil)
         expectEqual(left([elsewhere: time(3)], [elsewhere: time(2)]), [elsewhere: time(3)])
         expectEqual(left([elsewhere: time(3)], [:]), [elsewhere: time(3)])
+        // The mark of a build belongs to the image, not to the name.
+        let built = ImportLabel.built
+        expectEqual(left([elsewhere: time(6), built: "true"], [here: time(1)]), [here: time(6), built: "true"])
+        expectEqual(left([elsewhere: time(6)], [here: time(1), built: "true"]), [here: time(6)])
     }
 }

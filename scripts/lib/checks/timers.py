@@ -26,7 +26,7 @@ EXCEPTIONS = {
     "Node/Agent/EndpointRelease.swift": "it pauses only while a task waits to stop",
     "Node/Agent/NetworkRepair.swift": "other programs change the node's network",
     "Node/Agent/Publisher.swift": "another program frees a published port without a write",
-    "Node/Images/ImageCleaner.swift": "a disk fills without a write",
+    "Node/Images/DiskCleaner.swift": "a disk fills without a write",
     "Node/Upgrade/UpgradeAgent.swift": "without an upgrade, it waits for the call that starts one",
     "Server/Docker/Writing/Sockets/DockerService.swift": "it pauses only until the sockets are restored after a start",
     "Server/HTTP/Listeners/PageListener.swift": "it pauses only while a request waits for the listener",

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import DaemonSupport
 internal import Images
 internal import Model
 internal import Replication
 internal import Store
 
-/// Measures the disks of the nodes, and removes unused images and volumes.
+/// Measures the disks of the nodes, and removes unused images, build caches and volumes.
 package struct DiskUsage: Sendable {
     let backend: NodeBackend
 
@@ -14,15 +15,17 @@ package struct DiskUsage: Sendable {
 
     /// Volumes are gone through file by file.
     private static let measuringDeadline = Duration.seconds(30)
+    private static let deletionDeadline = Duration.seconds(600)
 
     package func diskUse() async throws -> NodesList<NodeDiskView> {
         try await askEverybody(ImageCall.disk, \.disk) { try await $0.view() }
     }
 
     /// What nobody needs, neither now nor for going back to an earlier release.
-    package func leftovers(withVolumes: Bool) async throws -> NodesList<LeftoverView> {
-        let found = try await askEverybody(ImageCall.leftovers(withVolumes: withVolumes), \.leftovers) {
-            try await $0.leftovers(withVolumes: withVolumes)
+    package func leftovers(withVolumes: Bool, withCaches: Bool) async throws -> NodesList<LeftoverView> {
+        let call = ImageCall.leftovers(withVolumes: withVolumes, withCaches: withCaches)
+        let found = try await askEverybody(call, \.leftovers) {
+            try await $0.leftovers(withVolumes: withVolumes, withCaches: withCaches)
         }
         return NodesList(items: found.items.flatMap(\.self), index: found.index, silent: found.silent ?? [])
     }
@@ -32,11 +35,12 @@ package struct DiskUsage: Sendable {
         try await backend.catchUp()
         let names = Set(request.items.filter { $0.kind == .image }.map(\.name))
         var removed = NodesList<LeftoverView>(items: [], index: backend.appliedIndex)
-        if !names.isEmpty {
+        removed.items = try await removeCaches(request.items.filter { $0.kind == .buildCache })
+        if request.items.contains(where: { $0.kind != .volume }) {
             let found = try await askEverybody(ImageCall.removeImages(names), \.leftovers) {
-                try await $0.remove(images: names)
+                try await $0.prune(images: names)
             }
-            removed.items = found.items.flatMap(\.self)
+            removed.items += found.items.flatMap(\.self)
             removed.silent = found.silent
         }
         for var volume in request.items where volume.kind == .volume {
@@ -56,6 +60,32 @@ package struct DiskUsage: Sendable {
             removed.items.append(volume)
         }
         return removed
+    }
+
+    /// Each cache is removed only from the node that listed it, on all nodes at the same time.
+    private func removeCaches(_ caches: [LeftoverView]) async throws -> [LeftoverView] {
+        let nodes = try await backend.state.read { try $0.nodes() }
+        return await withTaskGroup(of: [LeftoverView].self) { group in
+            for node in nodes {
+                let own = caches.filter { $0.node == node.name }
+                if !own.isEmpty { group.addTask { await removeCaches(own, from: node) } }
+            }
+            return await group.reduce([], +).sorted { ($0.node, $0.name) < ($1.node, $1.name) }
+        }
+    }
+
+    private func removeCaches(_ caches: [LeftoverView], from node: NodeRow) async -> [LeftoverView] {
+        let call = ImageCall.removeCaches(Dictionary(caches.map { ($0.name, $0.sizeBytes) }) { first, _ in first })
+        do {
+            let answers = await backend.calls.answers(to: call, of: [node], deadline: Self.deletionDeadline)
+            return try answers.flatMap { try $0.answer.get().leftovers ?? [] }
+        } catch {
+            return caches.map { cache in
+                var kept = cache
+                kept.refusal = "node `\(node.name)` did not confirm the deletion: \(failureText(error))"
+                return kept
+            }
+        }
     }
 
     /// This node and all others at the same time.

@@ -12,10 +12,12 @@ package enum ImageCall: NodeCall {
     /// Images on their way there. From feature level 5 on.
     case pulls
     case disk
-    /// What nobody needs there.
-    case leftovers(withVolumes: Bool)
+    /// What nobody needs there. A node of 0.4.0 ignores `withCaches`, and does not send it.
+    case leftovers(withVolumes: Bool, withCaches: Bool?)
     /// Removes those of these images that nobody needs.
     case removeImages(Set<String>)
+    /// Removes these build caches, given with their sizes. Only for a node that has listed them.
+    case removeCaches([String: Int64])
 
     package struct Answer: Codable, Sendable {
         package var image: HeldImage?
@@ -54,8 +56,10 @@ extension ImageCall {
             case .image(let reference): try await answer(about: reference, runtime)
             case .pulls: Answer(pulls: await runtime.pulls())
             case .disk: Answer(disk: try await disk.view())
-            case .leftovers(let withVolumes): Answer(leftovers: try await disk.leftovers(withVolumes: withVolumes))
-            case .removeImages(let names): Answer(leftovers: try await disk.remove(images: names))
+            case .leftovers(let withVolumes, let withCaches):
+                Answer(leftovers: try await disk.leftovers(withVolumes: withVolumes, withCaches: withCaches == true))
+            case .removeCaches(let sizes): Answer(leftovers: await disk.remove(caches: sizes))
+            case .removeImages(let names): Answer(leftovers: try await disk.prune(images: names))
             }
         }
     }

@@ -24,7 +24,11 @@ package struct NodeDisk: Sendable {
     /// Of the disk that the node's data is on.
     package var room: DiskRoom? { state.path.flatMap { DiskRoom(at: $0) } }
 
+    package var caches: BuildCaches { BuildCaches(beside: state) }
+
     package func view() async throws -> NodeDiskView {
+        let entries = caches.entries()
+        async let measured = caches.sizes(of: entries)
         let (name, needs, rows) = try await facts()
         var images = NodeDiskView.Part()
         for image in try await runtime.images() { images.add(image.sizeBytes, isUnused: !needs.contains(image)) }
@@ -36,41 +40,83 @@ package struct NodeDisk: Sendable {
         var data = NodeDiskView.Part()
         for row in rows { data.add(await bytes(of: row.key), isUnused: Self.isUnused(row, needs)) }
         var view = NodeDiskView(node: name, images: images, containers: containers, volumes: data, logs: logs)
+        let sizes = await measured
+        var cached = NodeDiskView.Part()
+        for entry in entries { cached.add(sizes[entry.name] ?? 0, isUnused: !entry.isBuilding) }
+        view.buildCache = cached
         let room = room
         (view.freeBytes, view.totalBytes) = (room?.freeBytes, room?.totalBytes)
         return view
     }
 
     /// Sorted by kind and name.
-    package func leftovers(withVolumes: Bool) async throws -> [LeftoverView] {
+    package func leftovers(withVolumes: Bool, withCaches: Bool) async throws -> [LeftoverView] {
+        let entries = withCaches ? caches.entries().filter { !$0.isBuilding } : []
+        async let measured = caches.sizes(of: entries)
         let (name, needs, rows) = try await facts()
         var found: [LeftoverView] = []
         for image in try await runtime.images() where !needs.contains(image) {
             var leftover = LeftoverView(.image, name: image.name, node: name, sizeBytes: image.sizeBytes)
-            if try await runtime.held(image: image.name)?.importedAt != nil { leftover.isImported = true }
+            let held = try await runtime.held(image: image.name)
+            if held?.isBuilt == true {
+                leftover.isBuilt = true
+            } else if held?.importedAt != nil {
+                leftover.isImported = true
+            }
             found.append(leftover)
         }
-        guard withVolumes else { return found }
-        for row in rows where Self.isUnused(row, needs) {
+        for row in rows where withVolumes && Self.isUnused(row, needs) {
             found.append(
                 LeftoverView(
                     .volume, name: row.key.name, namespace: row.key.namespace, node: name,
                     sizeBytes: await bytes(of: row.key)))
         }
+        let sizes = await measured
+        return found + entries.map { Self.leftover($0, on: name, sizes: sizes) }
+    }
+
+    /// The unused images that a pull or a build can bring back. An imported one may be the only copy.
+    func replaceableImages(where isWanted: (ImageSummary) -> Bool = { _ in true }) async throws
+        -> [DiskCleanup.Candidate]
+    {
+        let images = try await runtime.images().filter(isWanted)
+        guard !images.isEmpty else { return [] }
+        let needs = try await state.read { try Needs(in: $0) }
+        var found: [DiskCleanup.Candidate] = []
+        for image in images where !needs.contains(image) {
+            guard let held = try await runtime.held(image: image.name), held.arrival == nil else { continue }
+            guard held.isBuilt == true || held.importedAt == nil else { continue }
+            found.append(
+                DiskCleanup.Candidate(
+                    kind: held.isBuilt == true ? .builtImage : .pulledImage, name: image.name,
+                    sizeBytes: image.sizeBytes, usedAt: held.storedAt))
+        }
         return found
     }
 
-    /// Images that nobody needs and that can be had again: one that was imported may be the only copy.
-    func replaceableImages() async throws -> [ImageCleanup.Candidate] {
-        let (_, needs, _) = try await facts()
-        var found: [ImageCleanup.Candidate] = []
-        for image in try await runtime.images() where !needs.contains(image) {
-            guard let held = try await runtime.held(image: image.name), held.importedAt == nil, held.arrival == nil
-            else { continue }
-            found.append(
-                ImageCleanup.Candidate(name: image.name, sizeBytes: image.sizeBytes, storedAt: held.storedAt))
+    /// Removes these build caches, except those that a build is using.
+    /// - Parameter sizes: the bytes of each cache when it was listed, by name. Measuring again would take as long as deleting.
+    package func remove(caches sizes: [String: Int64]) async -> [LeftoverView] {
+        let node = (try? await state.read { [own] in try $0.node(own)?.name }) ?? own.raw
+        var removed: [LeftoverView] = []
+        // Only names from the directory become paths.
+        for entry in caches.entries() where sizes[entry.name] != nil {
+            var leftover = Self.leftover(entry, on: node, sizes: sizes)
+            if await !caches.remove(entry) { leftover.refusal = "a build is using it" }
+            removed.append(leftover)
         }
-        return found
+        return removed
+    }
+
+    private static func leftover(_ cache: BuildCaches.Entry, on node: String, sizes: [String: Int64]) -> LeftoverView {
+        LeftoverView(
+            .buildCache, name: cache.name, namespace: cache.namespace, node: node, sizeBytes: sizes[cache.name] ?? 0)
+    }
+
+    /// Like `remove(images:)`, and also deletes what interrupted pulls have left.
+    package func prune(images names: Set<String>) async throws -> [LeftoverView] {
+        try await runtime.discardPartialPulls(all: true)
+        return try await remove(images: names)
     }
 
     /// Removes those of these images that nobody needs now.

@@ -253,11 +253,15 @@ package final class SimulatedRuntime: Runtime {
     package func held(image reference: String) async throws -> HeldImage? {
         let name = try SimulatedImage(reference)
         return state.withLock { state in
-            guard let image = state.images[name.text] else { return nil }
+            // As in containerd, an imported image is also found by its digest.
+            let imported = state.imports.keys.compactMap { state.images[$0] }.first {
+                reference.hasSuffix("@\($0.digest)") && ScopedName($0.name).owner == ScopedName(reference).owner
+            }
+            guard let image = state.images[name.text] ?? imported else { return nil }
             var held = HeldImage(
                 digest: image.digest, storedAt: image.createdAt ?? Timestamp(milliseconds: 0),
-                importedAt: state.imports[name.text])
-            if state.builds.contains(name.text) { held.isBuilt = true }
+                importedAt: state.imports[image.name])
+            if state.builds.contains(image.name) { held.isBuilt = true }
             return held
         }
     }

@@ -147,7 +147,9 @@ package struct KubeExport: Sendable {
 
     /// A name leads to the containers, at every port; what is published is a service of its own.
     private mutating func names(_ spec: ServiceSpec) -> [JSONValue] {
-        if spec.automation != nil { lose(spec, "schedules, backups, standbys and autoscaling are not exported") }
+        if spec.automation != nil {
+            lose(spec, "schedules, backups, standbys, autoscaling and automatic updates are not exported")
+        }
         if spec.options?.postStartHooks != nil || spec.options?.preStopHooks != nil {
             lose(spec, "the post_start and pre_stop hooks are not exported")
         }

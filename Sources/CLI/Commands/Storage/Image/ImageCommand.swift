@@ -9,7 +9,7 @@ package struct ImageCommand: ParsableCommand {
         subcommands: [
             ImagePull.self, ImageList.self, ImageInspect.self, ImageHistory.self, ImageTag.self, ImagePush.self,
             ImageSave.self, ImageImport.self, ImageRemove.self, ImagePrune.self, ImageLogin.self,
-            ImageLogout.self, ImageScanCommand.self, ImageSBOM.self,
+            ImageLogout.self, ImageOutdated.self, ImageScanCommand.self, ImageSBOM.self,
             ImageScanner.self,
         ])
 }

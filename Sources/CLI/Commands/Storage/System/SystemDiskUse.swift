@@ -9,9 +9,9 @@ struct SystemDiskUse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "df", abstract: "Show the disk usage of each node.",
         discussion: """
-            Shows the space used by images, containers, volumes and logs. UNUSED counts the
-            items that no app needs, either now or for a rollback. A layer shared by
-            several images is counted once for each image.
+            Shows the space used by images, containers, volumes, logs and the build cache.
+            UNUSED counts the items that no app needs, either now or for a rollback. A
+            layer shared by several images is counted once for each image.
 
             Example:
               hivemind system df
@@ -27,10 +27,11 @@ struct SystemDiskUse: AsyncParsableCommand {
                 "NODE", "KIND", .right("COUNT"), .right("SIZE"), .right("UNUSED"), .right("ITS SIZE"),
             ])
             for disk in disks.value.items {
-                let parts = [
+                var parts = [
                     ("images", disk.images), ("container files", disk.containers), ("volumes", disk.volumes),
                     ("logs", disk.logs),
                 ]
+                if let cache = disk.buildCache { parts.append(("build cache", cache)) }
                 table.rows += parts.map { kind, part in
                     [
                         Cell(disk.node), Cell(kind), Cell(part.count), Cell(Format.bytes(part.sizeBytes)),
@@ -51,7 +52,7 @@ struct SystemDiskUse: AsyncParsableCommand {
         let items = disks.value.items
         if items.contains(where: { $0.volumes.unusedCount > 0 }) {
             output.next("system prune --volumes", afterReading: true)
-        } else if items.contains(where: { $0.images.unusedCount > 0 }) {
+        } else if items.contains(where: { $0.images.unusedCount > 0 || $0.buildCache?.unusedCount ?? 0 > 0 }) {
             output.next("system prune", afterReading: true)
         }
     }

@@ -8,11 +8,12 @@ internal import Model
 
 struct SystemPrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove unused images and, optionally, volumes.",
+        commandName: "prune", abstract: "Remove unused images, build cache and, optionally, volumes.",
         discussion: """
             Runs on every node. Keeps everything that an app needs, either now or for a
-            rollback. Container files and logs are deleted automatically with their tasks.
-            Lists the items to remove, then asks for confirmation.
+            rollback, and the cache of a running build. Container files and logs are
+            deleted automatically with their tasks. Lists the items to remove, then asks
+            for confirmation.
 
             Examples:
               hivemind system prune
@@ -24,7 +25,7 @@ struct SystemPrune: AsyncParsableCommand {
     @OptionGroup var prune: PruneOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws { try await prune.run(global, withVolumes: volumes) }
+    func run() async throws { try await prune.run(global, withVolumes: volumes, withCaches: true) }
 }
 
 struct ImagePrune: AsyncParsableCommand {
@@ -52,10 +53,12 @@ struct PruneOptions: ParsableArguments {
 
     /// - Parameter isWanted: which of what nobody needs goes.
     func run(
-        _ global: GlobalOptions, withVolumes: Bool, isWanted: (LeftoverView) -> Bool = { _ in true }
+        _ global: GlobalOptions, withVolumes: Bool, withCaches: Bool = false,
+        isWanted: (LeftoverView) -> Bool = { _ in true }
     ) async throws {
         let (client, output) = try global.connect()
-        let found = try await client.call(SystemAPI.prunable, query: [("volumes", withVolumes ? "true" : nil)])
+        let query = [("volumes", withVolumes ? "true" : nil), ("build_cache", withCaches ? "true" : nil)]
+        let found = try await client.call(SystemAPI.prunable, query: query, timeout: .seconds(120))
         var list = found.value
         list.items.removeAll { !isWanted($0) }
         let items = list.items
@@ -81,7 +84,7 @@ struct PruneOptions: ParsableArguments {
         }
         for item in gone.value.items {
             if let why = item.refusal {
-                output.note("note: \(item.kind.rawValue) `\(item.name)` was not removed: \(why)")
+                output.note("note: \(item.kind.noun) `\(item.name)` was not removed: \(why)")
             }
         }
     }
@@ -90,11 +93,12 @@ struct PruneOptions: ParsableArguments {
     private static func summary(_ items: [LeftoverView]) -> String {
         func count(_ kind: LeftoverView.Kind) -> String? {
             let count = items.count { $0.kind == kind }
-            return count == 0 ? nil : "\(count) \(kind.rawValue)\(count == 1 ? "" : "s")"
+            return count == 0 ? nil : plural(count, kind.noun)
         }
         let bytes = items.reduce(0) { $0 + $1.sizeBytes }
-        return [count(.image), count(.volume)].compactMap(\.self).joined(separator: " and ")
-            + ", \(Format.bytes(bytes))"
+        var parts = [count(.image), count(.buildCache), count(.volume)].compactMap(\.self)
+        if parts.count == 3 { parts = ["\(parts[0]), \(parts[1])", parts[2]] }
+        return parts.joined(separator: " and ") + ", \(Format.bytes(bytes))"
     }
 
     private static func table(_ items: [LeftoverView]) -> Table {
@@ -102,11 +106,16 @@ struct PruneOptions: ParsableArguments {
             ["KIND", "NODE", .right("SIZE"), "NAME", "NOTE"],
             items.map { item in
                 let isOfDefault = item.namespace ?? ObjectKey.defaultNamespace == ObjectKey.defaultNamespace
+                let origin = item.isImported == true ? "imported" : item.isBuilt == true ? "built" : nil
                 return [
-                    Cell(item.kind.rawValue), Cell(item.node), Cell(Format.bytes(item.sizeBytes)),
-                    Cell(isOfDefault ? item.name : "\(item.namespace ?? "")/\(item.name)"),
-                    Cell(item.isImported == true ? "imported: cannot be pulled again" : nil),
+                    Cell(item.kind.noun), Cell(item.node), Cell(Format.bytes(item.sizeBytes)),
+                    Cell(isOfDefault || item.kind == .buildCache ? item.name : "\(item.namespace ?? "")/\(item.name)"),
+                    Cell(origin.map { "\($0): cannot be pulled again" }),
                 ]
             })
     }
+}
+
+extension LeftoverView.Kind {
+    fileprivate var noun: String { self == .buildCache ? "build cache" : rawValue }
 }

@@ -217,6 +217,7 @@ package enum AppText {
             block.add("standby", "\(item.mount) every \(item.everySeconds)s")
         }
         block.add("autoscale", spec.automation?.autoscale.map { "\($0.min) to \($0.max) replicas" })
+        block.add("auto update", spec.automation?.autoUpdate)
         for mount in spec.mounts { block.add("mount", Format.mount(mount)) }
         for kind in FileKind.allCases {
             for file in spec[kind] {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
-internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
 package import Images
@@ -12,9 +11,7 @@ internal import ServiceLifecycle
 internal import SourcePlan
 internal import Store
 
-/// Removes unused checkouts, build caches and built images. It runs on every node, because any may have led or built.
-///
-/// Deploys never wait for it, because deleting one team's cache can take minutes.
+/// Removes unused checkouts and built images. It runs on every node, because any may have led or built.
 package struct SourceCleaner: Service {
     /// Longer than any deploy, whose images are unused until its last build has ended.
     private static let unusedImageMilliseconds: Int64 = 86_400_000
@@ -51,17 +48,9 @@ package struct SourceCleaner: Service {
         }
     }
 
-    /// - Returns: false if there is no source, and this node has no cache or built image that could expire.
+    /// - Returns: false if there is no source, and this node has no built image that could expire.
     private func clean(images: Bool) async throws -> Bool {
-        // Listed first, so that the state already has the source of each.
-        let present = controller.workspace.cacheNames
         let sources: [Source] = try await controller.backend.state.read { try $0.sources() }
-        let caches: [String] = sources.flatMap { source in
-            source.deployments.filter { $0.phase == .live }.map {
-                BuildCache.name(key: CommitRun.cacheKey(of: source), namespace: $0.app.namespace)
-            }
-        }
-        await controller.workspace.removeCaches(ofNoSource: Set(present).subtracting(caches))
         let checkouts: KeptCheckouts = controller.workspace.checkouts
         let wanted: [String] = sources.flatMap { source in
             source.deployments.filter { $0.phase == .live }.map { KeptCheckouts.name(of: $0.app, in: source) }
@@ -81,6 +70,6 @@ package struct SourceCleaner: Service {
         }
         // Images of kept releases stay.
         if !old.isEmpty { _ = try await disk.remove(images: Set(old.map(\.name))) }
-        return !sources.isEmpty || !built.isEmpty || !present.isEmpty
+        return !sources.isEmpty || !built.isEmpty
     }
 }

@@ -44,6 +44,15 @@ package struct Deployer: Sendable {
         resolve = backend.effects.runtime.resolve(image:)
     }
 
+    /// A deployer for which these tags have these digests, whatever their registries say by now.
+    package func pinning(_ digests: [String: String]) -> Deployer {
+        var pinned = self
+        pinned.resolve = { [resolve] image in
+            try await resolve(digests[ScopedName(image).name].map { "\(image)@\($0)" } ?? image)
+        }
+        return pinned
+    }
+
     /// Writes the release with its files in one command, and returns before the tasks run.
     ///
     /// The write is conditional on the app that was merged and compared. If another write comes first, it starts again.

@@ -207,7 +207,7 @@ package struct CoreWork: Sendable {
                 try workloads.judge(.run(ProgramSpec(command: command)), in: item.spec, of: key)
             }
         case .backup: try workloads.judge(volume: key.name, "back up volume `\(key)`")
-        case .update: try workloads.judge(.changeApp(key), deployed: [])
+        case .update(let service): try workloads.judge(.deployApp(key, files: []), deployed: [service])
         case .hook: break
         }
     }

@@ -56,7 +56,7 @@ package struct ImageChoice: Sendable {
             return service
         }
         let asked = open.map { spec.services[$0] }
-        let stored = try await storedImages(of: asked, pull, present: running)
+        let stored = try await storedImages(of: asked, in: key, pull, present: running)
         let names = asked.filter { stored[$0.name] == nil }.map(\.storedImage)
         // Git sources and admins have no share. That of the namespace would make them wait for its tasks' downloads.
         let share: String = HTTPClient.share ?? "deploys of \(key.namespace)"

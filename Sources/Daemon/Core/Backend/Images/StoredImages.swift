@@ -10,7 +10,7 @@ extension ImageChoice {
     /// - Returns: by service; without those for which the registry has to be asked.
     /// - Throws: `notFound` for one that no node has and that is never to be pulled.
     func storedImages(
-        of services: [ServiceSpec], _ pull: [String: PullPolicy], present: [ServiceSpec]
+        of services: [ServiceSpec], in app: ObjectKey, _ pull: [String: PullPolicy], present: [ServiceSpec]
     ) async throws -> [String: ResolvedImage] {
         let services = services.filter { (pull[$0.name] ?? .always) != .always }
         let found = try await ImageQuestions.answers(to: services.map(\.storedImage)) { image in
@@ -18,10 +18,13 @@ extension ImageChoice {
         }
         var images: [String: ResolvedImage] = [:]
         for service in services {
-            let stored = found[service.storedImage] ?? nil
+            var stored = found[service.storedImage] ?? nil
             if stored == nil, pull[service.name] == .never { throw Self.neverPulled(service.image) }
-            images[service.name] = Self.chosenImage(
-                stored, running: present.first { $0.name == service.name && $0.storedImage == service.storedImage })
+            let running = present.first { $0.name == service.name && $0.storedImage == service.storedImage }
+            if service.automation?.autoUpdate != nil, let running, let image = stored {
+                stored = try await keepingUpdate(of: running, in: app, over: image)
+            }
+            images[service.name] = Self.chosenImage(stored, running: running)
         }
         return images
     }

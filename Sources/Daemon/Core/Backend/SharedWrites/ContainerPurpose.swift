@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Whether a container runs a database server, as far as its spec tells.
 enum ContainerPurpose: Sendable {
@@ -72,8 +72,16 @@ enum ContainerPurpose: Sendable {
 }
 
 extension ServiceSpec {
+    /// Whether one of its containers has the image, the command or the data directory of a database server.
+    package var runsDatabaseServer: Bool {
+        containers.contains { container in
+            if case .server = ContainerPurpose(container, isOneOff: false, isReplicated: replicas > 1) { return true }
+            return DatabaseEngine.all.contains { $0.images.contains(container.imageBaseName) }
+        }
+    }
+
     /// `postgres` for `registry:5000/team/postgres:16@sha256:…`.
-    var imageBaseName: String {
+    package var imageBaseName: String {
         let last: Substring = image.prefix { $0 != "@" }.split(separator: "/").last ?? ""
         return String(last.prefix { $0 != ":" })
     }

@@ -21,7 +21,7 @@ enum RecordImport: Sendable {
 
     private static let list: [(kinds: String, rule: RecordImport)] = [
         ("app_source app_source_env app_source_preview_env secret_source secret_source_grant", .whole),
-        ("\(helmReleaseKind) helm_revision helm_kept app_project", .whole),
+        ("\(helmReleaseKind) helm_revision helm_kept app_project auto_update", .whole),
         ("resource resource_definition resource_schema resource_app resource_ownership", .whole),
         (
             "admission_policy image_scanner image_scan image_findings discovery fleet docker-network docker-volume",

@@ -6,6 +6,7 @@ internal import DaemonSupport
 internal import DockerReading
 internal import Glibc
 internal import HTTPAPI
+internal import Images
 internal import Model
 internal import Replication
 internal import Store
@@ -25,16 +26,11 @@ struct SystemRoutes: Sendable {
             DockerRoute("GET", "/version", .read, .status) { _ in .json(Self.version) },
             DockerRoute("GET", "/info", .read, .status, handler: info),
             DockerRoute("GET", "/system/df", .read, .volume, handler: diskUsage),
-            // `docker system prune` calls this. The cache belongs to the builder, so the daemon has none to remove.
-            DockerRoute("POST", "/build/prune", .write, .image) { request in
-                _ = try request.filters([
-                    "until", "unused-for", "id", "parent", "type", "description", "inuse", "shared", "private", "label",
-                    "label!",
-                ])
-                return .json(["CachesDeleted": [], "SpaceReclaimed": 0])
-            },
+            DockerRoute("POST", "/build/prune", .write, .image) { .json(try await buildCache.prune($0)) },
         ]
     }
+
+    private var buildCache: DockerBuildCache { DockerBuildCache(caches: BuildCaches(beside: catalog.backend.state)) }
 
     private static var ping: DockerReply {
         var reply: DockerReply = DockerReply(200, type: "text/plain; charset=utf-8", bytes: Array("OK".utf8))
@@ -120,7 +116,7 @@ struct SystemRoutes: Sendable {
                 let routes: VolumeRoutes = VolumeRoutes(volumes: DockerVolumes(catalog))
                 all["Volumes"] = .array(
                     try await routes.documents(try await routes.volumes.all(request), request, measured: true))
-            case "build-cache": all["BuildCache"] = []
+            case "build-cache": all["BuildCache"] = await buildCache.records(request)
             default: throw DockerError(400, "unknown object type \(Validation.shown(type))")
             }
         }

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
+internal import HTTPClient
+internal import Images
+package import Model
+internal import Replication
+internal import Store
+
+/// Compares the images of services with the tags in their registries.
+extension ImageChoice {
+    /// An image that a service runs.
+    package struct Pin: Hashable, Sendable {
+        /// With its owner.
+        package var image: String
+        package var digest: String
+
+        /// Nil unless the container's image is a tag that a registry may move.
+        package init?(_ container: ServiceSpec) {
+            guard let digest = container.imageDigest, let reference = try? ImageReference(container.storedImage),
+                reference.digest == nil, !reference.registry.hasSuffix(NameTable.zone)
+            else { return nil }
+            self.image = container.storedImage
+            self.digest = digest
+        }
+    }
+
+    /// Sends one `HEAD` request, which registries do not count as a pull.
+    /// - Returns: nil if the tag has not moved, and for an image that did not come from the registry.
+    package func newerDigest(than pin: Pin, in namespace: String) async throws -> String? {
+        // An unrelated image may have the same name as a built or imported one.
+        let local = try await localCopies(of: pin)
+        let pushed = local.compactMap(\.pushedDigest)
+        guard local.isEmpty || !pushed.isEmpty else { return nil }
+        let latest = try await HTTPClient.$share.withValue(HTTPClient.share ?? "updates of \(namespace)") {
+            try await backend.effects.runtime.registryDigest(of: pin.image)
+        }
+        // A push leaves out the other platforms of an index, which changes the digest.
+        return latest == pin.digest || pushed.contains(latest) ? nil : latest
+    }
+
+    /// The nodes keep an image under its tag after an update has replaced it, or after it was rolled back. A deploy that
+    /// takes the stored image must not undo the update or the rollback.
+    /// - Returns: `stored`, or else the image that the service runs.
+    func keepingUpdate(of running: ServiceSpec, in app: ObjectKey, over stored: ResolvedImage) async throws
+        -> ResolvedImage
+    {
+        guard let pin = Pin(running), pin.digest != stored.digest else { return stored }
+        let history = try await backend.reader.read { try $0.digestHistory(of: running.name, in: app) }
+        let isRolledBack = history.rolledBack.contains(stored.digest)
+        guard isRolledBack || history.deployed.contains(stored.digest) else { return stored }
+        var other = pin
+        other.digest = stored.digest
+        // A user who builds an earlier version again wants to run it.
+        if await isLocal(pin), await isLocal(other) { return stored }
+        var kept = ResolvedImage(
+            reference: running.image, digest: pin.digest, isLocal: true, volumes: running.mounts.map(\.target))
+        if isRolledBack {
+            kept.doubt = Reason(
+                .digestMismatch,
+                "service `\(running.name)` keeps its image, because the newer `\(running.image)` was rolled back",
+                hint: "to try it again: hivemind up --pull always")
+        }
+        return kept
+    }
+
+    /// A node that does not answer must not fail a deploy.
+    private func isLocal(_ pin: Pin) async -> Bool { (try? await localCopies(of: pin))?.isEmpty == false }
+
+    /// The copies of an image that were built or imported.
+    /// - Throws: if only nodes that do not answer may have the image.
+    private func localCopies(of pin: Pin) async throws -> [HeldImage] {
+        let name = "\(try ImageReference(pin.image).name)@\(pin.digest)"
+        var copies = [try await backend.effects.runtime.held(image: name)]
+        var silent: [String] = []
+        for (node, answer) in try await backend.calls.askOthers(ImageCall.image(name), deadline: .seconds(3)) {
+            switch answer {
+            case .success(let answer): copies.append(answer.image)
+            case .failure: silent.append(node.name)
+            }
+        }
+        let found = copies.compactMap(\.self)
+        if found.isEmpty, let node = silent.first {
+            throw Problem(
+                .busy,
+                "cannot tell whether `\(ScopedName(pin.image).name)` came from a registry: node `\(node)` is not responding",
+                hint: "run `hivemind node ls` to see which nodes are reachable")
+        }
+        return found.filter { $0.importedAt != nil }
+    }
+}
