@@ -2,6 +2,7 @@
 #pragma once
 // Before the kernel's headers: they leave out what it declares.
 #include <netinet/in.h>
+#include <linux/fib_rules.h>
 #include <linux/if_link.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nfnetlink.h>
@@ -19,6 +20,7 @@
 #include <netlink/route/link.h>
 #include <netlink/route/addr.h>
 #include <netlink/route/route.h>
+#include <netlink/route/rule.h>
 #include <netlink/route/nexthop.h>
 #include <netlink/route/neighbour.h>
 #include <netlink/route/link/veth.h>

@@ -39,12 +39,15 @@ public struct PrivatePath: Hashable, Codable, Sendable {
 
 /// The address records of all nodes. Pure.
 public struct AddressBook: Hashable, Sendable {
+    /// Leaves 576 bytes after encryption. A node with less has no overlay, and must not take it from the others.
+    private static let mtuMin: Int = 686
+
     public var records: [NodeID: NodeAddresses]
 
     public init(_ records: [NodeID: NodeAddresses]) { self.records = records }
 
     /// The smallest MTU of all nodes; nil if none has reported one.
-    public var mtu: Int? { records.values.compactMap(\.mtu).min() }
+    public var mtu: Int? { records.values.compactMap(\.mtu).filter { $0 >= Self.mtuMin }.min() }
 
     /// Both nodes get the same path, so each sends from the address that the other accepts.
     /// - Returns: nil if they use their cluster addresses.
@@ -60,6 +63,19 @@ public struct AddressBook: Hashable, Sendable {
 
     public func paths(from own: NodeID) -> [PrivatePath] {
         records.keys.sorted().compactMap { path(from: own, to: $0) }
+    }
+
+    /// The node's row, with the addresses at which the node `own` reaches it. NAT may not lead back to the sender.
+    public func row(_ node: NodeRow, seenFrom own: NodeID) -> NodeRow {
+        let address: IPv4Address? = node.id == own ? records[own]?.local.first : path(from: own, to: node.id)?.remote
+        guard let host = address?.description else { return node }
+        var row: NodeRow = node
+        row.address = host
+        for field in [\NodeRow.peerAddress, \.apiAddress] {
+            guard let colon = node[keyPath: field].lastIndex(of: ":") else { continue }
+            row[keyPath: field] = host + node[keyPath: field][colon...]
+        }
+        return row
     }
 
     /// Adds what the other nodes require of this node's end of the overlay.
@@ -90,6 +106,12 @@ extension StateView {
             records[record.key] = record.value
         }
         return AddressBook(records)
+    }
+
+    /// All nodes, with the addresses at which the node `own` reaches them.
+    public func nodes(seenFrom own: NodeID) throws -> [NodeRow] {
+        let book: AddressBook = try addressBook()
+        return try nodes().map { book.row($0, seenFrom: own) }
     }
 
     /// For one node. Use `addressBook` for several.

@@ -45,6 +45,8 @@ public struct AppView: Hashable, Codable, Sendable {
     public var warnings: [Reason]?
     /// What it was called before; left out where it never was. Lists do not say it.
     public var formerNames: [String]?
+    /// The public IPv4 address of the node that answers, for the URLs of published ports. Lists leave it out.
+    public var publicAddress: String?
     /// In the answer to a deploy or a rollback of an existing app: everything that it removes or ends.
     public var losses: [DeployLoss]?
 
