@@ -26,7 +26,7 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/test
 
 test-all: ## Run every test, in parts; resumes after the parts that passed on this commit (as root; ONLY="clusters hops")
-	@scripts/setup test vault charts docker gitea firewalld hops-slow connectors engines database hops-services video notices audit publish
+	@scripts/setup test vault charts docker gitea firewalld hops-slow connectors engines database hops-services vm video notices audit publish
 	@scripts/test --all --resume $(ONLY)
 
 test-bare: ## Run make demo and make test from a fresh clone, on a new Debian that has only Swift (as root; SUITE=trixie)

@@ -95,6 +95,14 @@ class Machine:
         host = self.address if self.port == 22 else f"[{self.address}]:{self.port}"
         self.known_hosts.write_text(f"{host} {key}" if key else "")
 
+    def share_login(self, *others):
+        """Lets the ssh of `env` log in to the other machines too."""
+        config = self.directory / "ssh_config"
+        for other in others:
+            shutil.copy(self.directory / "user.pub", other.directory)
+            config.write_text(f"Host {other.name}\nHostName {other.address}\nUser root\n" + config.read_text())
+            self.known_hosts.write_text(self.known_hosts.read_text() + other.known_hosts.read_text())
+
     def first_process(self):
         return Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split()[0]
 
