@@ -42,7 +42,7 @@ let targets: [Target] = [
     module("Model", "Model", [.optimized], uses: "BaseText"),
     module("BackupFormat", "Model/BackupFormat", uses: "Model Crypto"),
     module("APIModel", "API/Core", [.optimized], uses: "Model"),
-    module("APIClient", "API/Client", [.optimized], uses: "APIModel HTTPClient Crypto"),
+    module("APIClient", "API/Client", [.optimized, .loose], uses: "APIModel HTTPClient Crypto"),
     module("Admission", "API/Admission", uses: "APIModel"),
     module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles"),
     module("ResourceAPI", "API/Resources", uses: "APIModel"),
