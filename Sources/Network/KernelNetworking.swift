@@ -118,6 +118,10 @@ public final class KernelNetworking: Networking {
         try await engine.conflicts(ranges).map(\.reason)
     }
 
+    public func freeRanges(insteadOf ranges: AddressRanges) async throws -> AddressRanges {
+        try await engine.freeRanges(insteadOf: ranges)
+    }
+
     /// On a thread of its own: other calls go on.
     public func knock(
         _ others: [IPv4Address], from own: OverlayEnd, nonce: [UInt8], within limit: Duration

@@ -88,7 +88,11 @@ actor NetworkEngine {
     }
 
     func ruleset(_ node: NodeNetwork, _ family: RuleFamily = .v4) -> Ruleset {
-        Ruleset(node: node, isClosed: isClosed && family == .v4, family: family)
+        // No rule depends on these, so their change must not replace the table.
+        var node: NodeNetwork = node
+        node.overlay?.mtuLimit = nil
+        node.overlay?.usesSeveralAddresses = false
+        return Ruleset(node: node, isClosed: isClosed && family == .v4, family: family)
     }
 
     /// - Returns: why containers go on with IPv4 alone; nil when they have both, or are to have no other.
@@ -345,6 +349,12 @@ actor NetworkEngine {
         let (routes, links) = (try handles.socket.routes(), try handles.socket.links())
         let names = Dictionary(links.map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
         return NodeSetup.overlap(ranges, routes: routes, linkNames: names).map { [$0] } ?? []
+    }
+
+    func freeRanges(insteadOf ranges: AddressRanges) throws(NetworkError) -> AddressRanges {
+        let handles = try handles()
+        let names = Dictionary(try handles.socket.links().map { ($0.index, $0.name) }) { first, _ in first }
+        return RangeConflict.avoid(ranges, NodeSetup.withoutEncrypted(try handles.socket.routes(), names))
     }
 
     /// - Returns: with sockets in this node's namespace.

@@ -3,7 +3,7 @@ internal import CNetlink
 internal import Glibc
 internal import Model
 
-/// What a node needs once, besides the table: settings, addresses on `lo`, two routes.
+/// What a node needs once, besides the table: settings, addresses on `lo`, two routes and two routing rules.
 struct NodeSetup {
     let node: NodeNetwork
     var source: IPv4Address { node.subnet[1] }
@@ -31,10 +31,19 @@ struct NodeSetup {
     static func overlap(
         _ ranges: AddressRanges, routes: [Route], linkNames: [Int32: String], isFixed: Bool = false
     ) -> NetworkError? {
-        // Our own end of what is encrypted has an address among the containers'.
-        let routes = routes.filter { linkNames[$0.link ?? 0] != EncryptedLink.name }
-        return RangeConflict.first(ranges, routes)?.error(ranges, routes, linkNames: linkNames, isFixed: isFixed)
+        let routes: [Route] = withoutEncrypted(routes, linkNames)
+        // Our routing rules come before all other tables.
+        let tables: [UInt32] = [UInt32(RT_TABLE_MAIN.rawValue), UInt32(RT_TABLE_LOCAL.rawValue)]
+        let conflict: RangeConflict? = RangeConflict.first(ranges, routes.filter { tables.contains($0.table) })
+        return conflict?.error(ranges, routes, linkNames: linkNames, isFixed: isFixed)
     }
+
+    /// Our WireGuard interface has an address in the container range.
+    static func withoutEncrypted(_ routes: [Route], _ linkNames: [Int32: String]) -> [Route] {
+        routes.filter { linkNames[$0.link ?? 0] != EncryptedLink.name }
+    }
+
+    var ruledRanges: [IPv4Subnet] { [node.ranges.containers, node.ranges.virtual] }
 
     /// A route into the ranges that came while the node runs, as that of a VPN; pure.
     func lateOverlap(_ routes: [Route], _ links: [Link]) -> Reason? {
@@ -101,6 +110,7 @@ struct NodeSetup {
             if let old = route.source, old != source { try socket.deleteAddress(old, link: NetlinkSocket.loopback) }
         }
         for route in wanted { try socket.setRoute(route) }
+        try socket.setRules(for: ruledRanges)
     }
 
     /// How long and how strictly connections are tracked; there to be set once rules have the kernel do it.
@@ -130,6 +140,7 @@ struct NodeSetup {
     /// All addresses on `lo` and every route of ours. Settings stay: others may rely on them by now.
     func remove(_ socket: borrowing NetlinkSocket) throws(NetworkError) {
         for route in try socket.routes() where route.isOurs { try socket.deleteRoute(route) }
+        try socket.setRules(for: [])
         try removeAddresses(socket, keeping: [])
         try socket.deleteAddress(AddressRanges.nameServer, link: NetlinkSocket.loopback)
     }

@@ -3,7 +3,7 @@ internal import Model
 
 /// What of this machine stands in the way of our address ranges. Pure.
 ///
-/// A route to more than a range, as a VPN's to 10.0.0.0/8, is none: ours are more specific, and the kernel prefers those.
+/// A route to more than a range, as a VPN's to 10.0.0.0/8, is none: ours are more specific, and our routing rules come first.
 /// What is lost is a route into a range, an address of this machine in it, and a gateway there.
 struct RangeConflict: Hashable, Sendable {
     var range: IPv4Subnet
@@ -43,6 +43,18 @@ struct RangeConflict: Hashable, Sendable {
             !foreign.contains { $0.destination.prefix > 0 && $0.destination.overlaps(candidate) }
                 && !foreign.contains { isIn(candidate, $0) }
         } ?? candidates.first { candidate in !foreign.contains { isIn(candidate, $0) } }
+    }
+
+    /// Replaces each range that a route of any table leads into, if another one is free.
+    static func avoid(_ ranges: AddressRanges, _ routes: [Route]) -> AddressRanges {
+        var chosen: AddressRanges = ranges
+        for path in [\AddressRanges.containers, \.virtual] {
+            let range: IPv4Subnet = ranges[keyPath: path]
+            guard foreign(routes).contains(where: { isIn(range, $0) }) else { continue }
+            let others: [IPv4Subnet] = [chosen.containers, chosen.virtual]
+            chosen[keyPath: path] = free(prefix: range.prefix, routes, beside: others) ?? range
+        }
+        return chosen
     }
 
     /// Private addresses (RFC 1918), those first that fewest others use.

@@ -31,7 +31,7 @@ struct TwinSetup {
         guard let mtu, mtu < mtuMin else { return nil }
         return Reason(
             .networkFailed, "\(what): their MTU is \(mtu), and IPv6 needs at least \(mtuMin)",
-            hint: "raise the MTU of the interface that connects to the other nodes, and restart the daemon")
+            hint: "raise the MTU of the interface that connects to the other nodes; the smallest of all nodes counts")
     }
 
     /// As for IPv4; and what is nobody's must not be looked for behind the default route.
@@ -72,7 +72,7 @@ struct TwinSetup {
         for wanted in wantedRoutes where !routes.contains(where: { wanted.isMet(by: $0) }) {
             missing.append("the route to \(twins[wanted.destination])")
         }
-        return missing
+        return missing + (try socket.missingRules(for: NodeSetup(node: node).ruledRanges))
     }
 
     /// Routes and addresses that an earlier run left: of a cluster the node was in before, or of a time with IPv6.
@@ -80,6 +80,7 @@ struct TwinSetup {
         guard isInKernel else { return }
         for twins in try NetlinkSocket().routedTwins() where twins != present {
             let socket = try NetlinkSocket(twins: twins)
+            try socket.setRules(for: [])
             for route in try socket.routes() where route.isOurs { try socket.deleteRoute(route) }
             for address in try socket.addresses() where address.link == NetlinkSocket.loopback {
                 try socket.deleteAddress(address.address, link: address.link)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ClusterMembership
 internal import DaemonSupport
 internal import Logging
 internal import Model
@@ -14,6 +15,8 @@ struct AddressPlan {
     let subnet: IPv4Subnet
     /// Nil for a node that is alone.
     let overlay: OverlayEnd?
+    /// Nil unless the node is in a cluster that was formed with join tokens.
+    let endpoint: NodeEndpoint?
     /// Nil unless containers are to have IPv6.
     let twins: IPv6Twins?
     /// Nil while the configuration can still choose other ranges.
@@ -22,10 +25,10 @@ struct AddressPlan {
     /// - Throws: `DaemonError` when the ranges of the configuration cannot be used.
     init(
         _ configuration: DaemonConfiguration, _ cluster: PeerConfiguration?, _ identity: NodeIdentity,
-        _ state: StateMachine, _ log: Logger
+        _ state: StateMachine, _ networking: any Networking, _ log: Logger
     ) async throws {
-        let (meta, settings, nodes, apps) = try await state.read {
-            (try $0.meta(), try $0.settings(), try $0.nodes(), try $0.apps().count)
+        let (meta, settings, nodes, apps, book) = try await state.read {
+            (try $0.meta(), try $0.settings(), try $0.nodes(), try $0.apps().count, try $0.addressBook())
         }
         // A node that has just joined has an empty state: what it was told while it joined counts until the log has come.
         let joined = identity.joined
@@ -46,6 +49,8 @@ struct AddressPlan {
             wanted = present
         }
         if let fault = wanted.fault { throw DaemonError(fault, hint: "check --container-subnet and --virtual-subnet") }
+        // The members of a peer list must all start with the same ranges.
+        if mayChange, cluster == nil { wanted = try await Self.free(wanted, configuration, networking, log) }
         ranges = wanted
         isMoving = wanted != present && !isNew
         // A node keeps the subnet it has: its peer list may have changed, or be gone when the node was recovered as the last of
@@ -60,8 +65,43 @@ struct AddressPlan {
         let isEncrypted = joined != nil && (settings.isEncrypted || joined?.isEncrypted == true)
         let encryption =
             isEncrypted ? try ClusterFiles(dataDirectory: configuration.dataDirectory).ensureTrafficKey() : nil
-        overlay = joined.flatMap { IPv4Address($0.advertise) }
-            .map { OverlayEnd(address: $0, port: port, encryption: encryption) }
+        overlay = joined.flatMap { IPv4Address($0.localAddress) }
+            .map { book.adjust(OverlayEnd(address: $0, port: port, encryption: encryption), of: identity.id) }
+        let used: [IPv4Address] = book.paths(from: identity.id).map(\.local)
+        endpoint = await Self.endpoint(joined, used: used, ranges: wanted)
+    }
+
+    /// Replaces the ranges that the machine uses for something else, unless the configuration names them.
+    private static func free(
+        _ ranges: AddressRanges, _ configuration: DaemonConfiguration, _ networking: any Networking, _ log: Logger
+    ) async throws -> AddressRanges {
+        let chosen: AddressRanges = configuration.ranges(insteadOf: try await networking.freeRanges(insteadOf: ranges))
+        if chosen != ranges {
+            log.notice(
+                "chose free address ranges, because this machine has a route into the usual ones",
+                metadata: ["containers": "\(chosen.containers)", "services": "\(chosen.virtual)"])
+        }
+        return chosen
+    }
+
+    /// - Parameter used: this node's addresses on private networks. After a boot, a VPN's may not be there yet.
+    private static func endpoint(
+        _ joined: NodeFile.JoinedCluster?, used: [IPv4Address], ranges: AddressRanges
+    ) async -> NodeEndpoint? {
+        guard let joined, let address = IPv4Address(joined.advertise), let local = IPv4Address(joined.localAddress)
+        else { return nil }
+        let awaited: [IPv4Address] = address.isPublic || address != local ? used.sorted() : []
+        var endpoint = NodeEndpoint(address: address, local: [local])
+        for other in awaited + HostAddresses.offered(by: address, local: local) {
+            guard !endpoint.local.contains(other), endpoint.local.count < NodeAddresses.addressesMax,
+                !ranges.containers.contains(other), !ranges.virtual.contains(other)
+            else { continue }
+            // Another program on an optional address must not keep the node from starting.
+            let (listeners, taken) = await NonceListener.listen(other, ports: [joined.peerPort, joined.apiPort], nonce: [])
+            for listener in listeners { await listener.close() }
+            if taken.isEmpty || HostAddresses.lacks(other.description) { endpoint.local.append(other) }
+        }
+        return endpoint
     }
 
     /// The network would refuse as well, but with the advice to choose other ranges.

@@ -126,14 +126,14 @@ struct Services {
 
     /// Connects the parts of the node, passes them to `body`, and disconnects them when it returns.
     func assemble(_ body: (Assembly) async throws -> Void) async throws {
-        let addresses = try await AddressPlan(configuration, cluster, identity, state, log)
+        let addresses = try await AddressPlan(configuration, cluster, identity, state, effects.networking, log)
         try await addresses.checkFixedRanges(effects.networking)
         let network = addresses.network(nameServerPort: nameServerPort)
         let overlayFault = try await prepare(network)
 
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
         let networkRepair = NetworkRepair(
-            networking: effects.networking, names: effects.names, address: cluster?.listen.host,
+            networking: effects.networking, names: effects.names, address: cluster?.listen.host, mappedFrom: identity.joined.flatMap { $0.mappedTo == nil ? nil : $0.advertise },
             isSimulated: effects.names is SimulatedNames, log: log)
         let history = MetricStore(dataDirectory: configuration.dataDirectory, log: log)
         let webObstacles = WebObstacles(ports: configuration.webPorts)
@@ -168,7 +168,7 @@ struct Services {
         // The runtime outlives this node.
         defer { effects.runtime.useLogins { _, _ in nil } }
 
-        let peers = try await connectPeers(calls, sessions, files, network, overlayFault: overlayFault)
+        let peers = try await connectPeers(calls, sessions, files, network, addresses.endpoint, overlayFault: overlayFault)
         let lone = try await loneAuthority()
         let (agent, publisher, release) = startCore(
             peers, GivenFiles(seal: seal, identities: identities), docker.sockets, webObstacles)
@@ -180,7 +180,7 @@ struct Services {
             dataDirectory: configuration.dataDirectory, metrics: metrics, log: log)
         let backend = NodeBackend(
             state: state, core: core, effects: effects, networkRepair: networkRepair,
-            identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
+            identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone, addresses.endpoint),
             webPorts: configuration.webPorts, calls: calls, seal: seal, acts: acts,
             grants: .withIssuers(), listDirectory: calls.listDirectory, registries: configuration.registries, log: log)
         let standbyReports = StandbyReports()
@@ -232,7 +232,7 @@ struct Services {
         LogTargetCall.register(with: calls, desk: logTargetDesk)
         TaskCall.register(with: calls, runtime: effects.runtime, seal: seal)
         NetworkCall.register(with: calls, networking: effects.networking, names: effects.names, repair: networkRepair)
-        JoinCall.register(with: calls, networking: effects.networking)
+        JoinCall.register(with: calls, networking: effects.networking, own: addresses.endpoint)
         AddressCall.register(with: calls, transport: peers?.transport)
         ImageCall.register(with: calls, runtime: effects.runtime, disk: disk)
         VolumeCall.register(with: calls, local: volumes, sessions: sessions)
@@ -379,6 +379,10 @@ struct Services {
             services += tlsServers(routes, backend, metrics, certificates)
         }
         services += peerServices(peers, calls)
+        services.append(
+            AddressRecorder(
+                identity: identity, own: addresses.endpoint, core: core, state: state, calls: calls,
+                networking: effects.networking, log: log))
         try await body(
             Assembly(
                 backend: backend, features: features, network: network, services: services, controllers: controllers))
@@ -415,11 +419,11 @@ struct Services {
     /// - Returns: nil for a node that is alone.
     private func connectPeers(
         _ calls: NodeCalls, _ sessions: ServedSessions, _ files: ClusterFiles, _ network: NodeNetwork,
-        overlayFault: String?
+        _ endpoint: NodeEndpoint?, overlayFault: String?
     ) async throws -> Peers? {
         guard let cluster else { return nil }
         guard !cluster.isFixed else {
-            let transport = try await connectTransport(cluster, nil, calls, sessions)
+            let transport = try await connectTransport(cluster, nil, nil, calls, sessions)
             return Peers(transport: transport, duties: nil, follower: nil)
         }
         let readmission = Readmission(
@@ -427,7 +431,7 @@ struct Services {
         try files.settle()
         try await readmission.renewIfExpired()
         let duties = LeaderDuties(clusterID: identity.clusterID, core: core, state: state, calls: calls, log: log)
-        let transport = try await connectTransport(cluster, duties, calls, sessions)
+        let transport = try await connectTransport(cluster, endpoint, duties, calls, sessions)
         let follower = NodeFollower(
             cluster: cluster, own: identity.id, core: core, state: state, transport: transport,
             networking: effects.networking, network: network, overlayFault: overlayFault, duties: duties, calls: calls,
@@ -439,12 +443,12 @@ struct Services {
 
     /// How this member reaches the others and is reached.
     private func connectTransport(
-        _ cluster: PeerConfiguration, _ duties: LeaderDuties?, _ calls: NodeCalls, _ sessions: ServedSessions
+        _ cluster: PeerConfiguration, _ endpoint: NodeEndpoint?, _ duties: LeaderDuties?, _ calls: NodeCalls, _ sessions: ServedSessions
     ) async throws -> PeerTransport {
         let incarnations = try KnownIncarnations(dataDirectory: configuration.dataDirectory)
         let others = cluster.members.filter { $0.id != cluster.own.id }
         let transport = PeerTransport(
-            listen: cluster.listen,
+            listen: cluster.listen, otherHosts: endpoint?.local.dropFirst().map(\.description) ?? [],
             directory: PeerDirectory(
                 clusterID: cluster.clusterID, own: cluster.own, incarnation: incarnations.own, peers: others,
                 announcesAddress: !cluster.isFixed),
@@ -517,13 +521,13 @@ struct Services {
         return try await LoneAuthority(identity, dataDirectory: configuration.dataDirectory, log: log)
     }
 
-    private func membership(_ peers: Peers?, _ lone: LoneAuthority?) -> NodeMembership {
+    private func membership(_ peers: Peers?, _ lone: LoneAuthority?, _ endpoint: NodeEndpoint?) -> NodeMembership {
         NodeMembership(
             dataDirectory: configuration.dataDirectory, cluster: cluster, duties: peers?.duties,
             isRemoved: { [removal] in removal.isKnown },
             overlayCondition: { [follower = peers?.follower] in follower?.condition },
             restart: { [restart] in restart.request() }, listen: configuration.listen, loneAuthority: lone?.authority,
-            configuredAddress: configuration.advertise?.description)
+            configuredAddress: configuration.advertise?.description, endpoint: endpoint)
     }
 
     private func bootstrap(_ addresses: AddressPlan) -> Bootstrap {
@@ -575,7 +579,9 @@ struct Services {
     private func tlsServers(
         _ routes: RouteTable, _ backend: NodeBackend, _ metrics: APIMetrics, _ certificates: PeerCertificates
     ) -> [any Service] {
-        ListenAddress.all(asked: configuration.listen, advertised: cluster?.api).map { address -> any Service in
+        let hosts: [IPv4Address] = backend.membership.endpoint?.local ?? []
+        let own: [PeerAddress] = cluster?.api.map { api in hosts.map { PeerAddress(host: "\($0)", port: api.port) } } ?? []
+        return ListenAddress.all(asked: configuration.listen, cluster: own).map { address -> any Service in
             TLSListener(
                 address: address, dataDirectory: configuration.dataDirectory, routes: routes,
                 node: backend, certificates: certificates, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

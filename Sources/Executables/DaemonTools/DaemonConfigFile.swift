@@ -104,7 +104,8 @@ struct DaemonConfigFile {
     /// Conflicts with this machine's addresses. They are no errors, because the file may be meant for another machine.
     var warnings: [String] {
         var found: [String] = []
-        if let address = values["advertise"]?.first, !HostAddresses.all().contains(address) {
+        if let address = values["advertise"]?.first, !HostAddresses.all().contains(address),
+            IPv4Address(address).flatMap(HostAddresses.usualNATTarget) == nil {
             found.append("this machine does not have the --advertise address \(address)")
         }
         let own: [IPv4Address] = HostAddresses.external().compactMap { IPv4Address($0) }

@@ -62,11 +62,19 @@ struct Ruleset: Hashable, Sendable {
     private var overlay: (encapsulated: String, inner: String, postrouting: String, chains: String) {
         guard let end = node.overlay else { return ("", "", "", "") }
         let packet = "udp dport \(end.port)"
+        // On a private network beside the cluster address, packets have another address of this node.
+        let ours = "\(packet) @th,96,24 \(OverlayDevice.identifier)"
         let way =
             encryptedWay(end)
             ?? (
-                received: "ip daddr \(end.address) \(packet) iifname != \"\(LinkName.prefix)*\" notrack accept",
-                sent: "ip saddr \(end.address) \(packet) notrack accept"
+                received: """
+                ip daddr \(end.address) \(packet) iifname != "\(LinkName.prefix)*" notrack accept
+                    \(ours) fib daddr type local notrack
+                """,
+                sent: """
+                ip saddr \(end.address) \(packet) notrack accept
+                    \(ours) notrack
+                """
             )
         return (
             // Sources of what comes out of the device are checked by the routes back (rp_filter).

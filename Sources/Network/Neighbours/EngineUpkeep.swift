@@ -105,6 +105,7 @@ extension NetworkEngine {
             let names = Dictionary(links.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
             let addresses = try handles.socket.addresses()
             missing += NodeSetup(node: node).missing(routes, addresses)
+            missing += try handles.socket.missingRules(for: NodeSetup(node: node).ruledRanges)
             overlap = NodeSetup(node: node).lateOverlap(routes, links)
             var twinRoutes: [Route] = []
             if let twins = node.twins {
@@ -181,7 +182,23 @@ extension NetworkEngine {
         return NeededTraffic.Situation(
             node: node, uplink: try uplink(handles, node), twinsUplink: try twinsUplink(handles, node),
             published: ports.sorted(), others: remotes.map(\.address).sorted(), web: webPorts,
-            relayed: state.relayed.filter { $0.value.address == nil }.keys.sorted())
+            relayed: state.relayed.filter { $0.value.address == nil }.keys.sorted(),
+            arrivals: try arrivals(handles, node))
+    }
+
+    /// A VPN's firewall may accept the other nodes' addresses only on its own interface.
+    private func arrivals(
+        _ handles: Handles, _ node: NodeNetwork
+    ) throws(NetworkError) -> [IPv4Address: NeededTraffic.Arrival] {
+        guard let end = node.overlay, !remotes.isEmpty else { return [:] }
+        let (links, addresses) = (try handles.socket.links(), try handles.socket.addresses())
+        var found: [IPv4Address: NeededTraffic.Arrival] = [:]
+        for (own, nodes) in Dictionary(grouping: remotes, by: { $0.source ?? end.address }) {
+            // A missing address is reported elsewhere.
+            guard let link = try? OverlayDevice.underlay(own, links: links, addresses: addresses) else { continue }
+            for remote in nodes { found[remote.address] = NeededTraffic.Arrival(link: link.name, address: own) }
+        }
+        return found
     }
 
     /// The default route's link, else the one other nodes are reached through.

@@ -41,6 +41,14 @@ struct NeededTraffic: Hashable, Sendable {
         var web: [UInt16] = []
         /// Published by IPv6 on every address, where the node itself takes what comes.
         var relayed: [HostPort] = []
+        /// For each of `others`, where its packets arrive. Without an entry, that is the uplink.
+        var arrivals: [IPv4Address: Arrival] = [:]
+    }
+
+    struct Arrival: Hashable, Sendable {
+        var link: String
+        /// Of this node.
+        var address: IPv4Address
     }
 
     var kind: Kind
@@ -121,12 +129,13 @@ struct NeededTraffic: Hashable, Sendable {
                         destination: .v4(node.subnet.network), transport: .udp, port: end.port), hook: .input))
         }
         for address in situation.others {
+            let arrival: Arrival = situation.arrivals[address] ?? Arrival(link: uplink, address: end.address)
             for (transport, port) in [(PortProtocol.udp, end.underlayPort)] + nodePorts.map({ (.tcp, $0) }) {
                 all.append(
                     NeededTraffic(
                         kind: .node(address),
                         packet: PacketFilter.Packet(
-                            input: uplink, source: .v4(address), destination: .v4(end.address), transport: transport,
+                            input: arrival.link, source: .v4(address), destination: .v4(arrival.address), transport: transport,
                             port: port),
                         hook: .input))
             }

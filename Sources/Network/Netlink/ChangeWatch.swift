@@ -27,7 +27,7 @@ final class ChangeWatch {
     init() throws(NetworkError) {
         // RTNLGRP_IPV4_NETCONF (24), which has no mask of its own: settings of links.
         let settings: UInt32 = 1 << 23
-        let groups: UInt32 = UInt32(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE)
+        let groups: UInt32 = UInt32(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE)
         news = try Self.open(NETLINK_ROUTE, groups: groups | settings)
         questions = try Self.open(NETLINK_NETFILTER, groups: 0)
         var one: Int32 = 1

@@ -90,7 +90,7 @@ public struct OverlayDiagnosis: Hashable, Sendable {
                 because(
                     .wrongMTU, "packets of \(conditions.mtu) bytes do not reach node \(name), but small packets do",
                     answers.contains(.underlayWhole)
-                        ? "node \(name) has a smaller MTU than this node: set the same MTU on both interfaces"
+                        ? "node \(name) has a smaller MTU: the overlay adapts within a minute, once all nodes run 0.5.0"
                         : "the path MTU between the two nodes is below \(conditions.linkMTU) bytes: lower the MTU of "
                             + "`\(link)` on every node, or raise it in the network between them")
             } else {

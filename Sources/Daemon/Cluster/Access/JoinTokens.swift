@@ -80,7 +80,12 @@ package struct JoinTokens: Sendable {
         var generator = SystemRandomNumberGenerator()
         func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
         let (authorities, nodes) = try await backend.state.read { (try $0.authorities(), try $0.nodes()) }
-        let own = backend.membership.cluster?.api.map { ["\($0)"] } ?? []
+        var own: [String] = []
+        if let api = backend.membership.cluster?.api {
+            // A machine on the same private network or VPN may not reach the public address.
+            let hosts: [String] = (backend.membership.endpoint?.local ?? []).map(\.description).filter { $0 != api.host }
+            own = ([api.host] + hosts.prefix(2)).map { "\(PeerAddress(host: $0, port: api.port))" }
+        }
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
             .sorted { $0.member < $1.member }.map(\.apiAddress)
         guard let digest = authorities.first.flatMap({ Hexadecimal.bytes($0.id) }),

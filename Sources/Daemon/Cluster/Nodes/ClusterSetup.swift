@@ -30,7 +30,9 @@ package struct ClusterSetup: Sendable {
             try await backend.core.require(.level5)
             if let problem = try await backend.effects.networking.problemOfEncryption() { throw problem }
         }
-        var joined = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
+        let host: String = request.advertise ?? backend.membership.configuredAddress ?? backend.identity.address
+        let (address, local) = try resolve(host, natTarget: HostAddresses.usualNATTarget)
+        var joined = try await place(address, local: local, peerPort: request.peerPort, apiPort: request.apiPort)
         joined.isEncrypted = isEncrypted
         try await tryPorts(of: joined)
         let port = try await backend.state.read { try $0.settings().overlayPort }
@@ -67,42 +69,67 @@ package struct ClusterSetup: Sendable {
                     id: Hexadecimal.text(authority.digest), certificate: try authority.certificateText,
                     sealedKey: try key.seal(try authority.keyText), createdAt: Clock.now())))
         if isEncrypted != known { try await backend.write(.setNetwork(SetNetwork(isEncrypted: isEncrypted))) }
+        try await recordAddresses(address, local: local)
         var file = try NodeFile.read(backend.membership.dataDirectory)
         (file.joined, file.standaloneAddress) = (joined, nil)
         try IdentityChange(kind: .found, node: file).write(backend.membership.dataDirectory)
         backend.log.notice(
             "cluster initialized; other nodes can now join", metadata: ["address": "\(joined.advertise)"])
         backend.membership.restart()
-        return ClusterInitView(
+        var view = ClusterInitView(
             id: backend.identity.clusterID, node: backend.identity.name,
             address: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", recoveryCode: key.recoveryCode)
+        view.localAddress = joined.mappedTo
+        return view
+    }
+
+    /// The node keeps this record current later, but the first machine may join before that.
+    private func recordAddresses(_ address: IPv4Address, local: IPv4Address) async throws {
+        guard let mtu = HostAddresses.mtu(of: [local], isBehindNAT: address != local) else { return }
+        try await backend.core.require(.level8)
+        let id: NodeID = backend.identity.id
+        try await backend.updateRecords(of: "the addresses of this node", as: .duty("node registration")) {
+            let old = try await backend.state.read { try $0.get(NodeAddresses.records, id) }
+            var record: NodeAddresses = old?.value ?? NodeAddresses()
+            record.local = Array(HostAddresses.offered(by: address, local: local).prefix(NodeAddresses.addressesMax))
+            record.mtu = mtu
+            return (ChangeRecords([try NodeAddresses.records.put(id, record, over: old)]), ())
+        }
     }
 
     /// Whoever joins tries them with the other nodes.
     private func tryPorts(of joined: NodeFile.JoinedCluster) async throws {
-        guard let address = IPv4Address(joined.advertise) else { return }
-        let ports = backend.membership.servesAPI(of: joined) ? [joined.peerPort] : [joined.peerPort, joined.apiPort]
+        guard let address = IPv4Address(joined.localAddress) else { return }
+        let ports = backend.membership.newPorts(peer: joined.peerPort, api: joined.apiPort, at: joined.localAddress)
         let (listeners, taken) = await NonceListener.listen(address, ports: ports, nonce: [])
         for listener in listeners { await listener.close() }
         if let first = taken.first { throw Problem(.portConflict, first.message, hint: first.hint) }
     }
 
-    private func advertised(_ advertise: String?, peerPort: Int?, apiPort: Int?) async throws -> NodeFile.JoinedCluster
-    {
-        let host = advertise ?? backend.membership.configuredAddress ?? backend.identity.address
+    /// - Returns: with `local`, the address itself or the one of this machine to which NAT maps it.
+    private func resolve(
+        _ host: String, natTarget: (IPv4Address) -> IPv4Address?
+    ) throws(Problem) -> (address: IPv4Address, local: IPv4Address) {
         guard let address = IPv4Address(host) else {
             throw Problem(
                 .badRequest, "invalid IPv4 address `\(host)`",
                 hint: "specify an address of this machine, for example --advertise 10.0.0.1"
             ).at("advertise")
         }
-        guard HostAddresses.all().contains(host) else {
+        guard let local = HostAddresses.all().contains(host) ? address : natTarget(address) else {
             throw Problem(
                 .badRequest, "this machine does not have the address \(address)",
-                hint: "use one of its addresses: \(HostAddresses.all().joined(separator: ", "))"
+                hint: "use a public address that NAT maps to it, or one of its own: "
+                    + HostAddresses.all().joined(separator: ", ")
             ).at("advertise")
         }
         try backend.membership.checkConfiguredAddress(host)
+        return (address, local)
+    }
+
+    private func place(
+        _ address: IPv4Address, local: IPv4Address, peerPort: Int?, apiPort: Int?
+    ) async throws -> NodeFile.JoinedCluster {
         // A new node answers /ready a moment before it has registered itself.
         for _ in 0..<100 {
             if try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) != nil }) { break }
@@ -112,10 +139,11 @@ package struct ClusterSetup: Sendable {
         guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
             throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
-        let joined = NodeFile.JoinedCluster(
-            advertise: host, peerPort: peerPort ?? PeerAddress.standardPort,
+        var joined = NodeFile.JoinedCluster(
+            advertise: address.description, peerPort: peerPort ?? PeerAddress.standardPort,
             apiPort: apiPort ?? PeerAddress.standardAPIPort,
             subnet: row.subnet, ranges: meta.ranges, seeds: [])
+        joined.mappedTo = local == address ? nil : local.description
         try joined.checkPorts()
         return joined
     }
@@ -140,11 +168,15 @@ package struct ClusterSetup: Sendable {
                 .conflict, "this node belongs to cluster `\(cluster.clusterID)`, but the token is for another cluster",
                 hint: "leave the current cluster first: hivemind cluster leave")
         }
-        if let problem = try await inspect(request, token).findings.problem { throw problem }
+        let report: Preflight.Report = try await inspect(request, token)
+        if let problem = report.findings.problem { throw problem }
+        guard let placement = report.own, let local = placement.record.local.first else {
+            throw Problem(.conflict, "cannot find an address for this machine", hint: "specify one with --advertise")
+        }
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
             throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer").at("role")
         }
-        var joined = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
+        var joined = try await place(placement.address, local: local, peerPort: request.peerPort, apiPort: request.apiPort)
         guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
             throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
@@ -152,16 +184,20 @@ package struct ClusterSetup: Sendable {
         // Each attempt has a new id: the cluster may have taken the last one although its answer was lost.
         var generator = SystemRandomNumberGenerator()
         let id = NodeID(IdentifierMaker.make(using: &generator))
-        let welcome = try await Joining(token: token).apply(
-            JoinApplication(
+        var application = JoinApplication(
                 tokenId: "", secret: "", node: id, name: backend.identity.name, address: joined.advertise,
                 peerAddress: "\(PeerAddress(host: joined.advertise, port: joined.peerPort))",
                 apiAddress: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", pin: pin.rawValue,
                 cpuMillis: row.cpuMillis, memoryBytes: row.memoryBytes, program: BuildInfo.version,
-                request: try own.request.serializeAsPEM().pemString, now: Clock.now().milliseconds))
+                request: try own.request.serializeAsPEM().pemString, now: Clock.now().milliseconds)
+        application.addresses = placement.record.mtu == nil ? nil : placement.record
+        let welcome = try await report.joining.apply(application)
         let files = try IdentityChange.files(backend.membership.dataDirectory)
         try files.write(certificate: welcome.certificate, key: try own.keyText, authorities: welcome.authorities)
         (joined.subnet, joined.ranges, joined.seeds) = (welcome.subnet, welcome.ranges, welcome.seeds)
+        for (index, seed) in welcome.seeds.enumerated() {
+            joined.seeds[index].privateHost = placement.record.paths.first { $0.node == seed.node }?.remote.description
+        }
         (joined.overlayPort, joined.isEncrypted) = (welcome.overlayPort, welcome.isEncrypted)
         try IdentityChange(
             kind: .join,
@@ -172,7 +208,9 @@ package struct ClusterSetup: Sendable {
         backend.log.notice(
             "joining a cluster", metadata: ["cluster": "\(welcome.clusterId)", "member": "\(welcome.member)"])
         backend.membership.restart()
-        return ClusterJoinView(id: welcome.clusterId, node: backend.identity.name, member: welcome.member)
+        var view = ClusterJoinView(id: welcome.clusterId, node: backend.identity.name, member: welcome.member)
+        view.address = joined.advertise
+        return view
     }
 
     /// What keeps this machine from joining; changes nothing.
@@ -183,14 +221,14 @@ package struct ClusterSetup: Sendable {
                 .conflict, "this node already belongs to cluster `\(backend.identity.clusterID)`",
                 hint: "run `hivemind cluster status` to list the members")
         }
-        let (findings, nodes) = try await inspect(request, token)
-        return ClusterJoinCheckView(findings: findings, nodes: nodes)
+        let report: Preflight.Report = try await inspect(request, token)
+        return ClusterJoinCheckView(findings: report.findings, nodes: report.nodes)
     }
 
     /// Everything that keeps this machine from joining, at once.
     private func inspect(
         _ request: ClusterJoinRequest, _ token: JoinToken
-    ) async throws -> (findings: [JoinFinding], nodes: [String]) {
+    ) async throws -> Preflight.Report {
         var findings: [JoinFinding] = []
         let (apps, volumes, configs) = try await backend.state.read {
             // Old copies stay on the disk, and are listed again in the new cluster.
@@ -207,18 +245,31 @@ package struct ClusterSetup: Sendable {
                         + "\(plural(configs, "config")), which would be lost by joining",
                     hint: "delete them first (hivemind app ls, volume ls, config ls), or join from another machine"))
         }
-        var own: NodeFile.JoinedCluster?
-        do {
-            own = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
-        } catch let problem as Problem where problem.code == .badRequest {
-            findings.append(JoinFinding(.address, problem.code, problem.detail, hint: problem.hint))
+        let peerPort: Int = request.peerPort ?? PeerAddress.standardPort
+        let apiPort: Int = request.apiPort ?? PeerAddress.standardAPIPort
+        var choice: Preflight.AddressChoice?
+        do throws(Problem) {
+            try NodeFile.JoinedCluster.checkPorts(peer: peerPort, api: apiPort)
+            choice = try addressChoice(request, token)
+        } catch {
+            guard error.code == .badRequest else { throw error }
+            findings.append(JoinFinding(.address, error.code, error.detail, hint: error.hint))
         }
-        let ways = await Preflight(
-            joining: Joining(token: token), networking: backend.effects.networking, name: backend.identity.name,
-            address: own.flatMap { IPv4Address($0.advertise) }, peerPort: own?.peerPort ?? 0,
-            apiPort: own.flatMap { backend.membership.servesAPI(of: $0) ? nil : $0.apiPort }
-        ).run()
-        return (findings + ways.findings, ways.nodes)
+        let preflight = Preflight(networking: backend.effects.networking, name: backend.identity.name) {
+            [membership = backend.membership] in membership.newPorts(peer: peerPort, api: apiPort, at: $0.description)
+        }
+        var report: Preflight.Report = await preflight.run(token, address: choice)
+        report.findings = findings + report.findings
+        return report
+    }
+
+    private func addressChoice(_ request: ClusterJoinRequest, _ token: JoinToken) throws(Problem) -> Preflight.AddressChoice {
+        let chosen: String? = backend.identity.standaloneAddress.flatMap { HostAddresses.lacks($0) ? nil : $0 }
+        guard let host = request.advertise ?? backend.membership.configuredAddress ?? chosen else { return .automatic }
+        // No NAT is between a machine and itself.
+        let isLocal: Bool = token.addresses.allSatisfy { $0.hasPrefix("127.") }
+        let (address, local) = try resolve(host) { isLocal ? nil : HostAddresses.natTarget(of: $0) }
+        return .given(address, local: local)
     }
 
     // MARK: - Changing the address

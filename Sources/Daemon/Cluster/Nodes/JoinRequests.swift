@@ -16,13 +16,14 @@ package struct JoinRequests: Sendable {
     package init(_ backend: NodeBackend) { self.backend = backend }
 
     /// For a machine that wants to know whether it could join.
-    package func preflight(_ question: PreflightQuestion) async throws -> PreflightAnswer {
+    /// - Parameter sender: the address from which the request came.
+    package func preflight(_ question: PreflightQuestion, from sender: String?) async throws -> PreflightAnswer {
         _ = try backend.duties()
         // This node's state may not know the newest token yet, or still have a node that was removed.
         try await backend.catchUp()
         let now = Clock.now()
-        let (token, nodes, meta, settings) = try await backend.state.read {
-            (try $0.joinToken(question.tokenId), try $0.nodes(), try $0.meta(), try $0.settings())
+        let (token, nodes, meta, settings, book) = try await backend.state.read {
+            (try $0.joinToken(question.tokenId), try $0.nodes(), try $0.meta(), try $0.settings(), try $0.addressBook())
         }
         do throws(Problem) {
             try LeaderDuties.check(token, secret: question.secret)
@@ -45,18 +46,29 @@ package struct JoinRequests: Sendable {
         var answer = PreflightAnswer(
             findings: [], ranges: meta.ranges, overlayPort: settings.overlayPort,
             encryptionPort: settings.isEncrypted ? settings.underlayPort : nil,
-            nodes: nodes.filter { !$0.peerAddress.isEmpty && $0.liveness == .ready }.map {
-                PreflightAnswer.Node(
-                    name: $0.name, address: $0.address, peerAddress: $0.peerAddress, apiAddress: $0.apiAddress)
+            nodes: nodes.filter { !$0.peerAddress.isEmpty && $0.liveness == .ready }.map { row in
+                var node = PreflightAnswer.Node(
+                    name: row.name, address: row.address, peerAddress: row.peerAddress, apiAddress: row.apiAddress)
+                (node.id, node.local) = (row.id, book.records[row.id]?.local)
+                return node
             }, knocks: [:])
+        (answer.seenAs, answer.mtu) = (sender.flatMap { IPv4Address($0) }, book.mtu)
         guard let knock = question.knock else {
             answer.findings = Self.objections(to: question, nodes, meta.level)
             return answer
         }
-        for (node, result) in try await backend.calls.askAll(JoinCall.knock(knock), deadline: JoinCall.knockLimit * 1.5)
-        {
-            // A node that cannot be asked now says nothing against the machine.
-            if case .success(let there) = result { answer.knocks[node.name] = there.knock }
+        answer.knocks = await withTaskGroup(of: (String, KnockAnswer?).self) { [calls = backend.calls] group in
+            for node in nodes {
+                guard let call = question.knocks == nil ? knock : question.knocks?[node.name] else { continue }
+                group.addTask {
+                    // A node that cannot be asked now says nothing against the machine.
+                    let there = try? await calls.ask(JoinCall.knock(call), ofAny: node, deadline: JoinCall.knockLimit * 1.5)
+                    return (node.name, there?.knock)
+                }
+            }
+            var knocks: [String: KnockAnswer] = [:]
+            for await (name, knock) in group { knocks[name] = knock }
+            return knocks
         }
         return answer
     }

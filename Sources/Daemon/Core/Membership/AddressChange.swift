@@ -16,13 +16,15 @@ package struct AddressChange: Sendable {
 
     private let identity: NodeIdentity
     private let others: [NodeRow]
+    private let paths: [PrivatePath]
     private let voters: Membership
     private let rules: AddressRules
 
     /// - Parameter configuration: its address ranges replace those of a standalone node that is about to start.
     package init(_ identity: NodeIdentity, state: StateMachine, configuration: DaemonConfiguration? = nil) async throws
     {
-        let (nodes, meta) = try await state.read { (try $0.nodes(), try $0.meta()) }
+        let (nodes, meta, book) = try await state.read { (try $0.nodes(), try $0.meta(), try $0.addressBook()) }
+        paths = book.paths(from: identity.id)
         self.identity = identity
         others = nodes.filter { $0.id != identity.id && identity.joined != nil }
         voters = meta.configuration.membership
@@ -36,15 +38,16 @@ package struct AddressChange: Sendable {
     /// - Returns: whether the address changed, so that the node must read its identity again.
     package func apply(configured address: IPv4Address) throws -> Bool {
         guard address.description != (identity.joined?.advertise ?? identity.standaloneAddress) else { return false }
+        let mappedTo: IPv4Address? = HostAddresses.usualNATTarget(of: address)
         do throws(Problem) {
-            try rules.check(address, isForced: false)
+            try rules.check(address, isForced: false, isMapped: mappedTo != nil)
             try rules.checkVersions([:], isForced: false)
         } catch {
             throw DaemonError(
                 "cannot use --advertise \(address): \(error.detail)",
                 hint: "\(error.hint ?? ""). Without --advertise, the node starts with its previous address")
         }
-        try write(address, movedPeers: [])
+        try write(address, mappedTo: mappedTo, movedPeers: [])
         return true
     }
 
@@ -56,27 +59,50 @@ package struct AddressChange: Sendable {
         let address: IPv4Address = try AddressRules.parse(request.address)
         try checkTarget(request, address, membership)
         let moved: [NodeFile.Seed] = try movedPeers(request.peers ?? [:])
-        let isNew: Bool = address.description != identity.address
+        let mappedTo: IPv4Address? = try natTarget(of: address)
+        let isNew: Bool = address.description != identity.address || mappedTo?.description != identity.joined?.mappedTo
         let isForced: Bool = request.force == true
-        if isNew || HostAddresses.lacks(identity.address) { try rules.check(address, isForced: isForced) }
+        if isNew || HostAddresses.lacks(identity.address) {
+            try rules.check(address, isForced: isForced, isMapped: mappedTo != nil)
+        }
 
         var probes: [NodeID: AddressRules.Probe] = [:]
         if let joined = identity.joined {
-            var wanted: NodeFile.JoinedCluster = joined
-            wanted.advertise = address.description
-            let ports: [Int] = membership.servesAPI(of: wanted) ? [joined.peerPort] : [joined.peerPort, joined.apiPort]
-            probes = try await probe(address, ports: isNew ? ports : [], moved, calls, transport)
+            let local: IPv4Address = mappedTo ?? address
+            let ports: [Int] = membership.newPorts(peer: joined.peerPort, api: joined.apiPort, at: local.description)
+            // The node's own listeners answer at an address that it already uses.
+            let isListening: Bool = membership.endpoint?.local.contains(local) == true
+            probes = try await probe(
+                address, ports: isNew ? ports : [], listenAt: isListening ? nil : local, moved, calls, transport)
+            // Neighbours behind the same NAT keep their private network, and may not reach the public address.
+            for path in paths where path.local == mappedTo {
+                if case .failed? = probes[path.node] { probes[path.node] = .reached }
+            }
         }
         if isNew || !moved.isEmpty {
             try rules.checkVersions(probes, isForced: isForced)
             if !isForced { try rules.checkReachability(of: address, probes) }
         }
-        try write(address, movedPeers: moved)
+        try write(address, mappedTo: mappedTo, movedPeers: moved)
         if isNew || !moved.isEmpty { membership.restart() }
         let responding: [MemberID] = others.filter { probes[$0.id] != .noResponse }.map(\.member) + [identity.member]
         return NodeAddressView(
             node: identity.name, address: address.description, isRegistered: false,
             hasQuorum: responding.count(where: { voters.isVoter($0) }) >= voters.quorum)
+    }
+
+    /// Nil unless NAT can map the address to this machine.
+    private func natTarget(of address: IPv4Address) throws(Problem) -> IPv4Address? {
+        // Other nodes test the mapping.
+        guard others.isEmpty else { return HostAddresses.natTarget(of: address) }
+        let target: IPv4Address? = HostAddresses.usualNATTarget(of: address)
+        guard target == nil || identity.joined != nil else {
+            throw Problem(
+                .badRequest, "this machine does not have the address \(address)",
+                hint: "if NAT maps it to this machine, run `hivemind node set-public-address \(identity.name) "
+                    + "\(address)`, or `hivemind cluster init --advertise \(address)`")
+        }
+        return target
     }
 
     private func checkTarget(
@@ -114,20 +140,22 @@ package struct AddressChange: Sendable {
         return moved
     }
 
-    private func write(_ address: IPv4Address, movedPeers: [NodeFile.Seed]) throws {
+    private func write(_ address: IPv4Address, mappedTo: IPv4Address?, movedPeers: [NodeFile.Seed]) throws {
         try identity.updateFile { (file: inout NodeFile) in
             file.standaloneAddress = file.joined == nil ? address.description : nil
             file.joined?.advertise = address.description
+            file.joined?.mappedTo = mappedTo?.description
             if !movedPeers.isEmpty { file.joined?.movedPeers = movedPeers }
         }
     }
 
     /// Listens on the ports at the new address, and has every other node connect to them.
+    /// - Parameter local: nil if the node listens there already. A connection is enough then.
     private func probe(
-        _ address: IPv4Address, ports: [Int], _ moved: [NodeFile.Seed], _ calls: NodeCalls, _ transport: PeerTransport?
+        _ address: IPv4Address, ports: [Int], listenAt local: IPv4Address?, _ moved: [NodeFile.Seed], _ calls: NodeCalls, _ transport: PeerTransport?
     ) async throws -> [NodeID: AddressRules.Probe] {
-        let nonce: [UInt8] = (0..<NonceListener.nonceBytes).map { _ in UInt8.random(in: 0...255) }
-        let (listeners, taken) = await NonceListener.listen(address, ports: ports, nonce: nonce)
+        let nonce: [UInt8] = local == nil ? [] : NonceListener.makeNonce()
+        let (listeners, taken) = await NonceListener.listen(local ?? address, ports: local == nil ? [] : ports, nonce: nonce)
         var probes: [NodeID: AddressRules.Probe] = [:]
         if taken.isEmpty {
             transport?.suggest(moved.addresses, from: .request)

@@ -41,21 +41,22 @@ package struct AddressRules: Sendable {
 
     /// The checks that need no other node.
     /// - Parameter isForced: accepts an address that the state still has for another node, as after a swap.
-    package func check(_ address: IPv4Address, isForced: Bool) throws(Problem) {
+    /// - Parameter isMapped: NAT can map the address to this machine.
+    package func check(_ address: IPv4Address, isForced: Bool, isMapped: Bool = false) throws(Problem) {
         let text: String = address.description
         // Nodes that share a machine, as in a test, can use its loopback addresses.
         let usable: [String] = others.allSatisfy { $0.address.hasPrefix("127.") } ? local : external
         let free: [String] = usable.filter { IPv4Address($0).flatMap(clusterRange) == nil }
         let choices: String = "use one of this machine's addresses: \(free.joined(separator: ", "))"
-        if let owner = others.first(where: { $0.address == text }), !(isForced && local.contains(text)) {
+        if let owner = others.first(where: { $0.address == text }), !(isForced && (isMapped || local.contains(text))) {
             throw Problem(
                 .conflict, "the address \(text) belongs to node `\(owner.name)`",
                 hint: "choose another address; if `\(owner.name)` has moved away from it, \(Self.forceHint)")
         }
-        guard local.contains(text) else {
+        guard isMapped || local.contains(text) else {
             throw Problem(.badRequest, "this machine does not have the address \(text)", hint: choices)
         }
-        guard usable.contains(text) else {
+        guard isMapped || usable.contains(text) else {
             throw Problem(.badRequest, "other nodes cannot reach the loopback address \(text)", hint: choices)
         }
         if let range = clusterRange(of: address) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 package import Model
 internal import Raft
 package import Replication
@@ -25,6 +26,10 @@ package struct KnockCall: Codable, Sendable {
     package var ports: [Int]
     /// 16 bytes, hexadecimal.
     var nonce: String
+    /// The node's private address to send from; nil for its cluster address. Nodes before 0.5.0 ignore this and `mtu`.
+    var source: IPv4Address?
+    /// In bytes, the size of the largest packet.
+    var mtu: Int?
 }
 
 package struct KnockAnswer: Codable, Sendable {
@@ -39,27 +44,28 @@ package struct KnockAnswer: Codable, Sendable {
 extension JoinCall {
     package static let knockLimit = Duration.seconds(2)
 
-    package static func register(with calls: NodeCalls, networking: any Networking) {
-        calls.register(Self.self) { [own = calls.own, state = calls.state] call, _ in
+    /// - Parameter own: nil for a node that no machine can join.
+    package static func register(with calls: NodeCalls, networking: any Networking, own: NodeEndpoint?) {
+        calls.register(Self.self) { [state = calls.state] call, _ in
             switch call {
             case .knock(let call): Answer(knock: try await knock(call, own: own, state: state, networking: networking))
             }
         }
     }
 
-    private static func knock(_ call: KnockCall, own: NodeID, state: StateMachine, networking: any Networking)
+    private static func knock(_ call: KnockCall, own: NodeEndpoint?, state: StateMachine, networking: any Networking)
         async throws -> KnockAnswer
     {
-        guard let nonce = Hexadecimal.bytes(call.nonce), nonce.count == NonceListener.nonceBytes,
-            let end = try await state.read({ view in
-                let port = try view.settings().underlayPort
-                return try view.node(own).flatMap { IPv4Address($0.address) }.map {
-                    OverlayEnd(address: $0, port: port)
-                }
-            })
-        else {
+        guard let nonce = Hexadecimal.bytes(call.nonce), nonce.count == NonceListener.nonceBytes, let own else {
             throw Problem(.badRequest, "a connectivity check requires a nonce of \(NonceListener.nonceBytes) bytes")
         }
+        // The overlay does not choose its source address on a private network, so the test must not either.
+        if let source = call.source, !own.local.contains(source) || HostAddresses.source(toward: call.address) != source {
+            return KnockAnswer(closed: [:], heard: [], fault: "no route leads from \(source) to \(call.address)")
+        }
+        let port: UInt16 = try await state.read { try $0.settings().underlayPort }
+        var end = OverlayEnd(address: call.source ?? own.local[0], port: port)
+        end.mtuLimit = call.mtu
         async let closed = NonceListener.closed(call.ports.prefix(4), of: call.address, nonce: nonce)
         var answer = KnockAnswer(closed: [:], heard: [])
         do {

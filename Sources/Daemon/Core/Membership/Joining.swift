@@ -14,7 +14,8 @@ package struct Joining: Sendable {
 
     package static let patience = Duration.seconds(8)
 
-    package let token: JoinToken
+    /// Its addresses are tried in order.
+    package private(set) var token: JoinToken
     let client = HTTPClient()
 
     package init(token: JoinToken) {
@@ -26,26 +27,53 @@ package struct Joining: Sendable {
         var application = application
         application.tokenId = token.id
         application.secret = Base32.text(token.secret)
-        return try await ask("/v1/join", application)
+        return try await ask("/v1/join", application).answer
     }
 
     /// - Parameter question: everything but the token's part.
     package func check(_ question: PreflightQuestion) async throws -> PreflightAnswer {
-        var question = question
+        try await ask("/v1/join/check", signed(question)).answer
+    }
+
+    /// The same, and later requests start with the address that has answered, so they wait for no other.
+    mutating func locate(_ question: PreflightQuestion) async throws -> PreflightAnswer {
+        let found: (answer: PreflightAnswer, address: String) = try await ask("/v1/join/check", signed(question))
+        token = token(with: [found.address] + token.addresses.filter { $0 != found.address })
+        return found.answer
+    }
+
+    /// Asks once, at one address of the token.
+    /// - Returns: nil if that fails for any reason.
+    func check(_ question: PreflightQuestion, at address: String) async -> PreflightAnswer? {
+        var faults: [String] = []
+        guard let body = try? JSON.encode(signed(question)),
+            let found = try? await attempt("/v1/join/check", Array(body), at: [address], &faults)
+        else { return nil }
+        return try? JSON.decode(PreflightAnswer.self, from: found.body)
+    }
+
+    private func token(with addresses: [String]) -> JoinToken {
+        JoinToken(identity: token.identity, secret: token.secret, digest: token.digest, addresses: addresses) ?? token
+    }
+
+    private func signed(_ question: PreflightQuestion) -> PreflightQuestion {
+        var question: PreflightQuestion = question
         question.tokenId = token.id
         question.secret = Base32.text(token.secret)
-        return try await ask("/v1/join/check", question)
+        return question
     }
 
     /// A network that has just come up loses what is said first: nothing is given up before `patience`.
     /// - Returns: what the first node says that answers.
     /// - Throws: `Problem` of the cluster, or saying of every address why it is of no use.
-    private func ask<Answer: Decodable>(_ path: String, _ question: some Encodable) async throws -> Answer {
+    private func ask<Answer: Decodable>(_ path: String, _ question: some Encodable) async throws -> (answer: Answer, address: String) {
         let body = Array(try JSON.encode(question))
         let end = ContinuousClock.now + Self.patience
         while true {
             var faults: [String] = []
-            if let body = try await attempt(path, body, &faults) { return try JSON.decode(Answer.self, from: body) }
+            if let found = try await attempt(path, body, at: token.addresses, &faults) {
+                return (try JSON.decode(Answer.self, from: found.body), found.address)
+            }
             guard ContinuousClock.now < end else {
                 throw Problem(
                     .noLeader, "cannot join through any node of the cluster: \(faults.joined(separator: "; "))",
@@ -58,8 +86,8 @@ package struct Joining: Sendable {
         }
     }
 
-    private func attempt(_ path: String, _ question: [UInt8], _ faults: inout [String]) async throws -> Data? {
-        for address in token.addresses {
+    private func attempt(_ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String]) async throws -> (body: Data, address: String)? {
+        for address in addresses {
             let authority: String
             do {
                 authority = try await self.authority(at: address)
@@ -81,7 +109,7 @@ package struct Joining: Sendable {
                 continue
             }
             let body = Data(answer.body)
-            if answer.status == 200 { return body }
+            if answer.status == 200 { return (body, address) }
             let problem =
                 (try? JSON.decode(Problem.self, from: body))
                 ?? Problem(.internal, "\(address) responded with HTTP status \(answer.status)")

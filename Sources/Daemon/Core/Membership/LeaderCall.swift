@@ -74,6 +74,8 @@ package struct JoinApplication: Codable, Sendable, CustomStringConvertible, Cust
     package var request: String
     /// Of its clock, in milliseconds since 1970.
     package var now: Int64
+    /// The node's first record, so that the others know its private networks from the start.
+    package var addresses: NodeAddresses?
 
     package init(
         tokenId: String, secret: String, node: NodeID, name: String, address: String, peerAddress: String,

@@ -195,9 +195,7 @@ package final class LeaderDuties: Service {
             peerAddress: application.peerAddress, apiAddress: application.apiAddress,
             subnet: AddressRanges.standard.containers, pin: NodeRow.Pin(rawValue: application.pin) ?? .auto,
             cpuMillis: application.cpuMillis, memoryBytes: application.memoryBytes, version: version)
-        try await core.propose(
-            .admitNode(AdmitNode(token: application.tokenId, node: node)), as: .duty("membership"),
-            deadline: Self.callDeadline)
+        try await add(node, application, level)
         let (row, meta, nodes, settings) = try await state.read { view in
             (try view.node(application.node), try view.meta(), try view.nodes(), try view.settings())
         }
@@ -208,6 +206,36 @@ package final class LeaderDuties: Service {
             metadata: ["node": "\(row.name)", "address": "\(row.peerAddress)", "token": "\(application.tokenId)"])
         return welcome(row, meta, nodes, certificate, authorities, settings)
     }
+
+    /// The record comes first: a node that has the row but not the record may have no way to the new node.
+    private func add(_ node: NodeRow, _ application: JoinApplication, _ level: FeatureLevel) async throws {
+        func propose(_ change: Change) async throws {
+            try await core.propose(change, as: .duty("membership"), deadline: Self.callDeadline)
+        }
+        let admission: Change = .admitNode(AdmitNode(token: application.tokenId, node: node))
+        let (token, isKnown, orphans) = try await state.read { (view: StateView) -> (JoinTokenRow?, Bool, [NodeID]) in
+            let ids: Set<NodeID> = Set(try view.nodes().map(\.id))
+            let old: Timestamp = Timestamp(milliseconds: Clock.now().milliseconds - 60_000)
+            let orphans: [NodeID] = try view.list(NodeAddresses.records).filter {
+                !ids.contains($0.key) && $0.updatedAt < old
+            }.map(\.key)
+            return (try view.joinToken(application.tokenId), ids.contains(node.id), orphans)
+        }
+        // The admission rejects the other cases, which must not write anything.
+        guard level >= .level8, let given = application.addresses, !isKnown, let token,
+            token.expiresAt > Clock.now(), token.usesLeft ?? 1 > 0
+        else { return try await propose(admission) }
+        var record = NodeAddresses()
+        record.local = Array(given.local.prefix(NodeAddresses.addressesMax))
+        record.paths = Array(given.paths.prefix(Self.pathsMax))
+        record.mtu = given.mtu
+        // Failed joins leave their records behind.
+        let cleanup: [ChangeRecords.Item] = orphans.filter { $0 != node.id }.prefix(50).map { NodeAddresses.records.delete($0) }
+        try await propose(.changeRecords(ChangeRecords(cleanup + [try NodeAddresses.records.put(node.id, record)])))
+        try await propose(admission)
+    }
+
+    private static let pathsMax: Int = 1024
 
     private func welcome(
         _ row: NodeRow, _ meta: MetaRow, _ nodes: [NodeRow], _ certificate: String, _ authorities: [String],

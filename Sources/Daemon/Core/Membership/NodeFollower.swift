@@ -172,11 +172,11 @@ package final class NodeFollower: Service {
             do {
                 let known = try await read()
                 let (nodes, goneNow, membership) = (known.nodes, known.removed, known.membership)
-                ProxyExceptions.keep(nodes: nodes)
+                ProxyExceptions.keep(nodes: nodes + nodes.map { known.addresses.row($0, seenFrom: own) })
                 core.consensus.size = ClusterSize(nodes: nodes.count)
                 // Before its first entry of a cluster a node knows only what it was told when it came.
                 if !known.isSucceeding, nodes.contains(where: { $0.id == own }) {
-                    let now = Set(nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) })
+                    let now = Set(nodes.filter { $0.id != own }.compactMap { peer($0, known) })
                     let membersNow = raftPeers(known)
                     if now != peers || goneNow != removed || membersNow != members {
                         let leaving = peers.filter { goneNow.contains($0.id) }
@@ -191,7 +191,10 @@ package final class NodeFollower: Service {
                 if prepared == nil, HostAddresses.lacks(cluster.listen.host) { continue }
                 var network = network
                 // A state that does not know this node yet is behind.
-                if nodes.contains(where: { $0.id == own }) { network.overlay?.port = known.settings.overlayPort }
+                if nodes.contains(where: { $0.id == own }) {
+                    network.overlay?.port = known.settings.overlayPort
+                    network.overlay = network.overlay.map { known.addresses.adjust($0, of: own) }
+                }
                 if known.settings.isEncrypted, network.overlay?.encryption == nil {
                     network.overlay?.encryption = try files.ensureTrafficKey()
                 }
@@ -240,7 +243,7 @@ package final class NodeFollower: Service {
 
     private func replacePeers(with known: Known) {
         transport.replacePeers(
-            known.nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) },
+            known.nodes.filter { $0.id != own }.compactMap { peer($0, known) },
             removed: known.removed, members: raftPeers(known))
     }
 
@@ -269,6 +272,7 @@ package final class NodeFollower: Service {
         var isSucceeding: Bool
         var settings: ClusterSettings
         var remotes: [RemoteNode]
+        var addresses: AddressBook
     }
 
     private func read() async throws -> Known {
@@ -279,17 +283,20 @@ package final class NodeFollower: Service {
                 nodes: try view.nodes(),
                 removed: Set(try view.removedNodes().map(\.member)).union(membership.removed), membership: membership,
                 formerCluster: meta.previousClusterID.isEmpty ? nil : meta.previousClusterID,
-                isSucceeding: meta.isSucceeding, settings: try view.settings(), remotes: try view.remoteNodes(of: own))
+                isSucceeding: meta.isSucceeding, settings: try view.settings(), remotes: try view.remoteNodes(of: own),
+                addresses: try view.addressBook())
         }
     }
 
-    private func peer(_ node: NodeRow, formerly former: String?) -> Peer? {
-        PeerAddress(node.peerAddress).map {
-            Peer(
-                id: node.member, name: node.name, address: $0,
-                uri: PeerConfiguration.uri(clusterID: cluster.clusterID, node: node.id),
-                formerURI: former.map { PeerConfiguration.uri(clusterID: $0, node: node.id) })
-        }
+    private func peer(_ node: NodeRow, _ known: Known) -> Peer? {
+        guard let address = PeerAddress(node.peerAddress) else { return nil }
+        var peer = Peer(
+            id: node.member, name: node.name, address: address,
+            uri: PeerConfiguration.uri(clusterID: cluster.clusterID, node: node.id),
+            formerURI: known.formerCluster.map { PeerConfiguration.uri(clusterID: $0, node: node.id) })
+        let path: PrivatePath? = known.addresses.path(from: own, to: node.id)
+        peer.privateAddress = path.map { PeerAddress(host: $0.remote.description, port: address.port) }
+        return peer
     }
 
     /// Who may have to lead must be able to open the cluster's secrets.

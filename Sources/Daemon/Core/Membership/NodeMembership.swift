@@ -22,12 +22,14 @@ package struct NodeMembership: Sendable {
     package var loneAuthority: CertificateAuthority?
     /// The daemon's `--advertise` setting.
     package var configuredAddress: String?
+    /// Nil unless the cluster was formed with join tokens.
+    package var endpoint: NodeEndpoint?
 
     package init(
         dataDirectory: String, cluster: PeerConfiguration? = nil, duties: LeaderDuties? = nil,
         isRemoved: @escaping @Sendable () -> Bool, overlayCondition: @escaping @Sendable () -> String?,
         restart: @escaping @Sendable () -> Void, listen: ListenAddress? = nil,
-        loneAuthority: CertificateAuthority? = nil, configuredAddress: String? = nil
+        loneAuthority: CertificateAuthority? = nil, configuredAddress: String? = nil, endpoint: NodeEndpoint? = nil
     ) {
         self.dataDirectory = dataDirectory
         self.cluster = cluster
@@ -38,14 +40,15 @@ package struct NodeMembership: Sendable {
         self.listen = listen
         self.loneAuthority = loneAuthority
         self.configuredAddress = configuredAddress
+        self.endpoint = endpoint
     }
 
     /// Where clients reach this node over TLS; nil when they do not.
     package var api: PeerAddress? { cluster?.api ?? listen?.shown }
 
-    /// Whether this daemon has the port already that the API is to have in a cluster.
-    package func servesAPI(of joined: NodeFile.JoinedCluster) -> Bool {
-        listen?.covers(PeerAddress(host: joined.advertise, port: joined.apiPort)) ?? false
+    /// The ports that a node would open at an address. It leaves out one that `--listen` has opened already.
+    package func newPorts(peer: Int, api: Int, at host: String) -> [Int] {
+        listen?.covers(PeerAddress(host: host, port: api)) == true ? [peer] : [peer, api]
     }
 }
 

@@ -13,6 +13,8 @@ package struct NonceListener: Sendable {
     package let port: Int
     private let channel: any Channel
 
+    static func makeNonce() -> [UInt8] { (0..<nonceBytes).map { _ in UInt8.random(in: 0...255) } }
+
     /// - Throws: the system's error when the port is taken.
     package static func listen(_ address: IPv4Address, port: Int, nonce: [UInt8]) async throws -> NonceListener {
         let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)

@@ -2,6 +2,7 @@
 package import APIModel
 internal import DaemonSupport
 package import Model
+package import Store
 
 /// What a machine shows and asks before it applies.
 package struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, CustomReflectable {
@@ -16,6 +17,8 @@ package struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, Cu
     package var now: Int64
     /// Nil asks only what needs no ways between the machines.
     package var knock: KnockCall?
+    /// Replaces `knock` with a call for each node that is to take part, by name. Nodes before 0.5.0 ignore it.
+    package var knocks: [String: KnockCall]?
 
     package var description: String { "join check from `\(name)` with join token \(tokenId)" }
     package var customMirror: Mirror { Mirror(self, children: ["name": name, "tokenId": tokenId]) }
@@ -28,12 +31,30 @@ package struct PreflightAnswer: Codable, Sendable {
         package var address: String
         package var peerAddress: String
         package var apiAddress: String
+        /// Nodes before 0.5.0 leave out these two.
+        package var id: NodeID?
+        package var local: [IPv4Address]?
 
         package init(name: String, address: String, peerAddress: String, apiAddress: String) {
             self.name = name
             self.address = address
             self.peerAddress = peerAddress
             self.apiAddress = apiAddress
+        }
+
+        /// Nil if the node has not recorded its addresses.
+        var endpoint: NodeEndpoint? {
+            guard let address = IPv4Address(address), let local else { return nil }
+            return NodeEndpoint(address: address, local: local)
+        }
+
+        /// The same node at another of its addresses.
+        func moved(to host: IPv4Address) -> Node {
+            func moved(_ text: String) -> String {
+                PeerAddress(text).map { "\(PeerAddress(host: host.description, port: $0.port))" } ?? text
+            }
+            return Node(
+                name: name, address: host.description, peerAddress: moved(peerAddress), apiAddress: moved(apiAddress))
         }
     }
 
@@ -46,6 +67,10 @@ package struct PreflightAnswer: Codable, Sendable {
     package var nodes: [Node]
     /// By name of the node; of those that could be asked.
     package var knocks: [String: KnockAnswer]
+    /// The address from which the request came. It differs from the machine's own behind NAT.
+    package var seenAs: IPv4Address?
+    /// In bytes, the smallest of all nodes. Nil below feature level 8, where all nodes need the same MTU.
+    package var mtu: Int?
 
     package init(
         findings: [JoinFinding], ranges: AddressRanges, overlayPort: UInt16? = nil, encryptionPort: UInt16? = nil,
@@ -59,51 +84,58 @@ package struct PreflightAnswer: Codable, Sendable {
         self.knocks = knocks
     }
 
-    /// Without the nodes that became ready after the earlier answer: the machine has sent no packets to them.
-    package func limited(to earlier: PreflightAnswer) -> PreflightAnswer {
-        var answer: PreflightAnswer = self
-        answer.nodes = nodes.filter(Set(earlier.nodes).contains)
-        return answer
-    }
-
     /// UDP, of what comes over the network between the machines.
     package var underlayPort: UInt16 { encryptionPort ?? overlayPort ?? OverlayEnd.standardPort }
 }
 
 /// Tries out whether a machine could join, from its side. Changes nothing.
 package struct Preflight: Sendable {
-    package static let knockLimit = Duration.seconds(3)
-
-    let joining: Joining
-    package let networking: any Networking
-    package let name: String
-    /// Nil when the address is not one of this machine's: ways cannot be tried then.
-    package let address: IPv4Address?
-    package let peerPort: Int
-    /// Nil when this daemon has it already, so that nothing else can answer there.
-    package let apiPort: Int?
-
-    package init(
-        joining: Joining, networking: any Networking, name: String, address: IPv4Address?, peerPort: Int, apiPort: Int?
-    ) {
-        self.joining = joining
-        self.networking = networking
-        self.name = name
-        self.address = address
-        self.peerPort = peerPort
-        self.apiPort = apiPort
+    package enum AddressChoice: Sendable {
+        /// `local` is the address itself, or the machine's own address to which NAT maps it.
+        case given(IPv4Address, local: IPv4Address)
+        case automatic
     }
 
-    private var question: PreflightQuestion {
+    /// Where a machine that has passed the checks is reached.
+    package struct Placement: Sendable {
+        /// The cluster address.
+        package var address: IPv4Address
+        package var record: NodeAddresses
+    }
+
+    package struct Report: Sendable {
+        /// Everything that is in the way.
+        package var findings: [JoinFinding] = []
+        /// The nodes whose connections were tested.
+        package var nodes: [String] = []
+        /// Nil if no address works.
+        package var own: Placement?
+        /// For the application. It starts with an address that answers.
+        package var joining: Joining
+    }
+
+    let networking: any Networking
+    let name: String
+    /// The TCP ports that the node would open at an address of this machine.
+    let ports: @Sendable (IPv4Address) -> [Int]
+
+    package init(networking: any Networking, name: String, ports: @escaping @Sendable (IPv4Address) -> [Int]) {
+        self.networking = networking
+        self.name = name
+        self.ports = ports
+    }
+
+    var question: PreflightQuestion {
         PreflightQuestion(name: name, program: BuildInfo.version, now: Clock.now().milliseconds)
     }
 
-    /// - Returns: everything that is in the way, and the nodes the ways to which were tried.
-    package func run() async -> (findings: [JoinFinding], nodes: [String]) {
+    /// - Parameter address: nil if the given one is invalid. Connections are not tested then.
+    package func run(_ token: JoinToken, address: AddressChoice?) async -> Report {
+        var joining = Joining(token: token)
         var findings: [JoinFinding] = []
         let answer: PreflightAnswer
-        do { answer = try await joining.check(question) } catch {
-            return ([Self.finding(of: error)], [])
+        do { answer = try await joining.locate(question) } catch {
+            return Report(findings: [Self.finding(of: error)], joining: joining)
         }
         findings += answer.findings
         do {
@@ -129,12 +161,11 @@ package struct Preflight: Sendable {
                     hint: "find the program (ss -ulnp sport = \(port)), or change the cluster's overlay port: "
                         + "hivemind cluster set --overlay-port N"))
         }
-        guard let address else { return (findings, []) }
-        var ways = await tryWays(address, answer)
-        // Busy machines and networks that have just come up lose something once; a firewall does so again.
-        if !ways.isEmpty { ways = await tryWays(address, answer) }
-        findings += ways
-        return (findings, answer.nodes.map(\.name).sorted())
+        guard let address else { return Report(findings: findings, joining: joining) }
+        let found = await JoinAddressSearch(preflight: self, joining: joining, known: answer).run(address)
+        return Report(
+            findings: findings + found.findings, nodes: answer.nodes.map(\.name).sorted(), own: found.own,
+            joining: joining)
     }
 
     /// A machine that cannot encrypt stays out: no node sends in the clear what the others take for secret.
@@ -146,7 +177,7 @@ package struct Preflight: Sendable {
         } catch { return Self.finding(of: error) }
     }
 
-    private static func finding(of error: any Error) -> JoinFinding {
+    static func finding(of error: any Error) -> JoinFinding {
         guard let problem = error as? Problem else {
             return JoinFinding(.refused, .internal, "\(error)", hint: nil)
         }
@@ -159,70 +190,7 @@ package struct Preflight: Sendable {
         return JoinFinding(check, problem.code, problem.detail, hint: problem.hint)
     }
 
-    // MARK: - Ways
-
-    private func tryWays(_ address: IPv4Address, _ known: PreflightAnswer) async -> [JoinFinding] {
-        var generator = SystemRandomNumberGenerator()
-        let nonce = (0..<NonceListener.nonceBytes).map { _ in UInt8.random(in: 0...255, using: &generator) }
-        let ports: [Int] = apiPort.map { [peerPort, $0] } ?? [peerPort]
-        let (listeners, taken) = await NonceListener.listen(address, ports: ports, nonce: nonce)
-        var findings = taken
-        var question = question
-        question.knock = KnockCall(
-            address: address, ports: listeners.map(\.port), nonce: Hexadecimal.text(nonce))
-        let asked = question
-        async let theirs = self.answer(to: asked)
-        async let closed = closedPorts(known.nodes)
-        let addresses = known.nodes.compactMap { IPv4Address($0.address) }
-        let heard: [IPv4Address: Knocks]
-        let end = OverlayEnd(address: address, port: known.underlayPort)
-        do {
-            heard = try await networking.knock(addresses, from: end, nonce: nonce, within: Self.knockLimit)
-        } catch {
-            let reason = reason(for: error)
-            findings.append(JoinFinding(.address, .conflict, reason.message, hint: reason.hint))
-            heard = Dictionary(addresses.map { ($0, .all) }, uniquingKeysWith: { first, _ in first })
-        }
-        let answer = await theirs
-        for (port, nodes) in await closed.sorted(by: { $0.key < $1.key }) {
-            findings.append(
-                JoinFinding(
-                    .tcpOut, .conflict, "this machine cannot reach TCP port \(port) of \(Self.list(nodes))",
-                    hint: "allow the port in the firewalls between the machines, and check that the daemon on that "
-                        + "node is running"))
-        }
-        for listener in listeners { await listener.close() }
-        switch answer {
-        case .failure(let finding): return findings + [finding]
-        case .success(let answer):
-            return findings + Self.judge(answer.limited(to: known), heard, ports: listeners.map(\.port))
-        }
-    }
-
-    private func answer(to question: PreflightQuestion) async -> Answer {
-        do { return .success(try await joining.check(question)) } catch { return .failure(Self.finding(of: error)) }
-    }
-
-    private enum Answer: Sendable { case success(PreflightAnswer), failure(JoinFinding) }
-
-    /// Ports of nodes that take no connection, with the nodes.
-    private func closedPorts(_ nodes: [PreflightAnswer.Node]) async -> [Int: [String]] {
-        await withTaskGroup(of: (Int, String)?.self) { group in
-            for node in nodes {
-                for address in [node.peerAddress, node.apiAddress].compactMap({ PeerAddress($0) }) {
-                    group.addTask {
-                        await NonceListener.fault(host: address.host, port: address.port, nonce: nil) == nil
-                            ? nil : (address.port, node.name)
-                    }
-                }
-            }
-            var closed: [Int: [String]] = [:]
-            for await found in group { if let (port, name) = found { closed[port, default: []].append(name) } }
-            return closed
-        }
-    }
-
-    private static func list(_ names: [String]) -> String {
+    static func list(_ names: [String]) -> String {
         names.sorted().map { "`\($0)`" }.joined(separator: ", ")
     }
 
@@ -237,7 +205,8 @@ package struct Preflight: Sendable {
                 JoinFinding(
                     .tcpIn, .conflict,
                     "\(list(Array(nodes.keys))) cannot reach TCP port \(port) of this machine: \(why)",
-                    hint: "allow the port in the firewalls between the machines"))
+                    hint: "allow the port in the firewalls between the machines; a machine that accepts no inbound "
+                        + "connections can join only through a VPN"))
         }
         let port = answer.underlayPort
         var (out, back, outWhole, backWhole): ([String], [String], [String], [String]) = ([], [], [], [])
@@ -267,9 +236,10 @@ package struct Preflight: Sendable {
                     .mtu, .conflict,
                     "small packets arrive, but packets of the full MTU are dropped between this machine and "
                         + list(Array(Set(outWhole + backWhole))),
-                    hint:
-                        "set the same MTU on all interfaces, no larger than the network between them supports: ip "
-                        + "link set DEV mtu N"
+                    hint: answer.mtu == nil
+                        ? "set the same MTU on all interfaces, no larger than the network between them supports: ip "
+                            + "link set DEV mtu N"
+                        : "lower the MTU of this machine's interface to what the network supports: ip link set DEV mtu N"
                 ))
         }
         return findings

@@ -106,7 +106,8 @@ package struct Readmission: Sendable {
 
     /// APIs of the other nodes.
     private func addresses() async throws -> [String] {
-        try await state.read { try $0.nodes() }.filter { $0.id != own && !$0.apiAddress.isEmpty }.map(\.apiAddress)
+        let nodes: [NodeRow] = try await state.read { [own] in try $0.nodes(seenFrom: own) }
+        return nodes.filter { $0.id != own && !$0.apiAddress.isEmpty }.map(\.apiAddress)
     }
 
     private func trust() throws -> HTTPRequest.Trust {

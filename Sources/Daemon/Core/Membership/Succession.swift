@@ -84,8 +84,8 @@ package final class Succession: Service {
     /// - Returns: whether the node restarts.
     private func look(_ round: Int) async -> Bool {
         do {
-            let (nodes, membership) = try await state.read {
-                (try $0.nodes(), try $0.meta().configuration.membership)
+            let (nodes, membership) = try await state.read { [own] in
+                (try $0.nodes(seenFrom: own), try $0.meta().configuration.membership)
             }
             for address in Self.asked(nodes, membership, own: own, round: round) {
                 guard !Task.isCancelled else { return false }

@@ -12,6 +12,8 @@ package enum HostAddresses {
         var isLoopback: Bool
         /// A bridge that nothing is plugged into has none.
         var hasCarrier: Bool
+        /// The subnet of the address.
+        var network: IPv4Subnet?
 
         package init(link: String, address: String, isLoopback: Bool, hasCarrier: Bool) {
             self.link = link
@@ -75,15 +77,21 @@ package enum HostAddresses {
         return links
     }
 
-    /// Its beginning, where the default routes are; empty when it cannot be read.
-    private static func routeTable() -> String {
-        let descriptor: Int32 = Glibc.open("/proc/thread-self/net/route", O_RDONLY | O_CLOEXEC)
+    /// Its beginning, where the default routes are.
+    private static func routeTable() -> String { readKernelFile("/proc/thread-self/net/route", bytesMax: 4096) }
+
+    /// Empty if the file cannot be read.
+    static func readKernelFile(_ path: String, bytesMax: Int) -> String {
+        let descriptor: Int32 = Glibc.open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return "" }
         defer { _ = Glibc.close(descriptor) }
-        let size: Int = 4096
-        var bytes = [UInt8](repeating: 0, count: size)
-        let count: Int = Glibc.read(descriptor, &bytes, size)
-        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
+        var (text, page) = ([UInt8](), [UInt8](repeating: 0, count: 4096))
+        while text.count < bytesMax {
+            let count: Int = Glibc.read(descriptor, &page, page.count)
+            guard count > 0 else { break }
+            text += page.prefix(count)
+        }
+        return String(decoding: text, as: UTF8.self)
     }
 
     package static let loopback = "127.0.0.1"
@@ -97,26 +105,28 @@ package enum HostAddresses {
     /// The addresses at which other machines can reach this one.
     package static func external() -> [String] { ofInterfaces().filter { !$0.isLoopback }.map(\.address) }
 
-    /// What this machine's name servers and `hosts` say; blocks.
-    package static func addresses(of name: String) -> [IPv4Address] {
+    /// Resolves a name with this machine's DNS servers and `hosts`, IPv4 first. It blocks.
+    package static func addresses(of name: String) -> [IPAddress] {
         var hints = addrinfo()
-        hints.ai_family = AF_INET
+        hints.ai_family = AF_UNSPEC
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var first: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(name, nil, &hints, &first) == 0 else { return [] }
         defer { freeaddrinfo(first) }
-        var found: [IPv4Address] = []
+        var found: Set<IPAddress> = []
         var next = first
-        while let entry = next {
-            next = entry.pointee.ai_next
-            guard let address = entry.pointee.ai_addr else { continue }
-            let value = address.withMemoryRebound(to: sockaddr_in.self, capacity: 1) { $0.pointee.sin_addr.s_addr }
-            found.append(IPv4Address(value: UInt32(bigEndian: value)))
+        while let entry = next?.pointee {
+            next = entry.ai_next
+            var text = [CChar](repeating: 0, count: 64)
+            guard getnameinfo(entry.ai_addr, entry.ai_addrlen, &text, 63, nil, 0, NI_NUMERICHOST) == 0,
+                let address = IPAddress(String(decoding: text.prefix { $0 != 0 }.map { UInt8($0) }, as: UTF8.self))
+            else { continue }
+            found.insert(address)
         }
-        return found
+        return found.sorted()
     }
 
-    private static func ofInterfaces() -> [Held] {
+    static func ofInterfaces() -> [Held] {
         var first: UnsafeMutablePointer<ifaddrs>?
         guard getifaddrs(&first) == 0 else { return [] }
         defer { freeifaddrs(first) }
@@ -134,7 +144,12 @@ package enum HostAddresses {
             if own == AddressRanges.nameServer || own == AddressRanges.gateway { continue }
             let isLoopback: Bool = entry.pointee.ifa_flags & UInt32(IFF_LOOPBACK) != 0
             let hasCarrier: Bool = entry.pointee.ifa_flags & UInt32(IFF_RUNNING) != 0
-            found.append(Held(link: name, address: own.description, isLoopback: isLoopback, hasCarrier: hasCarrier))
+            var held = Held(link: name, address: own.description, isLoopback: isLoopback, hasCarrier: hasCarrier)
+            let prefix: Int? = entry.pointee.ifa_netmask?.withMemoryRebound(to: sockaddr_in.self, capacity: 1) {
+                $0.pointee.sin_addr.s_addr.nonzeroBitCount
+            }
+            held.network = IPv4Subnet(own, prefix: prefix ?? 32)
+            found.append(held)
         }
         return found
     }

@@ -24,6 +24,7 @@ public struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(host):\(port)" }
 
     package var bound: PeerAddress { PeerAddress(host: host, port: port) }
+    package var isEverywhere: Bool { host == Self.everywhere }
     /// What clients are told.
     package var shown: PeerAddress {
         PeerAddress(host: host == Self.everywhere ? HostAddresses.primary() : host, port: port)
@@ -34,11 +35,10 @@ public struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
         address.port == port && (host == Self.everywhere || host == address.host)
     }
 
-    /// Other nodes come to the address that a node has told them, whatever is asked for beside it.
-    /// - Parameter advertised: nil for a node that is alone.
-    package static func all(asked: ListenAddress?, advertised: PeerAddress?) -> [PeerAddress] {
-        guard let asked else { return advertised.map { [$0] } ?? [] }
-        guard let advertised, !asked.covers(advertised) else { return [asked.bound] }
-        return [advertised, asked.bound]
+    /// Other nodes connect to the node's cluster listeners, whatever `asked` says.
+    /// - Parameter cluster: empty for a standalone node.
+    package static func all(asked: ListenAddress?, cluster: [PeerAddress]) -> [PeerAddress] {
+        guard let asked else { return cluster }
+        return cluster.filter { !asked.covers($0) } + [asked.bound]
     }
 }

@@ -17,10 +17,13 @@ package final class NetworkRepair: Service {
     private let found = Mutex<[Reason]>([])
     /// By which other nodes know this one; nil for a node that is alone.
     private let address: String?
+    /// The cluster address, if NAT maps it to `address`.
+    private let mappedFrom: String?
 
-    package init(networking: any Networking, names: any NameService, address: String?, isSimulated: Bool, log: Logger) {
+    package init(networking: any Networking, names: any NameService, address: String?, mappedFrom: String? = nil, isSimulated: Bool, log: Logger) {
         self.isSimulated = isSimulated
         self.address = address
+        self.mappedFrom = mappedFrom
         self.names = names
         self.networking = networking
         self.log = log
@@ -37,7 +40,7 @@ package final class NetworkRepair: Service {
     package var missingAddress: Reason? {
         guard let address, HostAddresses.lacks(address) else { return nil }
         let primary: String = HostAddresses.primary()
-        let candidate: String = primary == HostAddresses.loopback ? "ADDRESS" : primary
+        let candidate: String = mappedFrom ?? (primary == HostAddresses.loopback ? "ADDRESS" : primary)
         return Reason(
             .networkFailed, "this machine does not have the address \(address), which it advertises to the cluster",
             hint: "if the machine has a new address, run `hivemind node set-address \(candidate)`; otherwise add the "

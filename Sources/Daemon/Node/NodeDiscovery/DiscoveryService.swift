@@ -72,7 +72,7 @@ package actor DiscoveryService: NodeLoop {
         }
         var fault: String?
         if isWanted, responder == nil {
-            if let api = backend.membership.cluster?.api, let host = IPv4Address(api.host) {
+            if let api = backend.membership.cluster?.api, let host = backend.membership.endpoint?.local.first {
                 let identity: NodeIdentity = backend.identity
                 let records: MDNSRecords = MDNSRecords(
                     node: identity.name, id: identity.id.raw, cluster: identity.clusterID,

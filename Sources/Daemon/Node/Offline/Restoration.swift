@@ -193,16 +193,18 @@ public enum Restoration {
         _ row: NodeRow?, _ ranges: AddressRanges, _ options: RestorationOptions
     ) throws(Problem) -> NodeFile.JoinedCluster {
         let host = options.advertise ?? HostAddresses.primary()
-        guard IPv4Address(host) != nil, HostAddresses.all().contains(host) else {
+        let mappedTo: IPv4Address? = IPv4Address(host).flatMap(HostAddresses.usualNATTarget)
+        guard mappedTo != nil || HostAddresses.all().contains(host) else {
             throw Problem(
                 .badRequest, "this machine does not have the address \(host)",
                 hint: "use --advertise ADDRESS with one of its addresses: "
                     + "\(HostAddresses.all().joined(separator: ", "))")
         }
-        let joined = NodeFile.JoinedCluster(
+        var joined = NodeFile.JoinedCluster(
             advertise: host, peerPort: options.peerPort ?? PeerAddress.standardPort,
             apiPort: options.apiPort ?? PeerAddress.standardAPIPort,
             subnet: row?.subnet ?? IPv4Subnet(ranges.containers.network, prefix: 24), ranges: ranges, seeds: [])
+        joined.mappedTo = mappedTo?.description
         try joined.checkPorts()
         return joined
     }

@@ -5,7 +5,10 @@ internal import ArgumentParser
 struct AdvertiseOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "IPv4 address at which other nodes reach this machine (default: the address of its default route).",
+            """
+            IPv4 address at which other nodes reach this machine; it may be a public address that NAT maps to it \
+            (default: for a join, the address from which it reaches the cluster; else that of its default route).
+            """,
             valueName: "addr"))
     var advertise: String?
     @OptionGroup var ports: PortOptions

@@ -55,6 +55,9 @@ struct ClusterInit: AsyncParsableCommand {
 
             """
         }
+        if let local = made.value.localAddress {
+            output.note("this machine listens on \(local); NAT must map the advertised address to it")
+        }
         if made.value.address.hasPrefix("127.") {
             output.note("warning: other machines cannot reach \(made.value.address); \(StatusView.loopbackHint)")
         }

@@ -85,6 +85,9 @@ struct ClusterJoin: AsyncParsableCommand {
         try output.show(json: joined.body, names: [joined.value.node]) { _ in
             "node `\(joined.value.node)` joined cluster \(joined.value.id)\n"
         }
+        if address.advertise == nil, let chosen = joined.value.address {
+            output.note("other nodes reach this machine at \(chosen)")
+        }
         output.next("node ls", "cluster status")
     }
 }

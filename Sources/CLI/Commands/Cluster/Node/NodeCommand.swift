@@ -8,6 +8,6 @@ package struct NodeCommand: ParsableCommand {
         commandName: "node", abstract: "Manage nodes.",
         subcommands: [
             NodeList.self, NodeAdd.self, NodeInfo.self, NodeLabel.self, NodeTaint.self, NodeRole.self, NodeCordon.self,
-            NodeUncordon.self, NodeDrain.self, NodeSetAddress.self, NodeRemove.self,
+            NodeUncordon.self, NodeDrain.self, NodeSetAddress.self, NodeSetPublicAddress.self, NodeRemove.self,
         ])
 }

@@ -43,6 +43,10 @@ package struct NodeInfo: AsyncParsableCommand {
         block.add("role", node.leader ? "\(node.role), leader" : node.role)
         if let platform = node.platform { block.add("platform", platform) }
         block.add("address", node.address)
+        for address in node.publicAddresses ?? [] { block.add("public address", address) }
+        for address in node.privateAddresses ?? [] { block.add("private address", address) }
+        if let peers = node.privatePeers { block.add("private network to", peers.joined(separator: ", ")) }
+        if let mtu = node.mtu { block.add("mtu", mtu) }
         block.add("subnet", node.subnet.description)
         if let encryption = node.encryption {
             let age = Format.age(encryption.lastHandshake, now: now).map { ", last handshake \($0) ago" } ?? ""

@@ -24,6 +24,8 @@ struct NodeList: WatchableVerb {
             .wide("INDEX"), "VERSION",
         ]
         if hasDevices { columns.append(.wide("DEVICES")) }
+        let hasPublic = nodes.value.items.contains { $0.publicAddress ?? $0.address != $0.address }
+        if hasPublic { columns.append("PUBLIC ADDRESS") }
         let table = Table(
             columns,
             nodes.value.items.map { node in
@@ -38,7 +40,7 @@ struct NodeList: WatchableVerb {
                         "\(Format.bytes(node.allocated.memoryBytes)) of \(Format.bytes(node.capacity.memoryBytes))"),
                     Cell(node.appliedIndex), Cell(node.version),
                 ]
-                return hasDevices ? cells + [Cell(node.deviceCounts)] : cells
+                return cells + (hasDevices ? [Cell(node.deviceCounts)] : []) + (hasPublic ? [Cell(node.publicAddress)] : [])
             })
         try output.show(nodes, name: \.name, as: table)
         if let first = nodes.value.items.first { output.next("node info \(first.name)", afterReading: true) }

@@ -13,6 +13,7 @@ struct NodeSetAddress: AsyncParsableCommand {
             Run this on the machine whose address changes, after it has the new address.
             The old address may already be gone. The other nodes first check that they can
             reach the new address. The node keeps its name, volumes and running containers.
+            In a cluster, the address may be a public one that NAT maps to the machine.
 
             If all nodes have moved, use --force on the first one. On each of the others,
             give the new address of that first node with --peer.

@@ -166,31 +166,55 @@ package struct RouteCheck: Sendable {
 
     /// Whether the domain leads to a node of the cluster, as far as this node's name servers know.
     package func checkDomain(_ address: WebAddress) async throws -> DomainCheckView {
-        let nodes: [String] = try await backend.state.read { try $0.nodes() }.map { "\($0.address)" }
-        let found: [String] =
-            address.isWildcard ? [] : await Thread.value { HostAddresses.addresses(of: address.domain).map { "\($0)" } }
-        return DomainCheckView(
-            addresses: found, reachesNode: found.contains(where: nodes.contains), nodeAddresses: Array(nodes.prefix(3)))
+        let (nodes, book) = try await backend.state.read { (try $0.nodes(), try $0.addressBook()) }
+        let found: [IPAddress] =
+            address.isWildcard ? [] : await Thread.value { HostAddresses.addresses(of: address.domain) }
+        return Self.compare(found, nodes, book)
+    }
+
+    /// Pure.
+    static func compare(_ found: [IPAddress], _ nodes: [NodeRow], _ book: AddressBook) -> DomainCheckView {
+        let serving: [NodeRow] = nodes.filter { $0.labels[WebPlan.label] != "no" }
+        let outside: [[IPAddress]] = serving.map(book.publicAddresses).filter { !$0.isEmpty }
+        let inside: [IPAddress] = nodes.compactMap { IPAddress($0.address) }
+        let further: [IPAddress] = book.records.values.flatMap { $0.detectedPublic + $0.local.map(IPAddress.v4) }
+        let all: Set<IPAddress> = Set(nodes.flatMap(book.publicAddresses) + inside + further)
+        let suggested: [IPAddress] = outside.isEmpty ? Array(inside.prefix(3)) : outside.prefix(3).flatMap { $0 }
+        var view = DomainCheckView(
+            addresses: found.map(\.description), reachesNode: found.contains(where: all.contains),
+            nodeAddresses: suggested.map(\.description))
+        // A node behind NAT often has a public IPv6 address on its interface.
+        let isBehindNAT: Bool = inside.contains { $0.v4?.isPrivate == true } && !outside.joined().contains { $0.v4 != nil }
+        if outside.isEmpty || isBehindNAT { view.lacksPublicAddress = true }
+        return view
     }
 
     private func tryName(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
         guard !address.isWildcard else { return [] }
         let check: DomainCheckView = try await checkDomain(address)
         let found: [String] = check.addresses
+        let unknown: String =
+            "no node knows a public IPv4 address; behind NAT, set it with `hivemind node set-public-address "
+            + "\(backend.identity.name) ADDRESS`"
         guard !found.isEmpty else {
+            let known: [String] = check.nodeAddresses.filter {
+                check.lacksPublicAddress != true || IPAddress($0)?.isPublic == true
+            }
+            var hint: String = "create a DNS record that points to a node"
+            hint += known.isEmpty ? "'s public address" : ": \(known.joined(separator: ", "))"
+            if check.lacksPublicAddress == true { hint += "; \(unknown)" }
             return [
                 WebRouteCheckView.Step(
-                    "name", passed: false, "`\(address.domain)` does not resolve to an address",
-                    hint: "create a DNS record that points to a node: \(check.nodeAddresses.joined(separator: ", "))"
-                )
+                    "name", passed: false, "`\(address.domain)` does not resolve to an address", hint: hint)
             ]
         }
-        return [
-            WebRouteCheckView.Step(
-                "name", passed: true,
-                "`\(address.domain)` resolves to \(found.joined(separator: ", "))"
-                    + (!check.reachesNode
-                        ? ", which is not a node address: a load balancer or router must forward the requests" : ""))
-        ]
+        var detail: String = "`\(address.domain)` resolves to \(found.joined(separator: ", "))"
+        guard !check.reachesNode else { return [WebRouteCheckView.Step("name", passed: true, detail)] }
+        if check.lacksPublicAddress == true, found.contains(where: { IPAddress($0)?.isPublic == true }) {
+            return [WebRouteCheckView.Step("name", passed: true, detail, hint: unknown)]
+        }
+        detail += ", which is not a node address: a load balancer or router must forward the requests"
+        let nodes: String = check.nodeAddresses.joined(separator: ", ")
+        return [WebRouteCheckView.Step("name", passed: true, detail, hint: "otherwise, point it to a node: \(nodes)")]
     }
 }

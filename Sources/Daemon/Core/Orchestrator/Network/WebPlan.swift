@@ -162,10 +162,10 @@ public struct WebPlan: Hashable, Sendable {
     /// The VIP that leads to a service, or its endpoints where the proxy chooses among them. What has the network of its nodes is at
     /// their addresses.
     private static func servers(
-        of service: ServiceRow, _ services: [ServiceRow], _ spec: WebRouteSpec, _ state: StateView
+        of service: ServiceRow, _ services: [ServiceRow], _ spec: WebRouteSpec, _ state: StateView, own: NodeID
     ) throws -> [IPv4Address] {
         if seclusion(of: service) != nil { return [] }
-        if service.spec.options?.network == .host { return try nodes(of: service, state) }
+        if service.spec.options?.network == .host { return try nodes(of: service, state, own: own) }
         let home = home(of: service, services)
         if spec.sticky == true || spec.balance == .leastConnections || spec.circuitBreaker != nil {
             let tasks = try state.tasks(app: service.app)
@@ -182,12 +182,12 @@ public struct WebPlan: Hashable, Sendable {
     }
 
     /// Addresses of nodes on which it answers; of those that are silent only where there is no other.
-    private static func nodes(of service: ServiceRow, _ state: StateView) throws -> [IPv4Address] {
+    private static func nodes(of service: ServiceRow, _ state: StateView, own: NodeID) throws -> [IPv4Address] {
         var places: Set<NodeID> = []
         for task in try state.tasks(app: service.app) where task.service == service.name {
             if task.goal == .run, task.status.ready, !task.isPaused, !task.isQuiet { places.insert(task.node) }
         }
-        let nodes = try state.nodes().filter { places.contains($0.id) && $0.liveness != .down }
+        let nodes = try state.nodes(seenFrom: own).filter { places.contains($0.id) && $0.liveness != .down }
         let ready = nodes.filter { $0.liveness == .ready }
         let addresses = (ready.isEmpty ? nodes : ready).compactMap { IPv4Address($0.address) }
         return addresses.sorted()

@@ -165,17 +165,18 @@ extension PeerConfiguration {
         guard let joined = identity.joined else { return nil }
         let address = PeerAddress(host: joined.advertise, port: joined.peerPort)
         let own = Peer(id: identity.member, name: identity.name, address: address)
-        let seeds = joined.seeds.compactMap { seed in
-            PeerAddress(seed.peerAddress).map {
-                Peer(
-                    id: seed.member, name: seed.name, address: $0,
-                    uri: Self.uri(clusterID: identity.clusterID, node: seed.node),
-                    formerURI: identity.formerClusterID.map { Self.uri(clusterID: $0, node: seed.node) })
-            }
+        let seeds = joined.seeds.compactMap { (seed: NodeFile.Seed) -> Peer? in
+            guard let address = PeerAddress(seed.peerAddress) else { return nil }
+            var peer = Peer(
+                id: seed.member, name: seed.name, address: address,
+                uri: Self.uri(clusterID: identity.clusterID, node: seed.node),
+                formerURI: identity.formerClusterID.map { Self.uri(clusterID: $0, node: seed.node) })
+            peer.privateAddress = seed.privateHost.map { PeerAddress(host: $0, port: address.port) }
+            return peer
         }
         self.init(
             clusterID: identity.clusterID, own: own, members: [own] + seeds.filter { $0.id != own.id },
-            listen: PeerAddress(host: joined.advertise, port: joined.peerPort),
+            listen: PeerAddress(host: joined.localAddress, port: joined.peerPort),
             files: ClusterFiles(dataDirectory: dataDirectory).certificates, isFixed: false,
             api: PeerAddress(host: joined.advertise, port: joined.apiPort))
     }

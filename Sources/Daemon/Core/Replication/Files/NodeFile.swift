@@ -95,7 +95,9 @@ package struct NodeFile: Codable, Hashable {
 
         /// With ports that nobody can listen on the node would never start again.
         /// - Throws: `badRequest`.
-        package func checkPorts() throws(Problem) {
+        package func checkPorts() throws(Problem) { try Self.checkPorts(peer: peerPort, api: apiPort) }
+
+        package static func checkPorts(peer peerPort: Int, api apiPort: Int) throws(Problem) {
             for (what, port) in [("nodes", peerPort), ("the API", apiPort)] where !(1...65_535).contains(port) {
                 throw Problem(
                     .badRequest, "invalid port \(port) for \(what)",
@@ -114,6 +116,8 @@ package struct NodeFile: Codable, Hashable {
         package var member: MemberID
         package var name: String
         package var peerAddress: String
+        /// The node's address on a private network that it shares with this one.
+        package var privateHost: String?
 
         package init(node: NodeID, member: MemberID, name: String, peerAddress: String) {
             self.node = node

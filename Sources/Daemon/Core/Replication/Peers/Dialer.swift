@@ -189,6 +189,17 @@ package enum PeerSocket {
         to peer: Peer, _ kind: StreamKind, stream: any PeerStream, loop: any EventLoop, environment: PeerEnvironment,
         ended: @escaping @Sendable (PeerError?, Bool) -> Void
     ) -> EventLoopFuture<any Channel> {
+        @Sendable func attempt(_ address: PeerAddress) -> EventLoopFuture<any Channel> {
+            bootstrap(peer, kind, stream, loop, environment, ended).connect(host: address.host, port: address.port)
+        }
+        guard let first = peer.privateAddress else { return attempt(peer.address) }
+        return attempt(first).flatMapError { _ in attempt(peer.address) }
+    }
+
+    private static func bootstrap(
+        _ peer: Peer, _ kind: StreamKind, _ stream: any PeerStream, _ loop: any EventLoop,
+        _ environment: PeerEnvironment, _ ended: @escaping @Sendable (PeerError?, Bool) -> Void
+    ) -> ClientBootstrap {
         ClientBootstrap(group: loop)
             .connectTimeout(environment.limits.connect)
             .channelInitializer { channel in
@@ -201,7 +212,6 @@ package enum PeerSocket {
                             ended: ended))
                 }
             }
-            .connect(host: peer.address.host, port: peer.address.port)
     }
 
     static func explain(_ error: any Error, dialling peer: Peer) -> PeerError {

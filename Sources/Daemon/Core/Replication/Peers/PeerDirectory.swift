@@ -8,6 +8,8 @@ package struct Peer: Hashable, Sendable {
     /// Stands in its certificate.
     package var name: String
     package var address: PeerAddress
+    /// On a private network that the two nodes share. It is dialled first.
+    package var privateAddress: PeerAddress?
     /// What its certificate must name, too, where the cluster has an authority of its own: a later node of the same name
     /// is another one.
     package var uri: String?

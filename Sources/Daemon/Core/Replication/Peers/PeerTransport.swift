@@ -62,7 +62,7 @@ package final class PeerTransport: Service {
     }
 
     private struct State {
-        var listener: (any Channel)?
+        var listeners: [any Channel] = []
         var links: [MemberID: Link] = [:]
         /// Peers that are members of the log; nil: all are.
         var members: Set<MemberID>?
@@ -100,19 +100,22 @@ package final class PeerTransport: Service {
 
     private let environment: PeerEnvironment
     private let listen: PeerAddress
+    private let otherHosts: [String]
     private let group: any EventLoopGroup
     private let events: PeerEvents
     private let state = Mutex(State())
 
     /// - Parameters:
     ///   - directory: the members known at the start; `replacePeers` follows the membership.
+    ///   - otherHosts: further addresses of this machine at which to listen on the same port.
     ///   - group: stays the caller's to shut down, after `stop`.
     package init(
-        listen: PeerAddress, directory: PeerDirectory, certificates: PeerCertificates, incarnations: KnownIncarnations,
+        listen: PeerAddress, otherHosts: [String] = [], directory: PeerDirectory, certificates: PeerCertificates, incarnations: KnownIncarnations,
         limits: PeerLimits = PeerLimits(), group: any EventLoopGroup, threads: NIOThreadPool = .singleton,
         events: PeerEvents, log: Logger
     ) {
         self.listen = listen
+        self.otherHosts = otherHosts
         self.group = group
         self.events = events
         environment = PeerEnvironment(
@@ -135,14 +138,16 @@ package final class PeerTransport: Service {
     package func start() async throws(DaemonError) {
         warnOfCertificates()
         state.withLock { $0.isRunning = true }
-        do {
-            let listener = try await bind()
-            state.withLock { $0.listener = listener }
-        } catch {
-            state.withLock { $0.isRunning = false }
-            throw DaemonError(
-                "cannot listen for peer connections on \(listen): \(error)",
-                hint: "check that no other program is using the port")
+        for host in [listen.host] + otherHosts {
+            do {
+                let listener: any Channel = try await bind(host)
+                state.withLock { $0.listeners.append(listener) }
+            } catch {
+                await stop()
+                throw DaemonError(
+                    "cannot listen for peer connections on \(PeerAddress(host: host, port: listen.port)): \(error)",
+                    hint: "check that no other program is using the port")
+            }
         }
         environment.log.info("listening for peer connections", metadata: ["address": "\(listen)"])
         connectLinks()
@@ -150,16 +155,16 @@ package final class PeerTransport: Service {
 
     /// Closes every connection. Afterwards nothing is delivered any more.
     package func stop() async {
-        let (listener, links, accepted) = state.withLock { state in
+        let (listeners, links, accepted) = state.withLock { state in
             state.isRunning = false
             defer {
-                state.listener = nil
+                state.listeners = []
                 state.links = [:]
             }
-            return (state.listener, state.links, state.accepted)
+            return (state.listeners, state.links, state.accepted)
         }
         var closing = links.sorted { $0.key < $1.key }.flatMap { $0.value.stop() }
-        if let listener {
+        for listener in listeners {
             listener.close(promise: nil)
             closing.append(listener.closeFuture)
         }
@@ -182,7 +187,7 @@ package final class PeerTransport: Service {
     }
 
     /// The port listened on; nil while stopped.
-    package var port: Int? { state.withLock { $0.listener?.localAddress?.port } }
+    package var port: Int? { state.withLock { $0.listeners.first?.localAddress?.port } }
 
     package var certificates: PeerCertificates { environment.certificates }
 
@@ -382,7 +387,7 @@ package final class PeerTransport: Service {
 
     // MARK: - Accepting
 
-    private func bind() async throws -> any Channel {
+    private func bind(_ host: String) async throws -> any Channel {
         // IP_FREEBIND: a node starts, and with it its apps, while the machine lacks the address.
         let freeBind = ChannelOptions.Types.SocketOption(level: .ip, name: .init(rawValue: 15))
         return try await ServerBootstrap(group: group)
@@ -395,7 +400,7 @@ package final class PeerTransport: Service {
                     try self.accept(channel)
                 }
             }
-            .bind(host: listen.host, port: listen.port).get()
+            .bind(host: host, port: listen.port).get()
     }
 
     private func accept(_ channel: any Channel) throws {

@@ -35,7 +35,7 @@ enum KubernetesObjects {
         let ready: JSONValue = ["type": "Ready", "status": isReady ? "True" : "Unknown", "reason": .text(node.state)]
         let addresses: [JSONValue] = [
             ["type": "InternalIP", "address": .text(node.address)], ["type": "Hostname", "address": .text(node.name)],
-        ]
+        ] + (node.publicAddresses ?? []).map { (address: String) -> JSONValue in ["type": "ExternalIP", "address": .text(address)] }
         var info: Fields = [
             "kubeletVersion": .text(node.version), "operatingSystem": "linux", "architecture": .text(architecture),
             "containerRuntimeVersion": .text(node.runtime.map { "\($0.kind)://\($0.version)" } ?? ""),

@@ -69,7 +69,7 @@ package enum MembershipRoutes {
             // Linearizable, so that a token that was just made is known.
             Route(JoinAPI.check, endsByItself: true, reads: .linearizable) { request in
                 let question = try request.json(for: JoinAPI.check)
-                return try .json(try await JoinRequests(backend).preflight(question))
+                return try .json(try await JoinRequests(backend).preflight(question, from: request.remoteAddress))
             },
         ]
     }

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+
+struct NodeSetPublicAddress: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set-public-address", abstract: "Set the address at which clients reach a node.",
+        discussion: """
+            `route check`, the web UI and printed URLs use this address. A node finds it
+            automatically if it is the cluster address or an address of an interface. Set
+            it for a node behind NAT that has a private cluster address. The traffic
+            between nodes does not change.
+
+            Examples:
+              hivemind node set-public-address alpha 203.0.113.5
+              hivemind node set-public-address alpha 203.0.113.5 2001:db8::5
+              hivemind node set-public-address alpha --auto
+            """)
+
+    @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
+    @Argument(help: ArgumentHelp("IPv4 or IPv6 addresses.", valueName: "address")) var addresses: [String] = []
+    @Flag(help: "Let the node detect its public addresses again.") var auto: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+
+    func validate() throws {
+        guard addresses.isEmpty == auto else { throw ValidationError("specify either <address> or --auto") }
+    }
+
+    func run() async throws {
+        let output = try global.result()
+        var patch = NodePatch()
+        patch.publicAddresses = addresses
+        let view = try await global.client().call(NodeAPI.patch, node, body: patch)
+        let found: [String] = view.value.publicAddresses ?? []
+        // An older daemon ignores the field.
+        guard auto || !found.isEmpty else {
+            throw CLIError(.conflict, "the daemon does not support public addresses", hint: "upgrade it to 0.5.0")
+        }
+        try output.show(json: view.body, names: [view.value.name]) { _ in
+            found.isEmpty
+                ? "node `\(view.value.name)` knows no public address\n"
+                : "clients reach node `\(view.value.name)` at \(found.joined(separator: ", "))\n"
+        }
+    }
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+package import Logging
+package import Model
+package import Replication
+package import Store
+
+/// Keeps this node's `NodeAddresses` record current: its addresses, its MTU and the private networks that work.
+package struct AddressRecorder: NodeLoop {
+    /// Listing the interfaces is slow on a node with many containers.
+    private static let lookInterval: Duration = .seconds(10)
+    /// After a test that has found no private network.
+    private static let searchInterval: Duration = .seconds(300)
+    private static let testsPerRoundMax: Int = 8
+
+    private struct Test {
+        var node: NodeRow
+        var other: NodeEndpoint
+        var ways: [NodeEndpoint.Way]
+        var isInUse: Bool
+    }
+
+    package let pace: Pace = .tick(.seconds(2))
+
+    private let identity: NodeIdentity
+    /// Nil unless the node is in a cluster that was formed with join tokens.
+    private let own: NodeEndpoint?
+    private let core: CoreOwner
+    private let state: StateMachine
+    private let calls: NodeCalls
+    private let networking: any Networking
+    private let log: Logger
+    private var nextLook: ContinuousClock.Instant = .now
+    private var lastTests: [NodeID: (ways: [NodeEndpoint.Way], next: ContinuousClock.Instant)] = [:]
+
+    package init(
+        identity: NodeIdentity, own: NodeEndpoint?, core: CoreOwner, state: StateMachine, calls: NodeCalls,
+        networking: any Networking, log: Logger
+    ) {
+        self.identity = identity
+        // Nodes on loopback addresses have no overlay.
+        self.own = own.flatMap { IPAddress.v4($0.address).isLoopback ? nil : $0 }
+        self.core = core
+        self.state = state
+        self.calls = calls
+        self.networking = networking
+        self.log = log
+    }
+
+    package func report(_ error: any Error) {
+        log.debug("cannot record the addresses of this node", metadata: ["error": "\(error)"])
+    }
+
+    package mutating func round() async throws -> Wake {
+        guard ContinuousClock.now >= nextLook, core.consensus.status.leader != nil else { return .onTimer }
+        let id: NodeID = identity.id
+        let (level, row, old) = try await state.read {
+            (try $0.meta().level, try $0.node(id), try $0.get(NodeAddresses.records, id))
+        }
+        guard level >= .level8, let row else { return .onTimer }
+        let before: NodeAddresses = old?.value ?? NodeAddresses()
+        var record: NodeAddresses = before
+        record.detectedPublic = detectPublic().filter { $0.description != row.address }
+        record.local = own?.local ?? []
+        if let own {
+            try await updatePaths(in: &record, own)
+        } else {
+            (record.paths, record.mtu) = ([], nil)
+        }
+        if record != before {
+            let change = ChangeRecords([try NodeAddresses.records.put(id, record, over: old)])
+            try await core.propose(.changeRecords(change), as: .duty("node registration"), deadline: .seconds(5))
+        }
+        nextLook = .now + Self.lookInterval
+        return .onTimer
+    }
+
+    private func detectPublic() -> [IPAddress] {
+        let found: [IPAddress] = HostAddresses.publicOnInterfaces()
+        guard let chosen = identity.standaloneAddress.flatMap({ IPv4Address($0) }),
+            HostAddresses.usualNATTarget(of: chosen) != nil
+        else { return found }
+        return [.v4(chosen)] + found.filter { $0.v4 == nil }
+    }
+
+    private mutating func updatePaths(in record: inout NodeAddresses, _ own: NodeEndpoint) async throws {
+        let id: NodeID = identity.id
+        // A node with only a public address has nothing to test, and needs no other node's record.
+        let hasOneWay: Bool = own.local == [own.address] && !own.address.isPrivate
+        var used: [IPv4Address] = []
+        if hasOneWay {
+            record.paths = []
+        } else {
+            var (book, nodes, port) = try await state.read {
+                (try $0.addressBook(), try $0.nodes(), try $0.settings().underlayPort)
+            }
+            book.records[id] = record
+            record.paths = record.paths.filter { book.path(from: id, to: $0.node) == $0 }
+            let tester = PathTester(own: own, port: port, mtu: book.mtu, calls: calls, networking: networking)
+            for test in dueTests(nodes, book, own, ours: record.paths) {
+                let way: NodeEndpoint.Way? = await perform(test, tester)
+                let interval: Duration = way == nil ? Self.searchInterval : .zero
+                lastTests[test.node.id] = (test.ways, .now + interval)
+                record.paths.removeAll { $0.node == test.node.id }
+                if let way { record.paths.append(PrivatePath(node: test.node.id, local: way.local, remote: way.remote)) }
+            }
+            record.paths.sort { $0.node < $1.node }
+            book.records[id] = record
+            used = book.paths(from: id).map(\.local)
+            lastTests = lastTests.filter { book.records[$0.key] != nil }
+        }
+        // An interface that is away for a moment must not change the MTU of all containers.
+        record.mtu = own.mtu(using: used) ?? record.mtu
+    }
+
+    /// A node watches the paths in its own record. Of two nodes without a path, the one with the lower ID searches.
+    private func dueTests(_ nodes: [NodeRow], _ book: AddressBook, _ own: NodeEndpoint, ours: [PrivatePath]) -> [Test] {
+        let now: ContinuousClock.Instant = .now
+        var due: [(test: Test, since: ContinuousClock.Instant)] = []
+        for node in nodes where node.id != identity.id && node.liveness == .ready {
+            guard let address = IPv4Address(node.address), let there = book.records[node.id] else { continue }
+            var test = Test(node: node, other: NodeEndpoint(address: address, local: there.local), ways: [], isInUse: false)
+            if let path = ours.first(where: { $0.node == node.id }) {
+                (test.ways, test.isInUse) = ([NodeEndpoint.Way(local: path.local, remote: path.remote)], true)
+            } else if identity.id < node.id, book.path(from: identity.id, to: node.id) == nil {
+                test.ways = own.privateWays(to: test.other, source: HostAddresses.source)
+            }
+            let since: ContinuousClock.Instant = lastTests[node.id].flatMap { $0.ways == test.ways ? $0.next : nil } ?? nextLook
+            if !test.ways.isEmpty, since <= now { due.append((test, since)) }
+        }
+        return due.sorted { $0.since < $1.since }.prefix(Self.testsPerRoundMax).map(\.test)
+    }
+
+    /// - Returns: the way to use from now on; nil for the cluster addresses.
+    private func perform(_ test: Test, _ tester: PathTester) async -> NodeEndpoint.Way? {
+        let name: Logger.MetadataValue = "\(test.node.name)"
+        for way in test.ways {
+            if test.isInUse {
+                if await tester.works(way, to: test.node) { return way }
+                // One test may fail by chance, and some nodes have no other way to each other.
+                if await tester.works(way, to: test.node) { return way }
+                guard await tester.works(nil, to: test.node) else { return way }
+                log.warning("a private network has failed; using the cluster address of a node", metadata: ["node": name])
+            } else if await tester.connects(way, to: test.node), await tester.works(way, to: test.node) {
+                log.notice("using a private network to a node", metadata: ["node": name, "address": "\(way.remote)"])
+                return way
+            }
+        }
+        return nil
+    }
+}
+
+/// Tests a way to another node. The node confirms on its authenticated connection that the packets have reached it.
+private struct PathTester: Sendable {
+    let own: NodeEndpoint
+    let port: UInt16
+    let mtu: Int?
+    let calls: NodeCalls
+    let networking: any Networking
+
+    func connects(_ way: NodeEndpoint.Way, to node: NodeRow) async -> Bool {
+        guard let port = PeerAddress(node.peerAddress)?.port else { return false }
+        return await NonceListener.fault(host: way.remote.description, port: port, nonce: nil) == nil
+    }
+
+    /// Whether packets of both sizes arrive in both directions.
+    /// - Parameter way: nil for the cluster addresses.
+    func works(_ way: NodeEndpoint.Way?, to node: NodeRow) async -> Bool {
+        guard let remote = way?.remote ?? IPv4Address(node.address) else { return false }
+        let nonce: [UInt8] = NonceListener.makeNonce()
+        var end = OverlayEnd(address: way?.local ?? own.local[0], port: port)
+        end.mtuLimit = [mtu, own.mtu(using: [end.address])].compactMap { $0 }.min()
+        let call = KnockCall(
+            address: way?.local ?? own.address, ports: [], nonce: Hexadecimal.text(nonce), source: way?.remote,
+            mtu: end.mtuLimit)
+        async let answer: JoinCall.Answer = calls.ask(JoinCall.knock(call), of: node, deadline: JoinCall.knockLimit * 2)
+        // An error on either side means that the way does not work.
+        let heard: [IPv4Address: Knocks]? = try? await networking.knock(
+            [remote], from: end, nonce: nonce, within: JoinCall.knockLimit)
+        let there: KnockAnswer? = try? await answer.knock
+        return heard?[remote] == .all && there?.heard == .all
+    }
+}
