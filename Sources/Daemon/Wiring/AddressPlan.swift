@@ -97,7 +97,8 @@ struct AddressPlan {
                 !ranges.containers.contains(other), !ranges.virtual.contains(other)
             else { continue }
             // Another program on an optional address must not keep the node from starting.
-            let (listeners, taken) = await NonceListener.listen(other, ports: [joined.peerPort, joined.apiPort], nonce: [])
+            let (listeners, taken) = await NonceListener.listen(
+                other, ports: [joined.peerPort, joined.apiPort], nonce: [])
             for listener in listeners { await listener.close() }
             if taken.isEmpty || HostAddresses.lacks(other.description) { endpoint.local.append(other) }
         }

@@ -133,7 +133,8 @@ struct Services {
 
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
         let networkRepair = NetworkRepair(
-            networking: effects.networking, names: effects.names, address: cluster?.listen.host, mappedFrom: identity.joined.flatMap { $0.mappedTo == nil ? nil : $0.advertise },
+            networking: effects.networking, names: effects.names, address: cluster?.listen.host,
+            mappedFrom: identity.joined.flatMap { $0.mappedTo == nil ? nil : $0.advertise },
             isSimulated: effects.names is SimulatedNames, log: log)
         let history = MetricStore(dataDirectory: configuration.dataDirectory, log: log)
         let webObstacles = WebObstacles(ports: configuration.webPorts)
@@ -168,7 +169,8 @@ struct Services {
         // The runtime outlives this node.
         defer { effects.runtime.useLogins { _, _ in nil } }
 
-        let peers = try await connectPeers(calls, sessions, files, network, addresses.endpoint, overlayFault: overlayFault)
+        let peers = try await connectPeers(
+            calls, sessions, files, network, addresses.endpoint, overlayFault: overlayFault)
         let lone = try await loneAuthority()
         let (agent, publisher, release) = startCore(
             peers, GivenFiles(seal: seal, identities: identities), docker.sockets, webObstacles)
@@ -180,7 +182,8 @@ struct Services {
             dataDirectory: configuration.dataDirectory, metrics: metrics, log: log)
         let backend = NodeBackend(
             state: state, core: core, effects: effects, networkRepair: networkRepair,
-            identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone, addresses.endpoint),
+            identity: identity, members: Members(cluster, peers?.transport),
+            membership: membership(peers, lone, addresses.endpoint),
             webPorts: configuration.webPorts, calls: calls, seal: seal, acts: acts,
             grants: .withIssuers(), listDirectory: calls.listDirectory, registries: configuration.registries, log: log)
         let standbyReports = StandbyReports()
@@ -331,7 +334,8 @@ struct Services {
                 node: identity.id, core: core, state: state, networking: effects.networking, seal: seal,
                 obstacles: webObstacles, log: log),
             RequestLogger(
-                core: core, networking: effects.networking, requests: requests, traces: metrics.traces, log: log),
+                node: identity.id, core: core, networking: effects.networking, requests: requests,
+                traces: metrics.traces, log: log),
             WebWaker(backend: backend, log: log),
             CoreService(
                 core: core, transport: peers?.transport, compareInterval: configuration.compareInterval,
@@ -443,7 +447,8 @@ struct Services {
 
     /// How this member reaches the others and is reached.
     private func connectTransport(
-        _ cluster: PeerConfiguration, _ endpoint: NodeEndpoint?, _ duties: LeaderDuties?, _ calls: NodeCalls, _ sessions: ServedSessions
+        _ cluster: PeerConfiguration, _ endpoint: NodeEndpoint?, _ duties: LeaderDuties?, _ calls: NodeCalls,
+        _ sessions: ServedSessions
     ) async throws -> PeerTransport {
         let incarnations = try KnownIncarnations(dataDirectory: configuration.dataDirectory)
         let others = cluster.members.filter { $0.id != cluster.own.id }
@@ -580,7 +585,8 @@ struct Services {
         _ routes: RouteTable, _ backend: NodeBackend, _ metrics: APIMetrics, _ certificates: PeerCertificates
     ) -> [any Service] {
         let hosts: [IPv4Address] = backend.membership.endpoint?.local ?? []
-        let own: [PeerAddress] = cluster?.api.map { api in hosts.map { PeerAddress(host: "\($0)", port: api.port) } } ?? []
+        let own: [PeerAddress] =
+            cluster?.api.map { api in hosts.map { PeerAddress(host: "\($0)", port: api.port) } } ?? []
         return ListenAddress.all(asked: configuration.listen, cluster: own).map { address -> any Service in
             TLSListener(
                 address: address, dataDirectory: configuration.dataDirectory, routes: routes,

@@ -105,7 +105,8 @@ struct DaemonConfigFile {
     var warnings: [String] {
         var found: [String] = []
         if let address = values["advertise"]?.first, !HostAddresses.all().contains(address),
-            IPv4Address(address).flatMap(HostAddresses.usualNATTarget) == nil {
+            IPv4Address(address).flatMap(HostAddresses.usualNATTarget) == nil
+        {
             found.append("this machine does not have the --advertise address \(address)")
         }
         let own: [IPv4Address] = HostAddresses.external().compactMap { IPv4Address($0) }

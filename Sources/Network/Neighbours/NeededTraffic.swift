@@ -135,7 +135,8 @@ struct NeededTraffic: Hashable, Sendable {
                     NeededTraffic(
                         kind: .node(address),
                         packet: PacketFilter.Packet(
-                            input: arrival.link, source: .v4(address), destination: .v4(arrival.address), transport: transport,
+                            input: arrival.link, source: .v4(address), destination: .v4(arrival.address),
+                            transport: transport,
                             port: port),
                         hook: .input))
             }

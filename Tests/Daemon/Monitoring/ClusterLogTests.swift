@@ -258,16 +258,6 @@ import Testing
         expectEqual(judge([], [], closed: [4484: "no answer", 4483: "no answer"]), [.tcpIn, .tcpIn, .udpOut, .udpIn])
     }
 
-    @Test func `a node that became ready during the checks of a join is not judged`() {
-        let node = PreflightAnswer.Node(
-            name: "alpha", address: "192.0.2.1", peerAddress: "192.0.2.1:4484", apiAddress: "192.0.2.1:4483")
-        let earlier = PreflightAnswer(findings: [], ranges: .standard, nodes: [], knocks: [:])
-        let answer = PreflightAnswer(
-            findings: [], ranges: .standard, nodes: [node], knocks: ["alpha": KnockAnswer(closed: [:], heard: [])])
-        #expect(Preflight.judge(answer.limited(to: earlier), [:], ports: []).isEmpty)
-        expectEqual(Preflight.judge(answer.limited(to: answer), [:], ports: []).map(\.check), [.udpOut, .udpIn])
-    }
-
     @Test func `several things in the way are one refusal that names them all`() {
         let two = [
             JoinFinding(.clock, .conflict, "the clock is wrong", hint: "set it"),

@@ -19,7 +19,8 @@ package struct APITokens: Sendable {
     static let apiTokenNameBytesMax = 64
 
     package func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
-        guard let own = backend.membership.api else {
+        let own: [String] = try await backend.apiAddresses()
+        guard !own.isEmpty else {
             throw Problem(
                 .conflict, "cannot create an API token: this node does not serve the API over TCP",
                 hint: backend.membership.cluster == nil
@@ -84,7 +85,7 @@ package struct APITokens: Sendable {
         // This node first, then some that can stand in for it.
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
             .sorted { $0.member < $1.member }.map(\.apiAddress)
-        view.addresses = Array((["\(own)"] + others).prefix(JoinToken.addressesMax))
+        view.addresses = Array((own + others).prefix(JoinToken.addressesMax))
         return view
     }
 

@@ -83,7 +83,9 @@ package struct JoinTokens: Sendable {
         var own: [String] = []
         if let api = backend.membership.cluster?.api {
             // A machine on the same private network or VPN may not reach the public address.
-            let hosts: [String] = (backend.membership.endpoint?.local ?? []).map(\.description).filter { $0 != api.host }
+            let hosts: [String] = (backend.membership.endpoint?.local ?? []).map(\.description).filter {
+                $0 != api.host
+            }
             own = ([api.host] + hosts.prefix(2)).map { "\(PeerAddress(host: $0, port: api.port))" }
         }
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }

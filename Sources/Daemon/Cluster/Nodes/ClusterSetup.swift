@@ -176,7 +176,8 @@ package struct ClusterSetup: Sendable {
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
             throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer").at("role")
         }
-        var joined = try await place(placement.address, local: local, peerPort: request.peerPort, apiPort: request.apiPort)
+        var joined = try await place(
+            placement.address, local: local, peerPort: request.peerPort, apiPort: request.apiPort)
         guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
             throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
@@ -185,11 +186,11 @@ package struct ClusterSetup: Sendable {
         var generator = SystemRandomNumberGenerator()
         let id = NodeID(IdentifierMaker.make(using: &generator))
         var application = JoinApplication(
-                tokenId: "", secret: "", node: id, name: backend.identity.name, address: joined.advertise,
-                peerAddress: "\(PeerAddress(host: joined.advertise, port: joined.peerPort))",
-                apiAddress: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", pin: pin.rawValue,
-                cpuMillis: row.cpuMillis, memoryBytes: row.memoryBytes, program: BuildInfo.version,
-                request: try own.request.serializeAsPEM().pemString, now: Clock.now().milliseconds)
+            tokenId: "", secret: "", node: id, name: backend.identity.name, address: joined.advertise,
+            peerAddress: "\(PeerAddress(host: joined.advertise, port: joined.peerPort))",
+            apiAddress: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", pin: pin.rawValue,
+            cpuMillis: row.cpuMillis, memoryBytes: row.memoryBytes, program: BuildInfo.version,
+            request: try own.request.serializeAsPEM().pemString, now: Clock.now().milliseconds)
         application.addresses = placement.record.mtu == nil ? nil : placement.record
         let welcome = try await report.joining.apply(application)
         let files = try IdentityChange.files(backend.membership.dataDirectory)
@@ -263,7 +264,9 @@ package struct ClusterSetup: Sendable {
         return report
     }
 
-    private func addressChoice(_ request: ClusterJoinRequest, _ token: JoinToken) throws(Problem) -> Preflight.AddressChoice {
+    private func addressChoice(_ request: ClusterJoinRequest, _ token: JoinToken) throws(Problem)
+        -> Preflight.AddressChoice
+    {
         let chosen: String? = backend.identity.standaloneAddress.flatMap { HostAddresses.lacks($0) ? nil : $0 }
         guard let host = request.advertise ?? backend.membership.configuredAddress ?? chosen else { return .automatic }
         // No NAT is between a machine and itself.

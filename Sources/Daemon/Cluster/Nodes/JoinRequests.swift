@@ -62,7 +62,8 @@ package struct JoinRequests: Sendable {
                 guard let call = question.knocks == nil ? knock : question.knocks?[node.name] else { continue }
                 group.addTask {
                     // A node that cannot be asked now says nothing against the machine.
-                    let there = try? await calls.ask(JoinCall.knock(call), ofAny: node, deadline: JoinCall.knockLimit * 1.5)
+                    let there = try? await calls.ask(
+                        JoinCall.knock(call), ofAny: node, deadline: JoinCall.knockLimit * 1.5)
                     return (node.name, there?.knock)
                 }
             }

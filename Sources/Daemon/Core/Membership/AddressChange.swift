@@ -152,10 +152,12 @@ package struct AddressChange: Sendable {
     /// Listens on the ports at the new address, and has every other node connect to them.
     /// - Parameter local: nil if the node listens there already. A connection is enough then.
     private func probe(
-        _ address: IPv4Address, ports: [Int], listenAt local: IPv4Address?, _ moved: [NodeFile.Seed], _ calls: NodeCalls, _ transport: PeerTransport?
+        _ address: IPv4Address, ports: [Int], listenAt local: IPv4Address?, _ moved: [NodeFile.Seed],
+        _ calls: NodeCalls, _ transport: PeerTransport?
     ) async throws -> [NodeID: AddressRules.Probe] {
         let nonce: [UInt8] = local == nil ? [] : NonceListener.makeNonce()
-        let (listeners, taken) = await NonceListener.listen(local ?? address, ports: local == nil ? [] : ports, nonce: nonce)
+        let (listeners, taken) = await NonceListener.listen(
+            local ?? address, ports: local == nil ? [] : ports, nonce: nonce)
         var probes: [NodeID: AddressRules.Probe] = [:]
         if taken.isEmpty {
             transport?.suggest(moved.addresses, from: .request)

@@ -102,7 +102,9 @@ package struct AddressRecorder: NodeLoop {
                 let interval: Duration = way == nil ? Self.searchInterval : .zero
                 lastTests[test.node.id] = (test.ways, .now + interval)
                 record.paths.removeAll { $0.node == test.node.id }
-                if let way { record.paths.append(PrivatePath(node: test.node.id, local: way.local, remote: way.remote)) }
+                if let way {
+                    record.paths.append(PrivatePath(node: test.node.id, local: way.local, remote: way.remote))
+                }
             }
             record.paths.sort { $0.node < $1.node }
             book.records[id] = record
@@ -119,13 +121,15 @@ package struct AddressRecorder: NodeLoop {
         var due: [(test: Test, since: ContinuousClock.Instant)] = []
         for node in nodes where node.id != identity.id && node.liveness == .ready {
             guard let address = IPv4Address(node.address), let there = book.records[node.id] else { continue }
-            var test = Test(node: node, other: NodeEndpoint(address: address, local: there.local), ways: [], isInUse: false)
+            var test = Test(
+                node: node, other: NodeEndpoint(address: address, local: there.local), ways: [], isInUse: false)
             if let path = ours.first(where: { $0.node == node.id }) {
                 (test.ways, test.isInUse) = ([NodeEndpoint.Way(local: path.local, remote: path.remote)], true)
             } else if identity.id < node.id, book.path(from: identity.id, to: node.id) == nil {
                 test.ways = own.privateWays(to: test.other, source: HostAddresses.source)
             }
-            let since: ContinuousClock.Instant = lastTests[node.id].flatMap { $0.ways == test.ways ? $0.next : nil } ?? nextLook
+            let since: ContinuousClock.Instant =
+                lastTests[node.id].flatMap { $0.ways == test.ways ? $0.next : nil } ?? nextLook
             if !test.ways.isEmpty, since <= now { due.append((test, since)) }
         }
         return due.sorted { $0.since < $1.since }.prefix(Self.testsPerRoundMax).map(\.test)
@@ -140,7 +144,8 @@ package struct AddressRecorder: NodeLoop {
                 // One test may fail by chance, and some nodes have no other way to each other.
                 if await tester.works(way, to: test.node) { return way }
                 guard await tester.works(nil, to: test.node) else { return way }
-                log.warning("a private network has failed; using the cluster address of a node", metadata: ["node": name])
+                log.warning(
+                    "a private network has failed; using the cluster address of a node", metadata: ["node": name])
             } else if await tester.connects(way, to: test.node), await tester.works(way, to: test.node) {
                 log.notice("using a private network to a node", metadata: ["node": name, "address": "\(way.remote)"])
                 return way

@@ -60,7 +60,8 @@ extension JoinCall {
             throw Problem(.badRequest, "a connectivity check requires a nonce of \(NonceListener.nonceBytes) bytes")
         }
         // The overlay does not choose its source address on a private network, so the test must not either.
-        if let source = call.source, !own.local.contains(source) || HostAddresses.source(toward: call.address) != source {
+        if let source = call.source, !own.local.contains(source) || HostAddresses.source(toward: call.address) != source
+        {
             return KnockAnswer(closed: [:], heard: [], fault: "no route leads from \(source) to \(call.address)")
         }
         let port: UInt16 = try await state.read { try $0.settings().underlayPort }

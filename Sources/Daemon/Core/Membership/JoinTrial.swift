@@ -45,7 +45,8 @@ struct JoinTrial: Sendable {
     func run(passes: Int) async -> Outcome {
         await listening { (nonce: [UInt8], usable: NodeEndpoint, ports: [Int]) async throws(Stop) -> Outcome in
             var pending: [[Attempt]] = known.nodes.map { (node: PreflightAnswer.Node) -> [Attempt] in
-                let ways: [NodeEndpoint.Way] = node.endpoint.map { usable.privateWays(to: $0, source: HostAddresses.source) } ?? []
+                let ways: [NodeEndpoint.Way] =
+                    node.endpoint.map { usable.privateWays(to: $0, source: HostAddresses.source) } ?? []
                 let pass: [Attempt] = ways.map { Attempt(node: node, way: $0) } + [Attempt(node: node)]
                 return Array(repeatElement(pass, count: passes).joined())
             }
@@ -140,7 +141,8 @@ struct JoinTrial: Sendable {
                     end.mtuLimit = mtu(from: local)
                     let targets: [PreflightAnswer.Node] = attempts.map(\.target)
                     let heard: [IPv4Address: Knocks] = try await preflight.networking.knock(
-                        targets.compactMap { IPv4Address($0.address) }, from: end, nonce: nonce, within: Self.knockLimit)
+                        targets.compactMap { IPv4Address($0.address) }, from: end, nonce: nonce, within: Self.knockLimit
+                    )
                     var named: [String: Knocks] = [:]
                     for node in targets { named[node.name] = IPv4Address(node.address).flatMap { heard[$0] } }
                     return named
@@ -157,7 +159,8 @@ struct JoinTrial: Sendable {
             for node in nodes {
                 for address in [node.peerAddress, node.apiAddress].compactMap({ PeerAddress($0) }) {
                     group.addTask {
-                        let fault: String? = await NonceListener.fault(host: address.host, port: address.port, nonce: nil)
+                        let fault: String? = await NonceListener.fault(
+                            host: address.host, port: address.port, nonce: nil)
                         return fault == nil ? nil : (node.name, address.port)
                     }
                 }

@@ -66,7 +66,9 @@ package struct Joining: Sendable {
     /// A network that has just come up loses what is said first: nothing is given up before `patience`.
     /// - Returns: what the first node says that answers.
     /// - Throws: `Problem` of the cluster, or saying of every address why it is of no use.
-    private func ask<Answer: Decodable>(_ path: String, _ question: some Encodable) async throws -> (answer: Answer, address: String) {
+    private func ask<Answer: Decodable>(_ path: String, _ question: some Encodable) async throws -> (
+        answer: Answer, address: String
+    ) {
         let body = Array(try JSON.encode(question))
         let end = ContinuousClock.now + Self.patience
         while true {
@@ -86,7 +88,9 @@ package struct Joining: Sendable {
         }
     }
 
-    private func attempt(_ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String]) async throws -> (body: Data, address: String)? {
+    private func attempt(_ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String])
+        async throws -> (body: Data, address: String)?
+    {
         for address in addresses {
             let authority: String
             do {

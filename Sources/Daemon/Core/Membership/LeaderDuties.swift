@@ -230,7 +230,9 @@ package final class LeaderDuties: Service {
         record.paths = Array(given.paths.prefix(Self.pathsMax))
         record.mtu = given.mtu
         // Failed joins leave their records behind.
-        let cleanup: [ChangeRecords.Item] = orphans.filter { $0 != node.id }.prefix(50).map { NodeAddresses.records.delete($0) }
+        let cleanup: [ChangeRecords.Item] = orphans.filter { $0 != node.id }.prefix(50).map {
+            NodeAddresses.records.delete($0)
+        }
         try await propose(.changeRecords(ChangeRecords(cleanup + [try NodeAddresses.records.put(node.id, record)])))
         try await propose(admission)
     }

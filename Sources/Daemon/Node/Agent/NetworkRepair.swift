@@ -20,7 +20,10 @@ package final class NetworkRepair: Service {
     /// The cluster address, if NAT maps it to `address`.
     private let mappedFrom: String?
 
-    package init(networking: any Networking, names: any NameService, address: String?, mappedFrom: String? = nil, isSimulated: Bool, log: Logger) {
+    package init(
+        networking: any Networking, names: any NameService, address: String?, mappedFrom: String? = nil,
+        isSimulated: Bool, log: Logger
+    ) {
         self.isSimulated = isSimulated
         self.address = address
         self.mappedFrom = mappedFrom

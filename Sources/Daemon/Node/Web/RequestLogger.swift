@@ -13,6 +13,7 @@ package struct RequestLogger: NodeLoop {
     private static let interval = Duration.milliseconds(200)
     private static let busyInterval = Duration.milliseconds(100)
 
+    private let node: NodeID
     private let proposals: Proposals
     package let state: StateMachine
     package let networking: any Networking
@@ -23,8 +24,9 @@ package struct RequestLogger: NodeLoop {
     private var routesCheckAt: Int64 = 0
 
     package init(
-        core: CoreOwner, networking: any Networking, requests: RequestLog, traces: TraceQueue, log: Logger
+        node: NodeID, core: CoreOwner, networking: any Networking, requests: RequestLog, traces: TraceQueue, log: Logger
     ) {
+        self.node = node
         proposals = core.proposals
         state = core.state
         self.networking = networking
@@ -53,10 +55,10 @@ package struct RequestLogger: NodeLoop {
         guard !found.isEmpty else { return false }
         var why: String?
         do {
-            let (records, versions) = try await state.read { view in
+            let (records, versions) = try await state.read { [node] view in
                 var versions: [WebAddress: UInt64] = [:]
                 for route in Self.routes(of: found) { versions[route] = try view.webRoute(route)?.version }
-                return (try Self.records(found, view), versions)
+                return (try Self.records(found, view, own: node), versions)
             }
             requests.recent.add(records, versions: versions)
             if traces.isWanted { traces.add(records.compactMap { RouteSpan.make($0) }) }
@@ -86,10 +88,10 @@ package struct RequestLogger: NodeLoop {
     }
 
     /// With the addresses at which the proxy asks them.
-    private static func tasks(of service: ServiceRow, _ view: StateView) throws -> [TaskRow] {
+    private static func tasks(of service: ServiceRow, _ view: StateView, own: NodeID) throws -> [TaskRow] {
         var tasks = try view.tasks(app: service.app).filter { $0.service == service.name }
         guard service.spec.options?.network == .host else { return tasks }
-        let nodes = try view.nodes()
+        let nodes = try view.nodes(seenFrom: own)
         for index in tasks.indices {
             let node = nodes.first { $0.id == tasks[index].node }
             if let text = node?.address, let address = IPv4Address(text) { tasks[index].address = address }
@@ -111,7 +113,7 @@ package struct RequestLogger: NodeLoop {
         var wasAnswered: Bool
     }
 
-    package static func records(_ requests: [WebRequest], _ view: StateView) throws -> [RequestRecord] {
+    package static func records(_ requests: [WebRequest], _ view: StateView, own: NodeID) throws -> [RequestRecord] {
         var known: [WebAddress: Known?] = [:]
         func find(_ address: WebAddress) throws -> Known? {
             if let found = known[address] { return found }
@@ -119,7 +121,7 @@ package struct RequestLogger: NodeLoop {
                 let services = try WebPlan.goals(of: row) { try view.services(of: $0) }.compactMap(\.self)
                 return Known(
                     namespace: row.namespace, services: services,
-                    tasks: try services.flatMap { try tasks(of: $0, view) })
+                    tasks: try services.flatMap { try tasks(of: $0, view, own: own) })
             }
             known[address] = .some(found)
             return found

@@ -40,7 +40,8 @@ struct NodeList: WatchableVerb {
                         "\(Format.bytes(node.allocated.memoryBytes)) of \(Format.bytes(node.capacity.memoryBytes))"),
                     Cell(node.appliedIndex), Cell(node.version),
                 ]
-                return cells + (hasDevices ? [Cell(node.deviceCounts)] : []) + (hasPublic ? [Cell(node.publicAddress)] : [])
+                return cells + (hasDevices ? [Cell(node.deviceCounts)] : [])
+                    + (hasPublic ? [Cell(node.publicAddress)] : [])
             })
         try output.show(nodes, name: \.name, as: table)
         if let first = nodes.value.items.first { output.next("node info \(first.name)", afterReading: true) }

@@ -18,7 +18,8 @@ package enum PublishedText {
             if port.mode == .host { return "\(bound) -> \(target) (only on the nodes that run its tasks)" }
             guard let scheme = scheme(of: port, in: app) else { return "\(bound) -> \(target)" }
             if port.hostAddress != nil { return "\(scheme)://\(bound) -> \(target)" }
-            return "\(bound) -> \(target) (\(scheme)://127.0.0.1:\(number) on any node)"
+            let outside = app.publicAddress.map { "\(scheme)://\($0):\(number), or " } ?? ""
+            return "\(bound) -> \(target) (\(outside)\(scheme)://127.0.0.1:\(number) on any node)"
         }
     }
 

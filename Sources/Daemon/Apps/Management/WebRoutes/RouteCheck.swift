@@ -184,7 +184,8 @@ package struct RouteCheck: Sendable {
             addresses: found.map(\.description), reachesNode: found.contains(where: all.contains),
             nodeAddresses: suggested.map(\.description))
         // A node behind NAT often has a public IPv6 address on its interface.
-        let isBehindNAT: Bool = inside.contains { $0.v4?.isPrivate == true } && !outside.joined().contains { $0.v4 != nil }
+        let isBehindNAT: Bool =
+            inside.contains { $0.v4?.isPrivate == true } && !outside.joined().contains { $0.v4 != nil }
         if outside.isEmpty || isBehindNAT { view.lacksPublicAddress = true }
         return view
     }

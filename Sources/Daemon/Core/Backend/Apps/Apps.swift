@@ -38,6 +38,9 @@ package struct Apps: Sendable {
                 view.reason = try Self.delayOfDeletion(of: key, in: state) ?? view.reason
                 let former = try state.formerNames(of: key)
                 if !former.isEmpty { view.formerNames = former }
+                if !view.ports.isEmpty, let own = try state.node(backend.identity.id) {
+                    view.publicAddress = try state.publicAddresses(of: own).first?.v4?.description
+                }
                 return view
             }
         }

@@ -71,7 +71,7 @@ public struct WebPlan: Hashable, Sendable {
                 let app = ObjectKey(namespace: row.namespace, name: goal.app)
                 let known = try services[app] ?? state.services(of: app)
                 services[app] = known
-                places.append(try place(of: goal, in: row.spec, known, sleepers, state))
+                places.append(try place(of: goal, in: row.spec, known, sleepers, state, own: node))
             }
             (target.servers, target.port) = (places[0].servers, places[0].port)
             target.maySleep = places.contains(where: \.maySleep)
@@ -110,14 +110,14 @@ public struct WebPlan: Hashable, Sendable {
 
     private static func place(
         of goal: WebShare, in spec: WebRouteSpec, _ services: [ServiceRow], _ sleepers: [AutoscalerRow],
-        _ state: StateView
+        _ state: StateView, own: NodeID
     ) throws -> Place {
         var place = Place(port: goal.port ?? 80, weight: goal.weight)
         guard let service = service(named: goal.service, of: goal.app, services) else { return place }
         place.port = port(goal.port, service) ?? place.port
         place.isOnNodes = service.spec.options?.network == .host
         place.isBySource = goal.weight > 0 && isBySource(service, services)
-        place.servers = try servers(of: service, services, spec, state)
+        place.servers = try servers(of: service, services, spec, state, own: own)
         if spec.shares != nil, !place.servers.isEmpty {
             let home = home(of: service, services).name
             place.isAnswering =

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Glibc
 internal import Logging
 package import NIOCore

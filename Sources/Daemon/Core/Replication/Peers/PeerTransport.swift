@@ -110,7 +110,8 @@ package final class PeerTransport: Service {
     ///   - otherHosts: further addresses of this machine at which to listen on the same port.
     ///   - group: stays the caller's to shut down, after `stop`.
     package init(
-        listen: PeerAddress, otherHosts: [String] = [], directory: PeerDirectory, certificates: PeerCertificates, incarnations: KnownIncarnations,
+        listen: PeerAddress, otherHosts: [String] = [], directory: PeerDirectory, certificates: PeerCertificates,
+        incarnations: KnownIncarnations,
         limits: PeerLimits = PeerLimits(), group: any EventLoopGroup, threads: NIOThreadPool = .singleton,
         events: PeerEvents, log: Logger
     ) {

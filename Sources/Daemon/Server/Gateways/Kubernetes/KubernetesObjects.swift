@@ -33,9 +33,14 @@ enum KubernetesObjects {
         capacity["pods"] = .text(String(node.capacity.tasks))
         let isReady: Bool = node.state == "ready" || node.state == "drained"
         let ready: JSONValue = ["type": "Ready", "status": isReady ? "True" : "Unknown", "reason": .text(node.state)]
-        let addresses: [JSONValue] = [
-            ["type": "InternalIP", "address": .text(node.address)], ["type": "Hostname", "address": .text(node.name)],
-        ] + (node.publicAddresses ?? []).map { (address: String) -> JSONValue in ["type": "ExternalIP", "address": .text(address)] }
+        let addresses: [JSONValue] =
+            [
+                ["type": "InternalIP", "address": .text(node.address)],
+                ["type": "Hostname", "address": .text(node.name)],
+            ]
+            + (node.publicAddresses ?? []).map { (address: String) -> JSONValue in
+                ["type": "ExternalIP", "address": .text(address)]
+            }
         var info: Fields = [
             "kubeletVersion": .text(node.version), "operatingSystem": "linux", "architecture": .text(architecture),
             "containerRuntimeVersion": .text(node.runtime.map { "\($0.kind)://\($0.version)" } ?? ""),

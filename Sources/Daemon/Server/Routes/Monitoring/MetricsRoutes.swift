@@ -25,7 +25,9 @@ package enum MetricsRoutes {
             // As Prometheus wants it: a list and nothing around it.
             .get(MetricsAPI.targets, reads: .local) { request in
                 let namespace = try request.namespaceFilter()
-                return try await backend.state.read { try ScrapeTarget.all($0.tasks(namespace: namespace), $0.nodes()) }
+                return try await backend.state.read {
+                    try ScrapeTarget.all($0.tasks(namespace: namespace), $0.nodes(seenFrom: backend.identity.id))
+                }
             },
         ]
     }

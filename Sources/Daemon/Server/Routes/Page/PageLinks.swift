@@ -55,11 +55,7 @@ struct PageLinks: Sendable {
         let origin: String
         if caller.kind == .socket {
             origin = "http://127.0.0.1:\(try await listener.open())"
-        } else if let address = try await backend.state.read({ try $0.node(backend.identity.id)?.apiAddress }),
-            !address.isEmpty
-        {
-            origin = "https://\(address)"
-        } else if let address = backend.membership.api {
+        } else if let address = try await backend.apiAddresses().first {
             origin = "https://\(address)"
         } else {
             throw Problem(

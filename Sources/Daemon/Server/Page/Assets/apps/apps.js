@@ -15,6 +15,9 @@ export const appLink = (app, ...rest) => `#/apps/${[app.namespace ?? 'default', 
 /** By container port, as in the CLI. */
 const usualSchemes = { 80: 'http', 3000: 'http', 8000: 'http', 8080: 'http', 443: 'https', 8443: 'https' };
 
+/** Through an SSH tunnel, the browser's own host has none of the published ports. */
+const nodeHost = () => (['127.0.0.1', 'localhost'].includes(location.hostname) && all('node').find(node => node.state === 'ready' && node.public_address?.includes('.'))?.public_address) || location.hostname;
+
 /** The URL of a published port, if it probably serves HTTP. A database port has none. */
 export function portURL(app, port) {
   if (!port.host_port || port.protocol !== 'tcp') return null;
@@ -22,7 +25,7 @@ export function portURL(app, port) {
   // A check without a port uses the first published one.
   const first = app.ports.find(other => other.service === port.service && other.protocol === 'tcp');
   const scheme = check && (check.port ?? first.container_port) === port.container_port ? (check.https ? 'https' : 'http') : usualSchemes[port.container_port];
-  const host = port.host_address && port.host_address !== '0.0.0.0' ? hostText(port.host_address) : location.hostname;
+  const host = port.host_address && port.host_address !== '0.0.0.0' ? hostText(port.host_address) : nodeHost();
   return scheme ? `${scheme}://${host}:${port.host_port}/` : null;
 }
 

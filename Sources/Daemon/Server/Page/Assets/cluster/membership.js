@@ -32,7 +32,7 @@ const joinLine = token => [h('p', 'Install Hivemind on the new machine, and run 
 
 const roles = [['voter', 'Voter'], ['observer', 'Observer (only runs apps)']];
 const role = { label: 'Role', short: true, hint: '', placeholder: 'Automatic', options: roles };
-const addressFields = { advertise: { label: 'Address of this node', mono: true, placeholder: 'automatic', hint: 'The IPv4 address at which the other machines reach it.' },
+const addressFields = { advertise: { label: 'Address of this node', mono: true, placeholder: 'automatic', hint: 'The IPv4 address at which the other machines reach it, also through NAT.' },
   peer_port: { label: 'Port for other nodes', widget: 'integer', placeholder: '4484', hint: '', advanced: true }, api_port: { label: 'Port of the API', widget: 'integer', placeholder: '4483', hint: '', advanced: true } };
 const addressFlags = values => ({ advertise: values.advertise, 'peer-port': values.peer_port, 'api-port': values.api_port });
 

@@ -69,6 +69,15 @@ const setRole = action({
   fields: { role: { label: 'Role', required: true, hint: '', options: [['auto', 'Let the cluster choose'], ['voter', 'Voter'], ['observer', 'Observer (never votes)']] } }, command: (values, node) => ['node', 'role', node.name, values.role],
 });
 
+const addressesOf = values => (values.addresses ?? '').split(/[\s,]+/).filter(Boolean);
+
+const setPublicAddress = action({
+  ...patching, label: 'Change', kind: 'quiet', title: node => `Public address of ${node.name}`, test: 'set-public-address', when: () => known.me.role === 'admin',
+  fields: { addresses: { label: 'IP addresses', mono: true, placeholder: 'automatic', hint: 'For DNS records and links. Separate an IPv4 and an IPv6 address with a space.' } },
+  body: values => ({ public_addresses: addressesOf(values) }),
+  command: (values, node) => ['node', 'set-public-address', node.name, ...addressesOf(values).length ? addressesOf(values) : ['--auto']],
+});
+
 const lead = action({
   label: 'Make leader', kind: 'quiet', title: node => `Make ${node.name} the leader?`, test: 'lead', endpoint: 'POST /v1/cluster/transfer-leader', when: node => node.role === 'voter' && !node.leader,
   text: 'Changes are delayed briefly. Apps keep running.', body: (_, node) => ({ to: node.name }), done: ({ leader }) => `\`${leader}\` is now the leader.`, command: (_, node) => ['cluster', 'transfer-leader', node.name],
@@ -99,7 +108,7 @@ const part = node => (node.leader ? 'leader' : { voter: 'voter', standby: 'stand
 
 export const nodeList = () => [nodeTabs('nodes'), table({
   id: 'nodes', label: 'Nodes', items: all('node'), isRead: isRead('node'), keyOf: node => node.name, href: nodeLink,
-  words: node => [node.name, node.address, node.state, node.role, ...Object.entries(node.labels).map(pair => pair.join('='))],
+  words: node => [node.name, node.address, node.public_address ?? '', node.state, node.role, ...Object.entries(node.labels).map(pair => pair.join('='))],
   chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: node => ['warn', 'bad'].includes(nodeState(node).tone) }],
   columns: [
     { id: 'name', name: 'Name', width: 'minmax(120px, 1.5fr)', narrow: 'minmax(0, 1fr)', by: node => node.name, cell: node => h('a', { href: nodeLink(node) }, node.name) },
@@ -134,7 +143,9 @@ export function nodeView(name) {
         columns: [['Name', volume => h('a', { href: volumeLink(volume) }, volume.name)], ['Used by', volume => volume.used_by.join(', ') || h('span.dim', 'none')]] }),
       h('section', { 'data-test': 'labels' }, h('header.split', h('h3', 'Labels and taints'), h('div.tools', buttons([addLabel, addTaint], node))), tags(node)),
       discovery(node),
-      h('section', h('h3', 'Details'), facts([['Address', h('code', node.address)], ['Role', part(node), ' ', buttons([setRole, lead], node)], ['Container subnet', h('code', node.subnet)], ['Capacity', `${cores(node.capacity.cpu_millis)}, ${bytes(node.capacity.memory_bytes)}`],
+      h('section', h('h3', 'Details'), facts([['Address', h('code', node.address)],
+        ['Public address', node.public_addresses ? h('code', node.public_addresses.join(', ')) : h('span.dim', 'unknown'), ' ', buttons([setPublicAddress], node)],
+        node.private_peers && ['Private network to', node.private_peers.join(', ')], ['Role', part(node), ' ', buttons([setRole, lead], node)], ['Container subnet', h('code', node.subnet)], ['Capacity', `${cores(node.capacity.cpu_millis)}, ${bytes(node.capacity.memory_bytes)}`],
         ['Version', node.version], node.runtime && ['Runtime', Object.values(node.runtime).filter(value => typeof value === 'string').join(' ')], member?.lag > 0 && ['Replication lag', plural(member.lag, 'entry', 'entries')]]))),
   };
 }

@@ -93,11 +93,18 @@ function settled(domain) {
   return typing.isSettled;
 }
 
+const isPrivate = address => /^(10\.|127\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cde]|::1$)/.test(address);
+
 function dnsLine(domain, namespace) {
   const { value, error } = settled(domain) ? need(`domain-check/${domain}`, () => get(`/v1/domain-checks/${encodeURIComponent(domain)}`, { namespace }), { every: 5000 }) : {};
   if (!value) return error ? ['bad', error.message] : ['busy', 'Looking it up…'];
-  const record = `an A record that points to ${value.node_addresses.join(' or ')}`, found = `\`${domain}\` resolves to ${value.addresses.join(', ')}`;
+  const found = `\`${domain}\` resolves to ${value.addresses.join(', ')}`;
+  const known = value.node_addresses.filter(address => !value.lacks_public_address || !isPrivate(address));
+  const records = [['an A', known.filter(address => !address.includes(':'))], ['an AAAA', known.filter(address => address.includes(':'))]];
+  const record = records.filter(([, list]) => list.length).map(([kind, list]) => `${kind} record that points to ${list.join(' or ')}`).join(', or ') || 'an A record that points to the public address of a node';
   if (value.reaches_node) return ['good', `${found}, a node of this cluster.`];
+  // Behind NAT, a node may not know the address that leads to it.
+  if (value.lacks_public_address && value.addresses.some(address => !isPrivate(address))) return ['good', `${found}. Make sure that this is the public address of a node.`];
   return ['warn', value.addresses.length ? `${found}, which is not a node. Unless a router or load balancer forwards it, create ${record}.`
     : `\`${domain}\` does not resolve yet. Create ${record}; you can deploy now.`];
 }
