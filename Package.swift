@@ -103,6 +103,7 @@ let targets: [Target] = [
     module(
         "WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
     module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "ClusterAdmin Discovery FeatureAPI"),
+    module("ClusterDNS", "Daemon/Node/ClusterDNS", [.loose], uses: "NodeDiscovery"),
     module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "ClusterAdmin FeatureAPI"),
 
     // The servers of the daemon.
@@ -167,8 +168,8 @@ let targets: [Target] = [
     // Creates the parts of a node and runs them.
     module(
         "Daemon", "Daemon/Wiring", [.loose],
-        uses: "Automation ClusterBackups Compliance Controllers DockerWriting Gateways ManifestRuns "
-            + "NodeDiscovery NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects Templates"),
+        uses: "Automation ClusterBackups ClusterDNS Compliance Controllers DockerWriting Gateways ManifestRuns "
+            + "NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects Templates"),
 
     // The command line.
     module(
@@ -247,7 +248,7 @@ let targets: [Target] = [
         uses: "AutomationPlan DatabasePlan DiskSimulation OIDCPlan SourcePlan"),
     tests(
         "FeatureTests", "Daemon/Features",
-        uses: "AutomationPlan Builds Compliance Controllers DatabasePlan FleetProtocol HelmCommands NodeDiscovery "
+        uses: "AutomationPlan Builds Compliance Controllers DatabasePlan FleetProtocol HelmCommands ClusterDNS "
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),

@@ -62,6 +62,7 @@ enum DNSType {
     static let cname: UInt16 = 5
     static let soa: UInt16 = 6
     static let ptr: UInt16 = 12
+    static let txt: UInt16 = 16
     static let aaaa: UInt16 = 28
     static let srv: UInt16 = 33
     static let opt: UInt16 = 41

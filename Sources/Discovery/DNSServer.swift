@@ -14,7 +14,7 @@ public final class DNSServer: NameService, Sendable {
     /// Of UDP. Each has a thread, which answers some 50,000 questions in a second.
     private static let socketsMax = 4
 
-    private let responder = Responder()
+    private let responder: Responder
     private let upstream: Upstream
     private let group: any EventLoopGroup
     private let state = Mutex(State())
@@ -31,14 +31,25 @@ public final class DNSServer: NameService, Sendable {
     ///   - upstreamConfiguration: a resolv.conf; read again when it changes, looked at once a second at most.
     ///   - eventLoopGroup: stays the caller's to shut down, after `stop`.
     public init(upstreamConfiguration: String = "/etc/resolv.conf", eventLoopGroup: any EventLoopGroup) {
+        responder = Responder()
         upstream = Upstream(path: upstreamConfiguration)
         group = eventLoopGroup
     }
 
     init(upstream: Upstream, eventLoopGroup: any EventLoopGroup) {
+        responder = Responder()
         self.upstream = upstream
         group = eventLoopGroup
     }
+
+    /// An authoritative server for the internet. It answers from the zone alone and forwards nothing.
+    package init(zone: PublicZone, eventLoopGroup: any EventLoopGroup) {
+        responder = Responder(publicZone: ZoneResponder(zone))
+        upstream = Upstream(path: "/dev/null")
+        group = eventLoopGroup
+    }
+
+    package func publish(zone: PublicZone) { responder.publicZone?.publish(zone) }
 
     public func publish(_ table: NameTable) async {
         upstream.publish(table.clients)

@@ -18,6 +18,10 @@ final class Responder: Sendable {
 
     private let table = Mutex<Table?>(nil)
     private let asked = Atomic<Int64>(0)
+    /// If set, it answers every query instead.
+    let publicZone: ZoneResponder?
+
+    init(publicZone: ZoneResponder? = nil) { self.publicZone = publicZone }
 
     /// What the reader of a socket keeps so that a query allocates nothing.
     struct Scratch {
@@ -56,25 +60,18 @@ final class Responder: Sendable {
     func respond(
         to packet: ByteBuffer, from client: UInt32?, overTCP: Bool, scratch: inout Scratch
     ) -> Outcome {
+        if let publicZone {
+            let response = publicZone.respond(to: packet, from: client, overTCP: overTCP, name: &scratch.name)
+            return response.map(Outcome.answer) ?? .drop
+        }
         let query: DNSQuery
         switch DNSQuery.parse(packet, name: &scratch.name) {
         case .ignored: return .drop
-        case .malformed(let id, let flags):
-            let bare = DNSQuery(id: id, flags: flags, questionLength: 0, type: 0, dnsClass: 0, edns: nil)
-            return .answer(Self.refusal(bare, packet, DNSRcode.formatError))
+        case .malformed(let id, let flags): return .answer(Self.formatError(id: id, flags: flags, packet))
         case .query(let parsed): query = parsed
         }
         scratch.questions &+= 1
-        guard query.flags & DNSFlags.opcode == 0 else {
-            return .answer(Self.refusal(query, packet, DNSRcode.notImplemented))
-        }
-        if let edns = query.edns, edns.version != 0 {
-            // BADVERS is 16: its upper bits stand in the OPT record.
-            return .answer(Self.refusal(query, packet, DNSRcode.noError, extendedRcode: 1))
-        }
-        guard query.dnsClass == DNSClass.internet || query.dnsClass == DNSClass.any else {
-            return .answer(Self.refusal(query, packet, DNSRcode.refused))
-        }
+        if let refusal = Self.refusal(ofUnsupported: query, packet) { return .answer(refusal) }
         guard let table = table.withLock({ $0 }) else {
             // Single labels may be names of services: an upstream's "no such name" would be believed.
             let isOurs = Table.isInZone(scratch.name) || Self.isSingleLabel(scratch.name)
@@ -138,6 +135,22 @@ final class Responder: Sendable {
             }
         }
         return .answer(answer.buffer)
+    }
+
+    static func formatError(id: UInt16, flags: UInt16, _ packet: ByteBuffer) -> ByteBuffer {
+        let bare = DNSQuery(id: id, flags: flags, questionLength: 0, type: 0, dnsClass: 0, edns: nil)
+        return refusal(bare, packet, DNSRcode.formatError)
+    }
+
+    /// Nil for an ordinary query.
+    static func refusal(ofUnsupported query: DNSQuery, _ packet: ByteBuffer) -> ByteBuffer? {
+        guard query.flags & DNSFlags.opcode == 0 else { return refusal(query, packet, DNSRcode.notImplemented) }
+        if let edns = query.edns, edns.version != 0 {
+            // BADVERS is 16: its upper bits stand in the OPT record.
+            return refusal(query, packet, DNSRcode.noError, extendedRcode: 1)
+        }
+        let isInternet = query.dnsClass == DNSClass.internet || query.dnsClass == DNSClass.any
+        return isInternet ? nil : refusal(query, packet, DNSRcode.refused)
     }
 
     /// An answer without records: header, question if there is one, OPT if there was one.

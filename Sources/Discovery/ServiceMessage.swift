@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import NIOCore
 
-/// A DNS or multicast DNS message with only the records that locate a service (RFC 2782, 6762 and 6763).
+/// A DNS or multicast DNS message with only the records that locate a service (RFC 2782, 6762 and 6763)
+/// or a name server.
 ///
 /// Names are in lower case and have no trailing dot.
 package struct ServiceMessage: Hashable, Sendable {
@@ -17,6 +18,7 @@ package struct ServiceMessage: Hashable, Sendable {
 
     package enum Value: Hashable, Sendable {
         case address(UInt32)
+        case nameServer(String)
         case pointer(String)
         case text([String])
         case service(priority: UInt16, port: UInt16, target: String)
@@ -39,6 +41,7 @@ package struct ServiceMessage: Hashable, Sendable {
         package var type: UInt16 {
             switch value {
             case .address: return ServiceMessage.addressType
+            case .nameServer: return ServiceMessage.nameServerType
             case .pointer: return ServiceMessage.pointerType
             case .text: return ServiceMessage.textType
             case .service: return ServiceMessage.serviceType
@@ -47,6 +50,7 @@ package struct ServiceMessage: Hashable, Sendable {
     }
 
     package static let addressType: UInt16 = 1
+    package static let nameServerType: UInt16 = 2
     package static let pointerType: UInt16 = 12
     package static let textType: UInt16 = 16
     package static let serviceType: UInt16 = 33
@@ -57,10 +61,12 @@ package struct ServiceMessage: Hashable, Sendable {
     package var flags: UInt16
     package var questions: [Question] = []
     package var answers: [Record] = []
+    /// With the records of the authority section.
     package var additionals: [Record] = []
 
     package var isResponse: Bool { flags & DNSFlags.response != 0 }
     package var isTruncated: Bool { flags & DNSFlags.truncated != 0 }
+    package var isAuthoritative: Bool { flags & DNSFlags.authoritative != 0 }
     package var rcode: UInt16 { flags & 0xf }
 
     package init(id: UInt16, flags: UInt16) {
@@ -102,6 +108,8 @@ package struct ServiceMessage: Hashable, Sendable {
         let value: Value
         if type == addressType {
             value = .address(try reader.integer(UInt32.self))
+        } else if type == nameServerType {
+            value = .nameServer(text(of: try reader.name()))
         } else if type == pointerType {
             value = .pointer(text(of: try reader.name()))
         } else if type == serviceType {
@@ -147,7 +155,7 @@ package struct ServiceMessage: Hashable, Sendable {
         switch record.value {
         case .address(let address):
             data.writeInteger(address)
-        case .pointer(let target):
+        case .pointer(let target), .nameServer(let target):
             guard let wire = DNSName(target) else { return nil }
             data.write(wire)
         case .service(let priority, let port, let target):

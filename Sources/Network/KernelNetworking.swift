@@ -164,6 +164,8 @@ public final class KernelNetworking: Networking {
         return obstacles
     }
 
+    public func openPublicDNS(_ isOpen: Bool) async { await engine.openPublicDNS(isOpen) }
+
     public func webTraffic() async -> [WebTraffic] { await webProxy.traffic() }
 
     public func webRoutesAsked() async -> [WebAddress] { await webProxy.asked() }

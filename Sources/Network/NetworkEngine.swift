@@ -46,6 +46,7 @@ actor NetworkEngine {
     var situation: NeededTraffic.Situation?
     /// Where this node's web proxy listens.
     var webPorts: [UInt16] = []
+    var servesPublicDNS = false
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { worker.asUnownedSerialExecutor() }
 
@@ -84,6 +85,7 @@ actor NetworkEngine {
         try NodeSetup.ensureTracking()
         // Known before the overlay is tried: without it, containers of this node still reach each other.
         self.node = node
+        situation = nil
         _ = try ensureOverlay(handles, node)
     }
 
@@ -92,6 +94,7 @@ actor NetworkEngine {
         var node: NodeNetwork = node
         node.overlay?.mtuLimit = nil
         node.overlay?.usesSeveralAddresses = false
+        node.overlay?.encryption = nil
         return Ruleset(node: node, isClosed: isClosed && family == .v4, family: family)
     }
 
@@ -151,7 +154,7 @@ actor NetworkEngine {
     ) throws(NetworkError) -> Value {
         let setup = OverlaySetup(node: node)
         let result: Result<Value, NetworkError> = Result { () throws(NetworkError) -> Value in try change(setup) }
-        try handles.firewall.accept(try setup.senders(handles.socket))
+        try handles.firewall.accept(try setup.senders(handles.socket, remotes))
         return try result.get()
     }
 
@@ -367,7 +370,9 @@ actor NetworkEngine {
 
     func encryptionObstacle() throws(NetworkError) -> Reason? {
         if let refusal = worker.refusal { throw refusal }
-        return try EncryptionProbe.obstacle()
+        if let obstacle = try EncryptionProbe.obstacle() { return obstacle }
+        guard let overlay, node?.overlay?.encryption == nil else { return nil }
+        return EncryptedLink.obstacle(toContainerMTU: overlay.mtu, hasIPv6: node?.twins != nil)
     }
 
     func handshakes() throws(NetworkError) -> [NodeID: Timestamp] {

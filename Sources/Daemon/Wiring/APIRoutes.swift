@@ -5,6 +5,7 @@ internal import Automation
 internal import Backend
 internal import Builds
 internal import ClusterBackups
+internal import ClusterDNS
 internal import Compliance
 internal import Controllers
 internal import CustomResources
@@ -54,11 +55,14 @@ extension RouteTable {
                 backend, checkup: features.checkup,
                 checks: [
                     ("the fleet link", FleetRoutes.check(backend)),
+                    ("the delegation of the cluster domain", { try await ZoneCheck(backend).findings(for: $0) }),
                     ("backups", RiskRoutes.check(backend, standbys: features.standbyReports)),
                 ]),
             DomainRoutes.routes(
                 backend, web: features.webRoutes,
-                check: RouteCheck(backend, routes: features.webRoutes, diagnoses: features.diagnoses),
+                check: RouteCheck(
+                    backend, routes: features.webRoutes, diagnoses: features.diagnoses,
+                    delegation: { try await ZoneCheck(backend).steps(for: $0) }),
                 logs: features.logs),
             PolicyRoutes.routes(backend),
             QuotaRoutes.routes(backend),

@@ -62,9 +62,10 @@ struct AddressPlan {
         twins = configuration.givesIPv6 ? IPv6Twins(clusterID: identity.clusterID) : nil
         let port = isNew ? joined?.overlayPort ?? settings.overlayPort : settings.overlayPort
         // Before all of the log has come the state may say less than the node was told; and no cluster ever ceases to encrypt.
-        let isEncrypted = joined != nil && (settings.isEncrypted || joined?.isEncrypted == true)
-        let encryption =
-            isEncrypted ? try ClusterFiles(dataDirectory: configuration.dataDirectory).ensureTrafficKey() : nil
+        let stage: EncryptionStage = joined.map { $0.isEncrypted == true ? .on : settings.encryptionStage } ?? .off
+        var encryption =
+            stage == .off ? nil : try ClusterFiles(dataDirectory: configuration.dataDirectory).ensureTrafficKey()
+        encryption?.stage = stage
         overlay = joined.flatMap { IPv4Address($0.localAddress) }
             .map { book.adjust(OverlayEnd(address: $0, port: port, encryption: encryption), of: identity.id) }
         let used: [IPv4Address] = book.paths(from: identity.id).map(\.local)

@@ -7,6 +7,7 @@ internal import Backend
 internal import Builds
 internal import ClusterAdmin
 internal import ClusterBackups
+internal import ClusterDNS
 internal import ClusterMembership
 internal import Compliance
 internal import Control
@@ -236,6 +237,7 @@ struct Services {
         TaskCall.register(with: calls, runtime: effects.runtime, seal: seal)
         NetworkCall.register(with: calls, networking: effects.networking, names: effects.names, repair: networkRepair)
         JoinCall.register(with: calls, networking: effects.networking, own: addresses.endpoint)
+        EncryptionCall.register(with: calls, networking: effects.networking, follower: peers?.follower)
         AddressCall.register(with: calls, transport: peers?.transport)
         ImageCall.register(with: calls, runtime: effects.runtime, disk: disk)
         VolumeCall.register(with: calls, local: volumes, sessions: sessions)
@@ -269,7 +271,9 @@ struct Services {
             UpdateController(backend: backend),
             VerticalAutoscaler(backend: backend, history: features.history),
             DomainRecordWatcher(core: core, state: state),
-            CertificateKeeper(core: core, state: state, seal: seal, log: log),
+            CertificateKeeper(core: core, state: state, seal: seal, log: log) {
+                try await ZoneCall.waitForServers(backend)
+            },
             AlertWatcher(
                 node: identity.id, core: core, state: state, duties: peers?.duties, notifier: notifier,
                 calls: calls, examine: { try await diagnoses.findings(forAlertsOf: $0, in: $1) },
@@ -304,7 +308,9 @@ struct Services {
             databases.toolsUpdate,
         ]
         if peers?.duties != nil {
-            controllers += [AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log)]
+            controllers += [
+                AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log), EncryptionSwitch(backend),
+            ]
         }
 
         var services: [any Service] = peers.map { [$0.transport] } ?? []
@@ -377,6 +383,9 @@ struct Services {
             services.append(ImageReplicator(disk: disk, calls: calls, proposals: core.proposals))
         }
         services.append(DiscoveryService(backend: backend))
+        let zone = ZoneServer(backend, obstacles: webObstacles)
+        zone.register()
+        services.append(zone)
         controllers.append(fleet)
         if let lone { services.append(lone) }
         if let certificates = peers?.transport.certificates ?? lone?.certificates {

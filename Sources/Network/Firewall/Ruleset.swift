@@ -62,20 +62,7 @@ struct Ruleset: Hashable, Sendable {
     private var overlay: (encapsulated: String, inner: String, postrouting: String, chains: String) {
         guard let end = node.overlay else { return ("", "", "", "") }
         let packet = "udp dport \(end.port)"
-        // On a private network beside the cluster address, packets have another address of this node.
-        let ours = "\(packet) @th,96,24 \(OverlayDevice.identifier)"
-        let way =
-            encryptedWay(end)
-            ?? (
-                received: """
-                ip daddr \(end.address) \(packet) iifname != "\(LinkName.prefix)*" notrack accept
-                    \(ours) fib daddr type local notrack
-                """,
-                sent: """
-                ip saddr \(end.address) \(packet) notrack accept
-                    \(ours) notrack
-                """
-            )
+        let way = ways(end)
         return (
             // Sources of what comes out of the device are checked by the routes back (rp_filter).
             """
@@ -95,21 +82,25 @@ struct Ruleset: Hashable, Sendable {
         )
     }
 
-    /// Nil where nothing is encrypted. Else encapsulated packets come and go by the link that does it. `OverlaySenders`
-    /// drops those that arrive on another link.
-    private func encryptedWay(_ end: OverlayEnd) -> (received: String, sent: String)? {
-        guard let port = end.encryption?.end.port else { return nil }
+    /// The same rules with and without encryption: `OverlaySenders` decides which packets are accepted.
+    private func ways(_ end: OverlayEnd) -> (received: String, sent: String) {
         let (link, own, packet) = (EncryptedLink.name, node.subnet.network, "udp dport \(end.port)")
+        // On a private network beside the cluster address, packets have another address of this node.
+        let ours = "\(packet) @th,96,24 \(OverlayDevice.identifier)"
+        let (encrypted, outside) = ("@\(OverlaySenders.encryptedPortSet)", "iifname != \"\(LinkName.prefix)*\"")
         return (
             """
-            iifname "\(link)" ip daddr \(own) \(packet) notrack accept
+            ip daddr \(end.address) \(packet) \(outside) notrack accept
+                ip daddr \(end.address) udp dport \(encrypted) \(outside) notrack accept
+                ip daddr \(own) iifname "\(link)" \(packet) notrack accept
                 iifname "\(link)" drop
-                ip daddr \(end.address) udp dport \(port) iifname != "\(LinkName.prefix)*" notrack accept
+                \(ours) fib daddr type local notrack
             """,
             """
-            ip saddr \(own) oifname != "\(link)" drop
-                ip saddr \(own) \(packet) notrack accept
-                ip saddr \(end.address) udp sport \(port) notrack accept
+            ip saddr \(end.address) \(packet) notrack accept
+                ip saddr \(end.address) udp sport \(encrypted) notrack accept
+                ip saddr \(own) oifname != "\(link)" drop
+                \(ours) notrack
             """
         )
     }
@@ -286,7 +277,7 @@ struct Ruleset: Hashable, Sendable {
             ct status dnat \(Self.silence(family).rule)
             ip daddr \(node.ranges.virtual) goto refuse
         }
-        \(OverlaySenders.declarations(isEncrypted: node.overlay?.encryption != nil))
+        \(OverlaySenders.declarations)
         chain refuse_input {
             type filter hook input priority -10; policy accept;
             \(OverlaySenders.rule)

@@ -183,6 +183,7 @@ extension NetworkEngine {
             node: node, uplink: try uplink(handles, node), twinsUplink: try twinsUplink(handles, node),
             published: ports.sorted(), others: remotes.map(\.address).sorted(), web: webPorts,
             relayed: state.relayed.filter { $0.value.address == nil }.keys.sorted(),
+            dns: servesPublicDNS ? [HostPort(53, protocol: .tcp), HostPort(53, protocol: .udp)] : [],
             arrivals: try arrivals(handles, node))
     }
 
@@ -235,6 +236,11 @@ extension NetworkEngine {
     func open(_ ports: [UInt16]) {
         guard ports != webPorts else { return }
         webPorts = ports
+        situation = nil
+    }
+
+    func openPublicDNS(_ isOpen: Bool) {
+        servesPublicDNS = isOpen
         situation = nil
     }
 

@@ -93,6 +93,7 @@ enum UfwRules {
             rules.append("route allow out on \(links) to \(range) comment '\(Keeper.mark): published ports'")
         }
         rules += situation.web.map { "allow \($0)/tcp comment '\(Keeper.mark): web routes'" }
+        rules += situation.dns.map { "allow \($0) comment '\(Keeper.mark): cluster domain'" }
         // By IPv4 nothing else of the node can have them.
         rules += situation.relayed.map { "allow \($0) comment '\(Keeper.mark): published ports'" }
         guard let end = situation.node.overlay else { return rules }
@@ -104,7 +105,9 @@ enum UfwRules {
         let ports = NeededTraffic.nodePorts.map { "\($0)" }.joined(separator: ",")
         for address in situation.others {
             rules.append("allow from \(address) to any port \(ports) proto tcp comment '\(Keeper.mark)'")
-            rules.append("allow from \(address) to any port \(end.underlayPort) proto udp comment '\(Keeper.mark)'")
+            rules += end.underlayPorts.map {
+                "allow from \(address) to any port \($0) proto udp comment '\(Keeper.mark)'"
+            }
         }
         return rules
     }
@@ -170,6 +173,7 @@ enum FirewalldRules {
             Rule(source: "\(range)", destination: AddressRanges.nameServer, port: HostPort(53, protocol: $0))
         }
         node += situation.web.map { Rule(source: "0.0.0.0/0", port: HostPort($0, protocol: .tcp)) }
+        node += situation.dns.map { Rule(source: "0.0.0.0/0", port: $0) }
         node += situation.relayed.map { Rule(source: "::/0", port: $0) }
         if let end = situation.node.overlay {
             if end.encryption != nil {
@@ -178,7 +182,7 @@ enum FirewalldRules {
             }
             for address in situation.others {
                 let ports = NeededTraffic.nodePorts.map { HostPort($0, protocol: .tcp) }
-                node += (ports + [HostPort(end.underlayPort, protocol: .udp)]).map {
+                node += (ports + end.underlayPorts.map { HostPort($0, protocol: .udp) }).map {
                     Rule(source: "\(address)", port: $0)
                 }
             }

@@ -9,6 +9,7 @@ struct NeededTraffic: Hashable, Sendable {
         case twins, twinsWayOut
         case published(HostPort)
         case web(UInt16)
+        case publicDNS
         case node(IPv4Address)
         /// What the link that encrypts gives out again.
         case decrypted
@@ -22,6 +23,7 @@ struct NeededTraffic: Hashable, Sendable {
             case .twinsWayOut: "outbound IPv6 traffic from containers"
             case .published(let port): "published port \(port)"
             case .web(let port): "web route port \(port)"
+            case .publicDNS: "DNS queries for the cluster domain"
             case .node(let address): "traffic from the node at \(address)"
             case .decrypted: "encrypted traffic from other nodes"
             }
@@ -41,6 +43,8 @@ struct NeededTraffic: Hashable, Sendable {
         var web: [UInt16] = []
         /// Published by IPv6 on every address, where the node itself takes what comes.
         var relayed: [HostPort] = []
+        /// Where the node answers for the cluster domain.
+        var dns: [HostPort] = []
         /// For each of `others`, where its packets arrive. Without an entry, that is the uplink.
         var arrivals: [IPv4Address: Arrival] = [:]
     }
@@ -119,6 +123,12 @@ struct NeededTraffic: Hashable, Sendable {
                         port: port),
                     hook: .input))
         }
+        for port in situation.dns {
+            let packet = PacketFilter.Packet(
+                input: uplink, source: elsewhere, destination: .v4(node.overlay?.address ?? node.subnet[1]),
+                transport: port.protocol, port: port.number)
+            all.append(NeededTraffic(kind: .publicDNS, packet: packet, hook: .input))
+        }
         guard let end = node.overlay else { return all }
         if end.encryption != nil {
             all.append(
@@ -130,7 +140,7 @@ struct NeededTraffic: Hashable, Sendable {
         }
         for address in situation.others {
             let arrival: Arrival = situation.arrivals[address] ?? Arrival(link: uplink, address: end.address)
-            for (transport, port) in [(PortProtocol.udp, end.underlayPort)] + nodePorts.map({ (.tcp, $0) }) {
+            for (transport, port) in end.underlayPorts.map({ (PortProtocol.udp, $0) }) + nodePorts.map({ (.tcp, $0) }) {
                 all.append(
                     NeededTraffic(
                         kind: .node(address),
@@ -222,6 +232,9 @@ struct Blockade: Hashable, Sendable {
         }
         for case .web(let port) in stopped {
             commands.append(open("-p tcp --dport \(port)", "tcp dport \(port)"))
+        }
+        if stopped.contains(.publicDNS) {
+            commands += ["tcp", "udp"].map { open("-p \($0) --dport 53", "\($0) dport 53") }
         }
         if stopped.contains(.decrypted) {
             commands.append(open("-i \(EncryptedLink.name)", "iifname '\(EncryptedLink.name)'"))

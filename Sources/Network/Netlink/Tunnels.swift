@@ -3,7 +3,7 @@ internal import CNetlink
 internal import Glibc
 internal import Model
 
-/// What makes a VXLAN device the one it is; none of it can be changed once it exists.
+/// What makes a VXLAN device the one it is. Only `local` and `underlay` can be changed once it exists.
 struct Tunnel: Hashable, Sendable {
     /// VNI, 24 bits.
     var identifier: UInt32
@@ -72,5 +72,19 @@ extension NetlinkSocket {
         try request("cannot create interface `\(OverlayDevice.name)`") {
             rtnl_link_add($0, link, NLM_F_CREATE | NLM_F_EXCL)
         }
+    }
+
+    /// Sets the source address and the interface of the existing device.
+    func moveTunnel(to tunnel: Tunnel) throws(NetworkError) {
+        guard let link = rtnl_link_vxlan_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
+        defer { rtnl_link_put(link) }
+        let local = try NetlinkAddress(tunnel.local ?? IPv4Address(value: 0))
+        rtnl_link_set_name(link, OverlayDevice.name)
+        rtnl_link_vxlan_set_local(link, local.raw)
+        rtnl_link_vxlan_set_link(link, UInt32(tunnel.underlay))
+        // Without NLM_F_CREATE, the kernel changes the interface of that name.
+        try request("cannot change interface `\(OverlayDevice.name)`") { rtnl_link_add($0, link, NLM_F_ACK) }
     }
 }

@@ -55,6 +55,16 @@ struct EncryptedLink {
 
     static func mtu(_ underlay: Link) -> Int { underlay.mtu - overheadBytes }
 
+    /// Why running containers cannot give up the bytes that encryption needs.
+    static func obstacle(toContainerMTU mtu: Int, hasIPv6: Bool) -> Reason? {
+        let (left, least) = (mtu - overheadBytes, hasIPv6 ? 1280 : OverlayDevice.mtuMin)
+        guard left < least else { return nil }
+        return Reason(
+            .networkFailed, "containers would have an MTU of \(left), but need \(least)\(hasIPv6 ? " for IPv6" : "")",
+            hint: "raise the MTU of the nodes' interfaces by \(least - left)"
+                + (hasIPv6 ? ", or start the daemons without --ipv6" : ""))
+    }
+
     private func isRight(_ device: WireGuardDevice) -> Bool {
         device.key == encryption.end.key && device.port == encryption.end.port
     }

@@ -16,22 +16,28 @@ struct OverlayDevice: Hashable, Sendable {
     var hardware: HardwareAddress
     /// Bytes, of the device and of every container's interface.
     var mtu: Int
+    /// Whether another source and interface are set in place, which keeps the routes to other nodes.
+    private let mayMove: Bool
 
     /// - Parameters:
     ///   - underlay: the link that has the node's address.
     ///   - encrypted: the link that encrypts for it; the device sends there. Nil where nothing is encrypted.
     /// - Throws: `.invalid` when what remains of the link's MTU is too small.
     init(_ end: OverlayEnd, subnet: IPv4Subnet, underlay: Link, encrypted: Link? = nil) throws(NetworkError) {
-        tunnel = Tunnel(
-            identifier: Self.identifier, port: end.port, local: encrypted == nil ? end.address : subnet.network,
-            underlay: (encrypted ?? underlay).index)
-        if encrypted == nil, end.usesSeveralAddresses { (tunnel.local, tunnel.underlay) = (nil, 0) }
+        tunnel = Tunnel(identifier: Self.identifier, port: end.port, local: end.address, underlay: underlay.index)
+        if end.usesSeveralAddresses { (tunnel.local, tunnel.underlay) = (nil, 0) }
+        // Without a fixed source, the old and the new forwarding entries both work while they are replaced.
+        if end.encryptionStage == .switching { tunnel.local = nil }
+        if end.encryptionStage == .on, let encrypted {
+            (tunnel.local, tunnel.underlay) = (subnet.network, encrypted.index)
+        }
+        mayMove = end.encryptionStage.sendsEncrypted
         hardware = .overlay(subnet)
         mtu = try Self.mtu(end, underlay: underlay)
     }
 
     static func mtu(_ end: OverlayEnd, underlay: Link) throws(NetworkError) -> Int {
-        let overhead = overheadBytes + (end.encryption == nil ? 0 : EncryptedLink.overheadBytes)
+        let overhead = overheadBytes + (end.encryptionStage.sendsEncrypted ? EncryptedLink.overheadBytes : 0)
         let mtu = underlay.mtu - overhead
         guard mtu >= mtuMin else {
             throw NetworkError(
@@ -93,6 +99,8 @@ struct OverlayDevice: Hashable, Sendable {
         case keep, add
         /// Bring it up and set its MTU, in place.
         case correct
+        /// Give it another source address and interface, in place.
+        case move
         /// Another device than this one, or none at all: a VXLAN device cannot become another.
         case replace
     }
@@ -100,7 +108,11 @@ struct OverlayDevice: Hashable, Sendable {
     /// What leads from the link of this name, if there is one, to this device.
     func step(from link: Link?) -> Step {
         guard let link else { return .add }
-        guard link.tunnel == tunnel, link.hardware == hardware else { return .replace }
+        guard var found = link.tunnel, link.hardware == hardware else { return .replace }
+        guard found == tunnel else {
+            (found.local, found.underlay) = (tunnel.local, tunnel.underlay)
+            return mayMove && found == tunnel && link.isUp ? .move : .replace
+        }
         return link.mtu == mtu && link.isUp ? .keep : .correct
     }
 }

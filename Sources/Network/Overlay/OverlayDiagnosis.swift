@@ -65,7 +65,7 @@ public struct OverlayDiagnosis: Hashable, Sendable {
                         + "(\(remote.subnet))",
                     "remove the node that no longer exists, or change the address of one of the nodes with "
                         + "`hivemind node set-address`")
-            } else if conditions.overlay.encryption != nil, remote.encrypted == nil {
+            } else if conditions.overlay.encryptionStage.sendsEncrypted, remote.encrypted == nil {
                 because(
                     .missingRoute, "node \(name) has not published its WireGuard key, so no traffic is sent to it",
                     "run `hivemind status` on that node: its kernel may not support WireGuard")

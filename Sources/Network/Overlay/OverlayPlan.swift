@@ -33,9 +33,9 @@ struct OverlayPlan: Equatable, Sendable {
             taken.append(remote)
             let gateway = remote.subnet.network
             let hardware = HardwareAddress.overlay(remote.subnet)
-            let isEncrypted = node.overlay?.encryption != nil
-            entries.forwardings[hardware] = .to(isEncrypted ? gateway : remote.address)
-            if isEncrypted, let end = remote.encrypted {
+            let stage = node.overlay?.encryptionStage ?? .off
+            entries.forwardings[hardware] = .to(stage.sendsEncrypted ? gateway : remote.address)
+            if stage != .off, let end = remote.encrypted {
                 let own = IPv4Subnet(gateway, prefix: 32)
                 peers[end.key] = WireGuardDevice.Peer(
                     endpoint: WireGuardDevice.Endpoint(address: remote.address, port: end.port), allowed: [own])
@@ -80,7 +80,7 @@ struct OverlayPlan: Equatable, Sendable {
                 .networkFailed, "node \(remote.name) cannot be reached at \(remote.address)",
                 hint: "give that node a unique, reachable address: hivemind node set-address ADDRESS")
         }
-        if node.overlay?.encryption != nil, remote.encrypted == nil {
+        if node.overlay?.encryptionStage.sendsEncrypted == true, remote.encrypted == nil {
             return Reason(
                 .networkFailed, "node \(remote.name) has not published its WireGuard key",
                 hint: "run `hivemind status` on that node: its daemon must be running and its kernel must support "

@@ -31,6 +31,9 @@ struct OverlaySetup {
                 // Last: a device that is up has the right MTU.
                 if !found.isUp { try socket.setUp(found.index) }
             }
+        case .move:
+            try socket.moveTunnel(to: wanted.tunnel)
+            if let found { try socket.setMTU(found.index, wanted.mtu) }
         case .replace, .add:
             if let error = OverlayDevice.conflict(wanted.tunnel, links: links) { throw error }
             if let found { try socket.deleteLink(found) }
@@ -54,12 +57,18 @@ struct OverlaySetup {
             if let old = try socket.link(named: EncryptedLink.name) { try socket.deleteLink(old) }
             return nil
         }
-        // A device that sends in the clear must not stay when this fails.
-        if let old = try socket.link(named: OverlayDevice.name), old.tunnel?.local != node.subnet.network {
-            try socket.deleteLink(old)
+        do throws(NetworkError) {
+            _ = try OverlayDevice.mtu(end, underlay: underlay)
+            return try EncryptedLink(encryption: encryption, subnet: node.subnet).ensure(socket, underlay: underlay)
+        } catch {
+            // A device that sends without encryption must not stay in an encrypted cluster.
+            if encryption.stage == .on, let old = try socket.link(named: OverlayDevice.name),
+                old.tunnel?.local != node.subnet.network
+            {
+                try socket.deleteLink(old)
+            }
+            throw error
         }
-        _ = try OverlayDevice.mtu(end, underlay: underlay)
-        return try EncryptedLink(encryption: encryption, subnet: node.subnet).ensure(socket, underlay: underlay)
     }
 
     private func add(_ device: OverlayDevice, _ socket: borrowing NetlinkSocket) throws(NetworkError) {
@@ -127,12 +136,19 @@ struct OverlaySetup {
     }
 
     /// The device's port and the nodes that it sends to. They come from the kernel, so a restarted daemon knows them at once.
-    func senders(_ socket: borrowing NetlinkSocket) throws(NetworkError) -> OverlaySenders {
+    func senders(_ socket: borrowing NetlinkSocket, _ nodes: [RemoteNode]) throws(NetworkError) -> OverlaySenders {
         guard let device = try socket.link(named: OverlayDevice.name), let tunnel = device.tunnel else {
             return OverlaySenders()
         }
-        var senders = OverlaySenders(port: tunnel.port)
-        for case .to(let address) in try forwardings(socket, device.index).values { senders.addresses.insert(address) }
+        let stage = node.overlay?.encryptionStage ?? .off
+        var senders = OverlaySenders(port: tunnel.port, encryptedPort: node.overlay?.encryption?.end.port)
+        guard stage.acceptsUnencrypted else { return senders }
+        for case .to(let address) in try forwardings(socket, device.index).values
+        where !node.ranges.containers.contains(address) { senders.addresses.insert(address) }
+        guard stage == .switching else { return senders }
+        // The entries now lead into the tunnels, but other nodes may not have switched yet.
+        let peers = (try? WireGuardSocket().device(EncryptedLink.name))?.peers.values.compactMap(\.endpoint) ?? []
+        senders.addresses.formUnion(nodes.map(\.address) + peers.map(\.address))
         return senders
     }
 
@@ -193,7 +209,7 @@ struct OverlaySetup {
             // Where packets come from is learned: a node with several addresses may answer from another one.
             if plan.peers.contains(where: { device.peers[$0.key]?.allowed != $0.value.allowed })
                 || !there[0].routes.isSuperset(of: plan.encryptedRoutes)
-                || end.encryption != nil && remote.encrypted == nil
+                || end.encryptionStage.sendsEncrypted && remote.encrypted == nil
             {
                 return true
             }

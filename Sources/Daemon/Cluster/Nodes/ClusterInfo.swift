@@ -49,6 +49,8 @@ package struct ClusterInfo: Sendable {
                 ? nil
                 : Dictionary(nodes.map { ($0.name, $0.version) }, uniquingKeysWith: { first, _ in first }),
             overlayPort: Int(settings.overlayPort), encryption: settings.encryption)
+        view.encryptionStage = settings.isTurningOnEncryption ? settings.encryptionStage.rawValue : nil
+        view.encryptionFailure = settings.encryptionStep?.failure
         try await DomainSettings(backend: backend).describe(in: &view)
         return view
     }
@@ -60,6 +62,8 @@ package struct ClusterInfo: Sendable {
                 hint: "specify a setting, such as `down_after`, `overlay_port` or `domain`")
         }
         let milliseconds = try patch.downAfter.map(Self.downAfter)
+        var encryption: SetNetwork?
+        if let encrypt = patch.encrypt { encryption = try await EncryptionSwitch(backend).check(encrypt: encrypt) }
         if let change = try DomainSettings.change(in: patch) {
             try await DomainSettings(backend: backend).apply(change)
         }
@@ -71,6 +75,7 @@ package struct ClusterInfo: Sendable {
                 throw problem.at("down_after")
             }
         }
+        if let encryption { try await backend.write(.setNetwork(encryption)) }
         return try await cluster()
     }
 

@@ -80,7 +80,20 @@ package struct ClusterSetup: Sendable {
             id: backend.identity.clusterID, node: backend.identity.name,
             address: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", recoveryCode: key.recoveryCode)
         view.localAddress = joined.mappedTo
+        if !isEncrypted { view.warning = Self.warning(ofUnencrypted: address, local: local) }
         return view
+    }
+
+    /// Nil on a private address.
+    private static func warning(ofUnencrypted address: IPv4Address, local: IPv4Address) -> Reason? {
+        guard address.isPublic else { return nil }
+        let inside = HostAddresses.offered(by: address, local: local).first(where: \.isPrivate)
+        return Reason(
+            .networkFailed,
+            "\(address) is a public address, and container traffic between nodes is not encrypted: others on the "
+                + "path can read and forge it",
+            hint: "run `hivemind cluster set --encrypt`"
+                + (inside.map { ", or use this node's private address: hivemind node set-address \($0)" } ?? ""))
     }
 
     /// The node keeps this record current later, but the first machine may join before that.

@@ -23,7 +23,9 @@ struct DomainSettings: Sendable {
     /// Routes keep their names, because links, cookies and the settings of apps contain them.
     func apply(_ change: SetDomain) async throws {
         let old: ClusterDomain? = try await backend.state.read { try $0.clusterDomain() }
+        if change.servesDNS == true { try await ZoneCall.checkPorts(backend) }
         try await backend.write(.setDomain(change))
+        if change.servesDNS == true || old?.servesDNS == true { try await ZoneCall.waitForServers(backend) }
         guard let old, let name = change.name, name != old.name else { return }
         let domains: [String] = try await backend.state.read { try $0.webRoutes().map(\.address.domain) }
         let count: Int = domains.count { $0.hasSuffix(".\(old.name)") }
@@ -36,6 +38,9 @@ struct DomainSettings: Sendable {
     func describe(in cluster: inout ClusterView) async throws {
         guard let domain = try await backend.state.read({ try $0.clusterDomain() }) else { return }
         (cluster.domain, cluster.serveUi, cluster.serveDns) = (domain.name, domain.servesUI, domain.servesDNS)
+        cluster.dnsRecords = try await backend.state.read {
+            try ZonePlan(domain: domain.name, $0).records(isDelegated: domain.servesDNS)
+        }
         guard domain.servesUI else { return }
         cluster.uiUrl = "https://\(domain.uiHost)"
         cluster.uiWarning = try await backend.state.read { try CertificateTrust.warning(for: domain.uiHost, in: $0) }

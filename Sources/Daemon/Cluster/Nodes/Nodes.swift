@@ -21,7 +21,7 @@ package struct Nodes: Sendable {
         return try await backend.list { state in
             let index = try state.meta().appliedIndex
             let devices = try state.devices(), held = try state.heldDevices()
-            let keys = try state.nodeKeys()
+            let keys = try state.settings().encryptionStage.sendsEncrypted ? try state.nodeKeys() : [:]
             let (rows, book) = (try state.nodes(), try state.addressBook())
             return try rows.map { node in
                 let mine: [TaskRow] = try state.livingTasks(node: node.id)

@@ -19,6 +19,12 @@ package final class NodeFollower: Service {
         var changed: @Sendable () -> Void = {}
     }
 
+    struct EncryptionProgress: Sendable {
+        /// Of the state that was applied last.
+        var index: UInt64 = 0
+        var answer: EncryptionCall.Answer = EncryptionCall.Answer()
+    }
+
     /// Between two looks at what somebody else may have changed in the kernel, and at the certificate.
     static let lookInterval = Duration.seconds(30)
     static let reportInterval = Duration.milliseconds(500)
@@ -51,6 +57,7 @@ package final class NodeFollower: Service {
     private let keysInput: AsyncStream<Void>.Continuation
     private let news: AsyncStream<Void>
     private let newsInput: AsyncStream<Void>.Continuation
+    private let encryption: Mutex<EncryptionProgress> = Mutex(EncryptionProgress())
     private let inForce = Atomic<UInt64>(0)
     private let sharedIPv6: Mutex<SharedIPv6> = Mutex(SharedIPv6())
 
@@ -89,6 +96,8 @@ package final class NodeFollower: Service {
     package var condition: String? {
         overlayFault.withLock { $0 }.map { "containers on other nodes are unreachable: \($0)" }
     }
+
+    var encryptionProgress: EncryptionProgress { encryption.withLock { $0 } }
 
     /// Whether the containers of all nodes have IPv6, as a leader said last.
     package var hasSharedIPv6: Bool { sharedIPv6.withLock { $0.isShared } }
@@ -165,10 +174,13 @@ package final class NodeFollower: Service {
         var members: Set<MemberID> = []
         var refused: [RefusedNode] = []
         var prepared = overlayFault.withLock { $0 } == nil ? network : nil
+        var stage: EncryptionStage = network.overlay?.encryptionStage ?? .off
         for await _ in changes {
             // Each round reads all nodes, so the changes of a large cluster gather.
             let pause: Int64 = core.consensus.size.pauseMilliseconds
             if pause > 0 { try? await Task.sleep(for: .milliseconds(pause)) }
+            var progress = EncryptionProgress()
+            defer { encryption.withLock { $0 = progress } }
             do {
                 let known = try await read()
                 let (nodes, goneNow, membership) = (known.nodes, known.removed, known.membership)
@@ -195,12 +207,16 @@ package final class NodeFollower: Service {
                     network.overlay?.port = known.settings.overlayPort
                     network.overlay = network.overlay.map { known.addresses.adjust($0, of: own) }
                 }
-                if known.settings.isEncrypted, network.overlay?.encryption == nil {
-                    network.overlay?.encryption = try files.ensureTrafficKey()
-                }
+                // A state that is behind must not undo encryption.
+                stage = max(known.settings.encryptionStage, stage.sendsEncrypted ? stage : .off)
+                progress.index = known.index
+                network.overlay?.encryption = stage == .off ? nil : try files.ensureTrafficKey()
+                network.overlay?.encryption?.stage = stage
                 // One that has just come says its key in a moment.
-                let remotes = known.remotes.filter { network.overlay?.encryption == nil || $0.encrypted != nil }
+                let remotes = known.remotes.filter { !stage.sendsEncrypted || $0.encrypted != nil }
                 if prepared != network {
+                    // After a failure, the kernel has neither the old nor the new settings.
+                    prepared = nil
                     try await prepare(network)
                     prepared = network
                 }
@@ -212,8 +228,10 @@ package final class NodeFollower: Service {
                         metadata: ["node": "\(name)", "reason": "\(node.reason.message)"])
                 }
                 refused = refusedNow
+                if stage == .off || known.remotes.allSatisfy({ $0.encrypted != nil }) { progress.answer.stage = stage }
                 if membership.isVoter(cluster.own.id) { keysInput.yield() }
             } catch {
+                progress.answer.fault = reason(for: error)
                 log.warning("cannot apply changes to the list of nodes", metadata: ["error": "\(error)"])
             }
         }
@@ -273,6 +291,7 @@ package final class NodeFollower: Service {
         var settings: ClusterSettings
         var remotes: [RemoteNode]
         var addresses: AddressBook
+        var index: UInt64
     }
 
     private func read() async throws -> Known {
@@ -284,7 +303,7 @@ package final class NodeFollower: Service {
                 removed: Set(try view.removedNodes().map(\.member)).union(membership.removed), membership: membership,
                 formerCluster: meta.previousClusterID.isEmpty ? nil : meta.previousClusterID,
                 isSucceeding: meta.isSucceeding, settings: try view.settings(), remotes: try view.remoteNodes(of: own),
-                addresses: try view.addressBook())
+                addresses: try view.addressBook(), index: meta.appliedIndex)
         }
     }
 
@@ -358,7 +377,7 @@ package final class NodeFollower: Service {
             let (settings, isKnown, told) = try await state.read { [own] view in
                 (try view.settings(), try view.node(own) != nil, try view.nodeKeys()[own])
             }
-            guard settings.isEncrypted, isKnown else { return true }
+            guard settings.encryptionStage != .off, isKnown else { return true }
             let end = try files.ensureTrafficKey().end
             guard end != told else { return true }
             try await core.propose(

@@ -14,8 +14,8 @@ extension ComplianceFacts {
             (isOn: Bool) in
             guard !isOn else { return [] }
             let fix: Fix = Fix(
-                "Encryption is chosen when a cluster is created. Run this on a new machine, and move the apps there.",
-                ["hivemind cluster init --encrypt"], isManual: true)
+                "Open UDP port 4486 between the nodes, and turn on encryption. Apps keep running.",
+                ["hivemind cluster set --encrypt"], isManual: true)
             let evidence: String = "its \(nodes.count) nodes exchange container traffic over unencrypted VXLAN"
             return [Finding(.medium, "cluster \(cluster)", evidence, fix: fix)]
         }

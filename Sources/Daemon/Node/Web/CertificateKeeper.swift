@@ -37,9 +37,15 @@ package struct CertificateKeeper: Controller {
     package let seal: ClusterSeal
     package let log: Logger
     private let http = HTTPClient(transfersMax: 2, proxies: .environment())
+    private let waitForZone: @Sendable () async throws -> Void
     private let rest: Rest = Rest()
 
-    package init(core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger) {
+    /// - Parameter waitForZone: returns when the nodes' DNS servers have the current state.
+    package init(
+        core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger,
+        waitForZone: @escaping @Sendable () async throws -> Void
+    ) {
+        self.waitForZone = waitForZone
         self.core = core
         self.state = state
         self.seal = seal
@@ -94,8 +100,8 @@ package struct CertificateKeeper: Controller {
             let (routes, known) = (try view.servedRoutes(), try view.webCertificates())
             guard !routes.isEmpty || !known.isEmpty else { return (CertificatePlan.Step?.none, known) }
             let given = try view.givenCertificates()
-            let level = try view.meta().level
-            return (CertificatePlan.next(routes, known, try view.acme(), given: given, level: level, now: now), known)
+            let (level, acme, zone) = (try view.meta().level, try view.acme(), try view.servedZone())
+            return (CertificatePlan.next(routes, known, acme, given: given, level: level, zone: zone, now: now), known)
         }
     }
 
@@ -163,7 +169,7 @@ package struct CertificateKeeper: Controller {
     private func withdraw(_ row: WebCertificateRow, _ settings: ACMESettings) async throws {
         var row = row
         do {
-            try await nameHook(settings)?.call(.cleanup, DNSHook.name(of: row.name), row.open ?? "")
+            try await nameHook(settings, for: row.name)?.call(.cleanup, DNSHook.name(of: row.name), row.open ?? "")
             row.open = nil
         } catch let fault as ACMEClient.Fault {
             log.warning(
@@ -187,8 +193,12 @@ package struct CertificateKeeper: Controller {
         do {
             let key = try P256.Signing.PrivateKey(pemRepresentation: try open(account))
             var client = ACMEClient(settings: settings, key: key, http: http)
-            client.names = try await nameHook(settings)
-            client.names?.note = { proof in try await update(old) { $0.open = proof } }
+            client.names = try await nameHook(settings, for: domain)
+            let isOwnZone = client.names.map { $0.address == nil } ?? false
+            client.names?.note = { proof in
+                try await update(old) { $0.open = proof }
+                if isOwnZone, proof != nil { try await waitForZone() }
+            }
             client.bindingKey = { try await bindingKey(settings) }
             client.save = { try await save($0, for: old) }
             // Only an authority that suggested a renewal time knows the old certificate.
@@ -302,7 +312,11 @@ package struct CertificateKeeper: Controller {
     }
 
     /// - Throws: `ACMEClient.Fault`.
-    private func nameHook(_ settings: ACMESettings) async throws -> DNSHook? {
+    private func nameHook(_ settings: ACMESettings, for domain: String) async throws -> DNSHook? {
+        let zone = try await state.read { try $0.servedZone() }
+        if CertificatePlan.provesInOwnZone(domain, settings, zone: zone) {
+            return DNSHook(address: nil, http: http, pause: .zero)
+        }
         guard let address = settings.dnsHook else { return nil }
         var hook = DNSHook(address: address, http: http)
         if let wait = settings.dnsWaitMilliseconds { hook.pause = .milliseconds(wait) }

@@ -2,12 +2,14 @@
 internal import FoundationEssentials
 internal import HTTPClient
 internal import Model
+internal import Orchestrator
 
 /// A web service that changes what a name server says, as lego's provider `httpreq` asks it.
 struct DNSHook: Sendable {
     enum Action: String, Sendable { case present, cleanup }
 
-    let address: String
+    /// Nil if the nodes serve the zone. They publish the proof that `note` stores.
+    let address: String?
     let http: HTTPClient
     /// Until all name servers of a domain have what was changed.
     var pause = Duration.seconds(10)
@@ -16,10 +18,7 @@ struct DNSHook: Sendable {
     /// Keeps what a name server is to show, so that it is taken away also when this daemon ends before; nil once that is done.
     var note: @Sendable (String?) async throws -> Void = { _ in }
 
-    /// Where an authority looks for the proof (RFC 8555, 8.4). A wildcard's is that of the domain above it.
-    static func name(of domain: String) -> String {
-        "_acme-challenge.\(domain.hasPrefix("*.") ? domain.dropFirst(2) : domain[...])."
-    }
+    static func name(of domain: String) -> String { CertificatePlan.challengeName(of: domain) + "." }
 
     private struct Record: Encodable {
         var fqdn: String
@@ -35,6 +34,7 @@ struct DNSHook: Sendable {
     /// - Parameter name: with a dot at its end.
     /// - Throws: `ACMEClient.Fault`.
     func call(_ action: Action, _ name: String, _ value: String) async throws {
+        guard let address else { return }
         var headers: HTTPHeaders = ["Content-Type": "application/json"]
         if let login {
             var text = String(decoding: login.bytes, as: UTF8.self)

@@ -14,8 +14,9 @@ struct ClusterInit: AsyncParsableCommand {
             cluster's backups: it decrypts the secrets in them.
 
             With --encrypt, container traffic between nodes is encrypted with WireGuard.
-            This cannot be changed later, and a machine whose kernel lacks WireGuard cannot
-            join.
+            This cannot be turned off, and a machine whose kernel lacks WireGuard cannot
+            join. Use it on public addresses. `hivemind cluster set --encrypt` turns it on
+            later.
 
             Examples:
               hivemind cluster init
@@ -61,6 +62,7 @@ struct ClusterInit: AsyncParsableCommand {
         if made.value.address.hasPrefix("127.") {
             output.note("warning: other machines cannot reach \(made.value.address); \(StatusView.loopbackHint)")
         }
+        output.warn(made.value.warning)
         output.next("node ls", "cluster token create")
     }
 

@@ -21,8 +21,18 @@ struct ClusterSet: AsyncParsableCommand {
             With --domain, a route can name just a host: `shop` means shop.DOMAIN. No app
             becomes public until it gets a route. Existing routes keep their names.
 
+            --encrypt turns on WireGuard for that traffic while apps keep running. It
+            tests all nodes and UDP port 4486 between them first, and changes nothing if a
+            test fails. Encryption cannot be turned off.
+
+            With --serve-dns, the nodes answer DNS queries for the cluster domain, and
+            send visitors only to nodes that work. The command prints the records that
+            delegate the domain to them.
+
             Examples:
               hivemind cluster set --domain apps.example.com --serve-ui
+              hivemind cluster set --serve-dns
+              hivemind cluster set --encrypt
               hivemind cluster set --down-after 30s
               hivemind cluster set --overlay-port 4790
             """)
@@ -34,12 +44,16 @@ struct ClusterSet: AsyncParsableCommand {
     var downAfter: String?
     @Option(help: ArgumentHelp("UDP port for container traffic between nodes (default: 4789).", valueName: "port"))
     var overlayPort: Int?
+    @Flag(help: "Encrypt container traffic between nodes.")
+    var encrypt: Bool = false
+    @Flag(help: "Return once encryption has started, without waiting for it.")
+    var noWait: Bool = false
     @OptionGroup var domain: DomainOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()
-        guard !domain.isEmpty || downAfter != nil || overlayPort != nil else {
+        guard !domain.isEmpty || encrypt || downAfter != nil || overlayPort != nil else {
             throw CLIError.usage(
                 "no setting specified", hint: "specify a setting, such as --down-after 30s or --overlay-port 4790")
         }
@@ -50,14 +64,22 @@ struct ClusterSet: AsyncParsableCommand {
         }
         var patch: ClusterPatch = ClusterPatch(downAfter: downAfter, overlayPort: overlayPort)
         try domain.add(to: &patch)
-        let answer = try await global.client().call(ClusterAPI.patch, body: patch)
+        if encrypt { patch.encrypt = true }
+        let client = global.client()
+        var answer = try await client.call(ClusterAPI.patch, body: patch)
+        if encrypt, !noWait { answer = try await EncryptionWait.run(after: answer, client, output) }
+        let records = domain.changesRecords ? answer.value.dnsRecords ?? [] : []
         try output.show(json: answer.body, names: [answer.value.id]) { _ in
             let silence = downAfter.map {
                 "a node is now marked down after \(answer.value.downAfter ?? $0) without a response\n"
             }
             let port = overlayPort.map { "container traffic between nodes now uses UDP port \($0)\n" }
-            return [silence, port].compactMap { $0 }.joined() + domain.text(answer.value)
+            let stage = answer.value.encryptionStage.map(EncryptionWait.text)
+            let traffic = encrypt ? "\(stage ?? "container traffic between nodes is encrypted")\n" : nil
+            return [silence, port, traffic].compactMap { $0 }.joined() + domain.text(answer.value)
+                + DNSRecordText.instructions(records)
         }
+        output.warn(DNSRecordText.warning(records))
         if !domain.isEmpty { output.warn(answer.value.uiWarning) }
         output.next("cluster status")
     }

@@ -55,6 +55,9 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         if let port = cluster.overlayPort, port != OverlayEnd.standardPort { block.add("overlay port", port) }
         if cluster.encryption == "wireguard" { block.add("traffic", "encrypted between nodes with WireGuard", .good) }
+        if let stage = cluster.encryptionStage { block.add("traffic", EncryptionWait.text(ofStage: stage), .busy) }
+        if let failure = cluster.encryptionFailure { block.add("traffic", "not encrypted: \(failure.message)", .bad) }
+        block.add("DNS records for your provider", DNSRecordText.table(cluster.dnsRecords ?? []))
         block.add(
             "this node",
             cluster.leader == node.node ? "\(node.node), \(node.role), leader" : "\(node.node), \(node.role)")

@@ -15,12 +15,18 @@ struct DomainOptions: ParsableArguments {
         name: .customLong("serve-ui"), inversion: .prefixedNo,
         help: "Serve the web UI, the API and webhooks at https://hivemind.DOMAIN (default: off).")
     var serveUI: Bool?
+    @Flag(
+        name: .customLong("serve-dns"), inversion: .prefixedNo,
+        help: "Answer DNS queries for the domain on port 53 of the nodes' public addresses (default: off).")
+    var serveDNS: Bool?
 
-    var isEmpty: Bool { domain == nil && !noDomain && serveUI == nil }
+    var isEmpty: Bool { domain == nil && !noDomain && serveUI == nil && serveDNS == nil }
+    var changesRecords: Bool { domain != nil || serveDNS != nil }
 
     func add(to patch: inout ClusterPatch) throws(CLIError) {
         guard domain == nil || !noDomain else { throw .usage("--domain and --no-domain cannot be used together") }
         patch.serveUi = serveUI
+        patch.serveDns = serveDNS
         if noDomain { patch.domain = "" }
         guard let domain else { return }
         do throws(Problem) { patch.domain = try ClusterDomain.validated(domain) } catch {
@@ -34,6 +40,7 @@ struct DomainOptions: ParsableArguments {
         if domain != nil, let name = cluster.domain { text += "a route for `NAME` now serves NAME.\(name)\n" }
         if serveUI == false { text += "the web UI is not served at the cluster domain\n" }
         if !isEmpty, let url = cluster.uiUrl { text += "the web UI is served at \(url)\n" }
+        if let serveDNS { text += "the nodes \(serveDNS ? "now" : "do not") answer DNS queries for the domain\n" }
         return text
     }
 }

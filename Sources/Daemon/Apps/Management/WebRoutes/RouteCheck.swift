@@ -13,11 +13,15 @@ internal import WebRouting
 
 /// Tests each step between a browser and an app, for `hivemind route check`.
 package struct RouteCheck: Sendable {
+    package typealias Steps = @Sendable (_ domain: String) async throws -> [WebRouteCheckView.Step]
+
+    private let delegation: Steps
     private let backend: NodeBackend
     private let routes: WebRoutes
     private let diagnoses: Diagnoses
 
-    package init(_ backend: NodeBackend, routes: WebRoutes, diagnoses: Diagnoses) {
+    package init(_ backend: NodeBackend, routes: WebRoutes, diagnoses: Diagnoses, delegation: @escaping Steps) {
+        self.delegation = delegation
         self.backend = backend
         self.routes = routes
         self.diagnoses = diagnoses
@@ -47,6 +51,7 @@ package struct RouteCheck: Sendable {
         if let loop = findings.first(where: { $0.code == ProxyRedirectLoop.code || $0.code == "redirect_loop" }) {
             steps.append(Step("redirects", passed: false, loop.message, hint: loop.advice))
         }
+        steps += try await delegation(address.domain)
         steps += try await tryName(address)
         if route.spec.https != .off {
             let refusal: Reason? = try await backend.state.read { view -> Reason? in
@@ -64,7 +69,8 @@ package struct RouteCheck: Sendable {
             var look: RouteLook = try RouteLook(view, [])
             return (try look.view(row), look.certificateRefusal(of: row))
         }
-        let steps: [WebRouteCheckView.Step] = try await nodeSteps(row.address) + tryName(row.address)
+        let steps: [WebRouteCheckView.Step] =
+            try await nodeSteps(row.address) + delegation(row.address.domain) + tryName(row.address)
         return WebRouteCheckView(route: route, steps: steps + [Self.certificateStep(route, refusal: refusal)])
     }
 

@@ -178,6 +178,7 @@ struct RouteLook {
     private let obstacles: [WebObstacle]
     private let certificates: [String: WebCertificateRow]
     private let acme: ACMESettings?
+    private let zone: String?
     private let exportsTraces: Bool
     /// A task that cannot be rescheduled keeps the last status that its node reported.
     private let downNodes: Set<NodeID>
@@ -189,6 +190,7 @@ struct RouteLook {
         self.obstacles = obstacles
         certificates = Dictionary(try view.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         acme = try view.acme()
+        zone = try view.servedZone()
         exportsTraces = try WebPlan.exportsTraces(view)
         downNodes = Set(try view.nodes().filter { $0.liveness == .down }.map(\.id))
     }
@@ -228,10 +230,10 @@ struct RouteLook {
             createdAt: row.createdAt, version: row.version)
         if try view.routeOwners(row.address).contains(row.app) { answer.declared = true }
         if let acme, spec.https != .off, !isGiven, shown?.source != .acme {
-            answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme)
+            answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme, zone: zone)
         }
         if spec.https != .off, !isGiven {
-            answer.certificateWarning = CertificateTrust.warning(for: domain, certificates, acme)
+            answer.certificateWarning = CertificateTrust.warning(for: domain, certificates, acme, zone: zone)
         }
         if spec.effectiveSampleRate(hasTraceTarget: exportsTraces) != nil {
             answer.traceState = exportsTraces ? .exporting : .propagating
@@ -295,7 +297,7 @@ struct RouteLook {
         if let fault = certificate.fault { return fault }
         // While the account is refused, no domain is asked for.
         guard certificate.source == .local, let acme else { return nil }
-        let isAsked = CertificatePlan.refusal(of: certificate.name, by: acme) == nil
+        let isAsked = CertificatePlan.refusal(of: certificate.name, by: acme, zone: zone) == nil
         return isAsked ? certificates[WebCertificateRow.Source.account.rawValue]?.fault : nil
     }
 }

@@ -42,11 +42,13 @@ public struct CertificatePlan: Hashable, Sendable {
     private static let usualMilliseconds = 90 * dayMilliseconds
     private static let alertMilliseconds = 14 * dayMilliseconds
 
-    /// - Parameter given: what routes show of secrets.
+    /// - Parameters:
+    ///   - given: what routes show of secrets.
+    ///   - zone: the domain for which the nodes answer DNS queries.
     /// - Returns: the one that is most urgent; nil when all is well.
     public static func next(
         _ routes: [WebRouteRow], _ certificates: [WebCertificateRow], _ acme: ACMESettings?,
-        given: [GivenCertificate] = [], level: FeatureLevel = .level5, now: Timestamp
+        given: [GivenCertificate] = [], level: FeatureLevel = .level5, zone: String? = nil, now: Timestamp
     ) -> Step? {
         let known = Dictionary(certificates.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         let domains = Set(
@@ -60,7 +62,7 @@ public struct CertificatePlan: Hashable, Sendable {
         }
         if let step = tidy(routes, certificates, acme, given, known, now: now) { return step }
         guard let acme else { return nil }
-        if acme.dnsHook != nil {
+        if acme.dnsHook != nil || zone != nil {
             let left = certificates.first { row in
                 row.open != nil && (row.source == .local || row.source == .acme)
                     && now - row.triedAt >= pause(after: row)
@@ -78,7 +80,7 @@ public struct CertificatePlan: Hashable, Sendable {
         func lastTry(_ domain: String) -> Int64 { owners[domain].flatMap { lastTries[$0] } ?? 0 }
         let due: [String] = domains.filter { domain in
             guard let row = known[domain] else { return false }
-            return isDue(row, now: now) && refusal(of: domain, by: acme) == nil
+            return isDue(row, now: now) && refusal(of: domain, by: acme, zone: zone) == nil
         }
         if let domain = due.min(by: { lastTry($0) < lastTry($1) }) {
             guard let account = certificates.first(where: { $0.source == .account }) else { return .account }
@@ -155,7 +157,7 @@ public struct CertificatePlan: Hashable, Sendable {
     // MARK: - What a public authority takes
 
     /// Why the authority is not asked for a domain; nil when it is.
-    public static func refusal(of domain: String, by acme: ACMESettings) -> Reason? {
+    public static func refusal(of domain: String, by acme: ACMESettings, zone: String? = nil) -> Reason? {
         let last = domain.split(separator: ".").last ?? ""
         if last.allSatisfy(\.isNumber) {
             return Reason(
@@ -171,11 +173,26 @@ public struct CertificatePlan: Hashable, Sendable {
                     + "or use your own ACME server: `hivemind route acme --directory URL --ca-file FILE`")
         }
         // Its proof is an entry of its name server.
-        guard isWildcard, acme.dnsHook == nil else { return nil }
+        guard isWildcard, acme.dnsHook == nil, !isName(domain, in: zone) else { return nil }
         return Reason(
             .waiting, "a wildcard certificate from a public certificate authority requires a DNS hook",
             hint: "set one with `hivemind route acme --dns-hook URL`, or provide a certificate: hivemind "
                 + "route create '\(domain)' --app APP --certificate SECRET")
+    }
+
+    public static func isName(_ domain: String, in zone: String?) -> Bool {
+        zone.map { domain == $0 || domain.hasSuffix(".\($0)") } ?? false
+    }
+
+    /// Whether the nodes answer the domain's DNS-01 challenge themselves. A hook cannot write to their zone. Otherwise
+    /// HTTP-01 is preferred, because it also works before the domain is delegated.
+    public static func provesInOwnZone(_ domain: String, _ acme: ACMESettings, zone: String?) -> Bool {
+        isName(domain, in: zone) && (domain.hasPrefix("*.") || acme.dnsHook != nil)
+    }
+
+    /// The name of the domain's DNS-01 record (RFC 8555, 8.4). A wildcard's is that of the domain above it.
+    public static func challengeName(of domain: String) -> String {
+        "_acme-challenge.\(domain.hasPrefix("*.") ? domain.dropFirst(2) : domain[...])"
     }
 
     /// Somebody's own: it knows names that nobody else does.
@@ -226,4 +243,9 @@ public struct CertificatePlan: Hashable, Sendable {
         }
         return alerts
     }
+}
+
+extension StateView {
+    /// The domain for which the nodes answer DNS queries.
+    public func servedZone() throws -> String? { try clusterDomain().flatMap { $0.servesDNS ? $0.name : nil } }
 }

@@ -15,14 +15,16 @@ public enum CertificateTrust {
 
     /// - Parameter certificates: by name.
     /// - Returns: nil once an ACME server has issued the certificate.
-    public static func warning(for domain: String, _ certificates: [String: WebCertificateRow], _ acme: ACMESettings?)
+    public static func warning(
+        for domain: String, _ certificates: [String: WebCertificateRow], _ acme: ACMESettings?, zone: String? = nil
+    )
         -> Reason?
     {
         let row: WebCertificateRow? = certificates[domain]
         if row?.source == .acme { return nil }
         let message: String = "browsers do not trust the certificate of `\(domain)`"
         // Without settings, the question is whether the usual CA would issue one.
-        if let refusal = CertificatePlan.refusal(of: domain, by: acme ?? ACMESettings()) {
+        if let refusal = CertificatePlan.refusal(of: domain, by: acme ?? ACMESettings(), zone: zone) {
             return Reason(.waiting, "\(message): \(refusal.message)", hint: refusal.hint)
         }
         guard acme != nil else {
@@ -37,6 +39,6 @@ public enum CertificateTrust {
 
     public static func warning(for domain: String, in state: StateView) throws -> Reason? {
         let certificates = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
-        return warning(for: domain, certificates, try state.acme())
+        return warning(for: domain, certificates, try state.acme(), zone: try state.servedZone())
     }
 }

@@ -22,13 +22,12 @@ enum PublicOverlay {
             "the overlay network is not encrypted and uses public addresses, so others on the path can read and forge "
             + "container traffic"
         let fix: String =
-            "move the apps to a new cluster that is created with `hivemind cluster init --encrypt`, or connect the "
-            + "nodes to a private network or VPN and give each its address there"
+            "turn on encryption, or connect the nodes to a private network or VPN and give each its address there"
         let evidence: [String] = exposed.prefix(evidenceMax).map { "node `\($0.name)` uses \($0.address)" }
         return [
             Finding(
                 "overlay_unencrypted", .cluster, message, severity: .warning, evidence: evidence, fix: fix,
-                command: "hivemind node set-address PRIVATE_ADDRESS")
+                command: "hivemind cluster set --encrypt")
         ]
     }
 
