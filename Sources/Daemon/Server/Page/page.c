@@ -156,6 +156,9 @@ static const unsigned char file_images_registries_js[] = {
 static const unsigned char file_images_scans_js[] = {
 #embed "Assets/images/scans.js"
 };
+static const unsigned char file_images_updates_js[] = {
+#embed "Assets/images/updates.js"
+};
 static const unsigned char file_index_html[] = {
 #embed "Assets/index.html"
 };
@@ -324,6 +327,7 @@ static const struct page_file files[] = {
     FILE_OF("images/images.js", file_images_images_js),
     FILE_OF("images/registries.js", file_images_registries_js),
     FILE_OF("images/scans.js", file_images_scans_js),
+    FILE_OF("images/updates.js", file_images_updates_js),
     FILE_OF("index.html", file_index_html),
     FILE_OF("main.js", file_main_js),
     FILE_OF("models/definition.js", file_models_definition_js),

@@ -5,11 +5,11 @@ internal import SourcePlan
 package import Store
 
 package enum SourceCaches {
-    /// The build caches of the git sources and previews that exist. Each node deletes those of other sources.
+    /// The build caches of the previews that exist. Each node deletes the other caches of git sources.
     @Sendable package static func names(in view: StateView) throws -> Set<String> {
         var names: Set<String> = []
         for source in try view.sources() {
-            for deployment in source.deployments where deployment.phase == .live {
+            for deployment in source.deployments where deployment.phase == .live && deployment.domain != nil {
                 names.insert(BuildCache.name(key: CommitRun.cacheKey(of: source), namespace: deployment.app.namespace))
             }
         }

@@ -46,6 +46,7 @@ const views = {
   weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('models/weights.js', 'weightsList')), detail: onDemand('models/weights.js', 'weightsView', inDrawer), size: 2 },
   library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('models/library.js', 'libraryList')), detail: onDemand('models/library.js', 'libraryView', inDrawer), size: 1 },
   registries: { nav: 'images', title: 'Registries', needs: 'GET /v1/registries', list: onDemand('images/registries.js', 'registryList') },
+  updates: { nav: 'images', title: 'Updates', list: onDemand('images/updates.js', 'updateList') },
   scans: { nav: 'images', title: 'Scans', list: onDemand('images/scans.js', 'scanList') },
   network: { title: 'Network', list: onDemand('network/network.js', 'network') },
   https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('network/https.js', 'httpsPage') },

@@ -7,6 +7,7 @@ import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plu
 import { appFiles } from '../data/files.js';
 import { newConfig, newSecret } from '../data/secrets.js';
 import { gitNotice } from '../deploy/plan.js';
+import { outdatedNote } from '../images/updates.js';
 import { logView } from '../monitoring/logs.js';
 import { findingCard, logLink, timeline } from '../monitoring/timeline.js';
 import { appRoutes } from '../network/routes.js';
@@ -131,7 +132,7 @@ function overview(app, mine) {
     !causes.length && app.reason && why(app.reason, appState(app).tone), app.asleep && wake(app),
     (app.warnings ?? []).filter(reason => !causes.some(cause => cause.message.includes(reason.message))).map(reason => why(reason)),
     !causes.some(cause => cause.failed_release) && failure(app),
-    appRoutes(app), databases(app),
+    outdatedNote(app), appRoutes(app), databases(app),
     app.services.map(service => h('section', { key: service.name },
       h('header.split', h('h3', isMany ? service.name : 'Replicas', isMany && h('small.mono', shortImage(service.image))), h('div.tools', replicas(app, service), serviceTools(app, service))),
       service.reason && isMany && !causes.some(cause => cause.object.service === service.name) && why(service.reason, service.reason.code === 'completed' ? 'idle' : 'warn'),

@@ -14,6 +14,7 @@ import { table } from '../widgets/table.js';
 import { buttons, loaded } from '../widgets/views.js';
 import { imageTabs, ownerField, ownerFlag } from './registries.js';
 import { imageScan } from './scans.js';
+import { outdatedNote } from './updates.js';
 
 const SHOWN = 200, BUILD_LINES = 500, none = [];
 
@@ -119,23 +120,28 @@ const remove = action({
   done() { location.hash = '#/images'; }, command: (_, image) => ['image', 'rm', image.name, ownerFlag(image.namespace)],
 });
 
-const prunable = ({ unused, imported }) => unused.filter(item => imported || !item.is_imported);
-const sizeOf = items => bytes(items.reduce((sum, item) => sum + item.size_bytes, 0));
+const isLocal = item => item.is_imported || item.is_built;
+const prunable = ({ unused, imported }) => unused.filter(item => imported || !isLocal(item));
+
+function summary(items) {
+  const caches = items.filter(item => item.kind === 'build_cache').length, size = items.reduce((sum, item) => sum + item.size_bytes, 0);
+  return `${plural(items.length - caches, 'image')}${caches ? ` and ${plural(caches, 'build cache')}` : ''} (${bytes(size)})`;
+}
 
 const prune = action({
-  label: 'Prune', title: 'Prune unused images?', submit: 'Delete', test: 'prune', wide: true, endpoint: 'POST /v1/system/prune', renew: 'images',
-  values: async () => ({ unused: (await get('/v1/system/prune')).items.filter(item => item.kind === 'image') }),
-  fields: { imported: { label: 'Also delete imported and built images, which cannot be pulled again', widget: 'check', when: values => values.unused.some(item => item.is_imported) } },
-  view: values => (prunable(values).length ? small(['Image', 'Node', 'Size'], prunable(values).slice(0, SHOWN).map(item => ({ key: `${item.node}/${item.namespace}/${item.name}`,
-    cells: [h('code', shortImage(item.name)), item.node, bytes(item.size_bytes)] })), { label: 'Images' }) : h('p.dim', 'No images to delete.')),
-  loses: (_, values) => `${values.unused ? `${plural(prunable(values).length, 'image')} (${sizeOf(prunable(values))})` : 'The images'} will be deleted. No app needs them, now or for a rollback.`,
+  label: 'Prune', title: 'Prune unused images and build cache?', submit: 'Delete', test: 'prune', wide: true, endpoint: 'POST /v1/system/prune', renew: 'images',
+  values: async () => ({ unused: (await get('/v1/system/prune', { build_cache: true })).items }),
+  fields: { imported: { label: 'Also delete imported and built images, which cannot be pulled again', widget: 'check', when: values => values.unused.some(isLocal) } },
+  view: values => (prunable(values).length ? small(['Name', 'Node', 'Size'], prunable(values).slice(0, SHOWN).map(item => ({ key: `${item.node}/${item.namespace}/${item.name}`,
+    cells: [item.kind === 'image' ? h('code', shortImage(item.name)) : `Build cache ${item.name}`, item.node, bytes(item.size_bytes)] })), { label: 'Unused data' }) : h('p.dim', 'Nothing to delete.')),
+  loses: (_, values) => `${values.unused ? summary(prunable(values)) : 'The images and caches'} will be deleted. No app needs them, now or for a rollback.`,
   body: values => ({ items: prunable(values) }),
   done({ items }) {
     const left = items.filter(item => item.refusal), gone = items.filter(item => !item.refusal);
-    if (left.length) tell(`Cannot delete ${plural(left.length, 'image')}: ${left[0].refusal}`, { tone: 'bad' });
-    return `Deleted ${plural(gone.length, 'image')} (${sizeOf(gone)}).`;
+    if (left.length) tell(`Cannot delete ${summary(left)}: ${left[0].refusal}`, { tone: 'bad' });
+    return `Deleted ${summary(gone)}.`;
   },
-  command: () => ['image', 'prune'],
+  command: () => ['system', 'prune'],
 });
 
 const download = image => attempt('save-image', async () => {
@@ -147,7 +153,7 @@ const download = image => attempt('save-image', async () => {
 
 export function imageList() {
   const found = images();
-  return [imageTabs('images'), refused(found.error), can('GET /v1/images/pulls') && transfers('pulls', 'Pulling'), table({
+  return [imageTabs('images'), refused(found.error), outdatedNote(), can('GET /v1/images/pulls') && transfers('pulls', 'Pulling'), table({
     id: 'images', label: 'Images', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf: image => (image.namespace ? `${image.namespace}/${image.name}` : image.name), href: imageLink, sort: 'size', down: true,
     words: image => [image.name, image.namespace, image.digest],
     columns: [

@@ -7,7 +7,7 @@ import { can, known } from '../base/state.js';
 import { tabs } from '../widgets/parts.js';
 import { section } from '../widgets/views.js';
 
-export const imageTabs = here => tabs([can('GET /v1/images') && ['images', 'Images', '#/images'], ['scans', 'Scans', '#/scans'], can('GET /v1/registries') && ['registries', 'Registries', '#/registries']], here, 'Images, scans and registries');
+export const imageTabs = here => tabs([can('GET /v1/images') && ['images', 'Images', '#/images'], ['updates', 'Updates', '#/updates'], ['scans', 'Scans', '#/scans'], can('GET /v1/registries') && ['registries', 'Registries', '#/registries']], here, 'Images, updates, scans and registries');
 
 /** Images and logins belong to the cluster or to one namespace. A token that is limited to a namespace has no choice. */
 export const ownerField = () => !known.me.namespace && { label: 'Only for namespace', pick: 'namespace', placeholder: 'the whole cluster', advanced: true, hint: undefined };

@@ -26,7 +26,7 @@ const views = [
   ['Overview', '', 'overview'], ['Apps', 'apps', 'apps'], ['Templates', 'templates', 'templates'], ['Databases', 'databases', 'databases'],
   ['Alerts', 'alerts', 'alert'], ['Checkup', 'checkup', 'alert'], ['Logs of all apps', 'logs', 'logs'], ['Jobs', 'jobs', 'jobs'], ['Schedules', 'schedules', 'jobs'],
   ['Volumes', 'volumes', 'volumes'], ['Secrets', 'secrets', 'security'], ['Configs', 'configs', 'logs'], ['Custom resources', 'resources', 'volumes'], ['Risks', 'risks', 'alert'],
-  ['Images', 'images', 'images', 'GET /v1/images'], ['Registries', 'registries', 'images', 'GET /v1/registries'], ['Scans', 'scans', 'images'],
+  ['Images', 'images', 'images', 'GET /v1/images'], ['Registries', 'registries', 'images', 'GET /v1/registries'], ['Scans', 'scans', 'images'], ['Outdated images', 'updates', 'images'],
   ['Models', 'models', 'models'], ['Weights', 'weights', 'weights'], ['Library', 'library', 'library'], ['Model hub', 'settings/hub', 'settings'],
   ['Network', 'network', 'network'], ['Routes', 'routes', 'network'], ['HTTPS, Let\'s Encrypt and proxies', 'https', 'network'], ['Nodes', 'nodes', 'nodes'],
   ['Cluster backup and restore', 'cluster/backup', 'nodes', 'GET /v1/cluster/backup'], ['Upgrade the cluster', 'cluster/upgrade', 'nodes', 'GET /v1/cluster/upgrade'],

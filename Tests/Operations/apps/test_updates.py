@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`image outdated` with a real registry. slow_updates.py waits for the schedules of `auto_update`."""
+
+from image_updates import UpdateTest
+from nodes import Cluster
+
+
+class Outdated(UpdateTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.start(cls.enterClassContext(Cluster(1, "--min-healthy", "100ms", real=True)))
+
+    def test_a_moved_tag_is_found_with_head_requests(self):
+        first, image = self.registry.publish("web", "1", has_index=True), self.registry.image("web")
+        pinned = self.service("web", None, image=f"{image}@{first}", scale=0)
+        self.up("shop", {"web": self.service("web", "0 4 1 1 *"), "pinned": pinned})
+        self.assertIn("up to date", self.one.cli("image", "outdated").stdout)
+        second = self.registry.publish("web", "2", has_index=True)
+        seen = len(self.registry.requests("web"))
+        (item,) = self.one.json("image", "outdated")["items"]
+        wanted = {"namespace": "default", "app": "shop", "service": "web", "image": image}
+        self.assertLessEqual((wanted | {"digest": first, "latest_digest": second}).items(), item.items())
+        self.assertIn("-01-01T04:00", item["next_update_at"])
+        self.assertEqual(self.registry.requests("web")[seen:], ["HEAD"])
+        self.assertIn("0 4 1 1 *", self.one.cli("app", "export", "shop").stdout)
+        self.one.cli("app", "update", "shop", "--service", "web", "--image", image)
+        self.assertEqual(self.outdated("shop"), {})
