@@ -65,7 +65,7 @@ struct MDNSLookup {
             case .pointer(let name): wanted = ServiceMessage.Question(name: name, type: ServiceMessage.serviceType)
             case .service(_, _, let name):
                 wanted = ServiceMessage.Question(name: name, type: ServiceMessage.addressType)
-            case .address, .text: continue
+            case .address, .nameServer, .text: continue
             }
             if !records.contains(where: { $0.name == wanted.name && $0.type == wanted.type }) {
                 query.questions.append(wanted)
