@@ -21,7 +21,7 @@ OPTIONS = [
 class Browser:
     """`problems` collects the page's uncaught exceptions and its violations of the content security policy."""
 
-    def __init__(self, directory, enter=()):
+    def __init__(self, directory, enter=(), flags=()):
         self.process = subprocess.Popen(
             [
                 *enter,
@@ -31,6 +31,7 @@ class Browser:
                 "sh",
                 Path(__file__).with_name("chromium"),
                 *OPTIONS,
+                *flags,
                 f"--user-data-dir={directory}/browser",
             ],
             env={"PATH": os.environ["PATH"], "HOME": str(directory), "TMPDIR": str(directory)},

@@ -27,6 +27,18 @@ import Testing
         return try fixture.state.read { try $0.timeline(TimelineFilter(actsOnly: true, limit: 100_000)) }
     }
 
+    @Test func `the address of a client is encoded and stored, and tells repeats apart`() throws {
+        var commands: [Command] = []
+        for address in ["192.0.2.1", "192.0.2.1", "2001:db8::1"] {
+            var one: Command = command("ada", "c")
+            one.act?.address = address
+            commands.append(try Command(decoding: one.encoded()))
+        }
+        let rows: [TimelineRow] = try records(after: commands).sorted { $0.index < $1.index }
+        expectEqual(rows.map(\.address), ["192.0.2.1", "2001:db8::1"])
+        expectEqual(rows.map(\.times), [2, 1])
+    }
+
     @Test func `a command keeps its audit record through encoding, and a cut one is unknown`() throws {
         var audited = command("ann", "é")
         audited.request = "r1"

@@ -20,6 +20,28 @@ import Testing
         return fixture
     }
 
+    @Test func `the name of the web UI is reserved, and keeps its certificate without a route`() throws {
+        let fixture = try Self.fixture()
+        let host: String = "hivemind.a.example"
+        try fixture.apply(Self.route(host, "web", in: "team"))
+        try fixture.apply(.setDomain(SetDomain(name: "a.example")))
+        try expectEqual(fixture.refusal(.setDomain(SetDomain(servesUI: true)))?.code, .conflict)
+        try fixture.apply(.removeWebRoute(WebRouteChange(address: WebAddress(host), namespace: "team")))
+        try expectEqual(fixture.refusal(Self.route("\(host)/a", "web"))?.code, .conflict)
+
+        try fixture.apply(.setDomain(SetDomain(servesUI: true)))
+        var row = WebCertificateRow(name: host, source: .local, sealed: "AA==", triedAt: fixture.now)
+        (row.fault, row.faults) = ("no DNS record", 4)
+        try fixture.apply(.putWebCertificate(row))
+        try fixture.apply(Self.route("b.example", "web"))
+        try fixture.apply(.removeWebRoute(WebRouteChange(address: WebAddress("b.example"), namespace: "default")))
+        try expectEqual(fixture.state.read { try $0.webCertificates().map(\.faults) }, [4])
+        try fixture.apply(.setDomain(SetDomain()))
+        try expectEqual(fixture.state.read { try $0.webCertificates().map(\.faults) }, [0])
+        try fixture.apply(.setDomain(SetDomain(name: "")))
+        try expectEqual(fixture.state.read { try $0.webCertificates().count + $0.servedRoutes().count }, 0)
+    }
+
     @Test func `the timeline tells what is new about a certificate, once`() throws {
         let fixture = try Self.fixture()
         try fixture.apply(Self.route("a.example", "web"))

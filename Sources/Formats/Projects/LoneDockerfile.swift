@@ -50,7 +50,7 @@ package enum LoneDockerfile {
     /// Says how to reach the app.
     package static func note(app: String) -> String {
         "the folder has no Compose file, so its Dockerfile runs with the exposed ports on 127.0.0.1 of the nodes only; "
-            + "to make it public, run `hivemind route create DOMAIN --app \(app)`"
+            + "to make it public, deploy it with --route, or run `hivemind route create DOMAIN --app \(app)`"
     }
 }
 

@@ -470,6 +470,8 @@ import Testing
                 // The check of a wildcard makes no DNS query.
                 ("GET", "/v1/route-checks/*.a.example", "", 200), ("DELETE", "/v1/routes/a.example", "", 204),
                 ("GET", "/v1/certificate-authority", "", 200), ("DELETE", "/v1/certificate-authority", "", 204),
+                ("GET", "/v1/app-domains/shop", "", 409), ("PATCH", "/v1/cluster", #"{"domain":"apps.example"}"#, 200),
+                ("GET", "/v1/app-domains/shop", "", 200), ("PATCH", "/v1/cluster", #"{"domain":""}"#, 200),
                 ("GET", "/v1/route-fronts", "", 200), ("DELETE", "/v1/route-fronts", "", 204),
                 ("PUT", "/v1/network-policies/guard", #"{"to":"shop","from":["web"]}"#, 201),
                 ("GET", "/v1/network-policies", "", 200), ("GET", "/v1/network-matrix?namespace=team", "", 200),

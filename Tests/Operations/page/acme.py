@@ -16,8 +16,10 @@ RESOLVER = (re.findall(r"^nameserver +([\d.]+)$", Path("/etc/resolv.conf").read_
 class CertificateServer(contextlib.ExitStack):
     """`directory` is its URL, `server_ca` the certificate of that URL, and `root` the CA of the certificates that it issues."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, **settings) -> None:
+        """`settings` go into Pebble's configuration."""
         super().__init__()
+        self.settings = settings
         self.cluster, self.host = cluster, cluster[0]
         self.directory = f"https://{self.host.address}:14000/dir"
         self.server_ca, self.root = self.host.directory / "pebble.crt", self.host.directory / "root.pem"
@@ -31,7 +33,7 @@ class CertificateServer(contextlib.ExitStack):
         self.host.run("openssl", *flags.split(), "-addext", f"subjectAltName=IP:{self.host.address}")
         settings = {"listenAddress": f"{self.host.address}:14000", "managementListenAddress": "127.0.0.1:15000"}
         settings |= {"certificate": "pebble.crt", "privateKey": "pebble.key", "httpPort": 80, "tlsPort": 443}
-        (self.host.directory / "pebble.json").write_text(json.dumps({"pebble": settings}))
+        (self.host.directory / "pebble.json").write_text(json.dumps({"pebble": settings | self.settings}))
         self.start(self.host, "pebble", "-config", "pebble.json", "-dnsserver", f"{RESOLVER}:53")
         eventually(lambda: self.host.run("curl", "-sSkf", "-o", self.root, "https://127.0.0.1:15000/roots/0"), "Pebble")
         return self

@@ -82,13 +82,17 @@ package struct TimelineCommand: AsyncParsableCommand {
 
 /// What happened, as a person reads it.
 enum TimelineText {
+    private static func actor(of item: TimelineView) -> String? {
+        item.actor.map { name in item.address.map { "\(name) from \($0)" } ?? name }
+    }
+
     static func table(_ items: [TimelineView], now: Timestamp) -> Table {
         Table(
             ["WHEN", .wide("TIME"), "WHO", "WHAT", "OF", "DETAIL"],
             items.map { item in
                 [
                     Cell(Format.age(item.at, now: now).map { "\($0) ago" }), Cell(item.at.description),
-                    Cell(item.actor), Cell(item.what, paint(item)), Cell(subject(item)), Cell(detail(item)),
+                    Cell(actor(of: item)), Cell(item.what, paint(item)), Cell(subject(item)), Cell(detail(item)),
                 ]
             })
     }
@@ -96,7 +100,7 @@ enum TimelineText {
     /// One of them among events, with its time first.
     static func line(_ item: TimelineView, usesColor: Bool) -> String {
         var line = "\(item.at)  \(paint(item).applied(to: item.what.printable, usesColor))  \(subject(item).printable)"
-        if let actor = item.actor { line += " by \(actor.printable)" }
+        if let actor = actor(of: item) { line += " by \(actor.printable)" }
         let detail = detail(item)
         return detail.isEmpty ? line : "\(line): \(detail.printable)"
     }

@@ -24,6 +24,7 @@ struct DomainSettings: Sendable {
     func apply(_ change: SetDomain) async throws {
         let old: ClusterDomain? = try await backend.state.read { try $0.clusterDomain() }
         if change.servesDNS == true { try await ZoneCall.checkPorts(backend) }
+        if change.servesUI == true, old?.servesUI != true { try await refusePublishedWebPorts() }
         try await backend.write(.setDomain(change))
         if change.servesDNS == true || old?.servesDNS == true { try await ZoneCall.waitForServers(backend) }
         guard let old, let name = change.name, name != old.name else { return }
@@ -33,6 +34,23 @@ struct DomainSettings: Sendable {
         RequestContext.current?.warn(
             "\(plural(count, "route keeps its name", "routes keep their names")) below `\(old.name)`; a route that a "
                 + "Compose file names only by its host changes with the next deploy")
+    }
+
+    /// Such an app would get the requests for the web UI.
+    private func refusePublishedWebPorts() async throws {
+        let numbers: [UInt16] = [backend.webPorts.http, backend.webPorts.https]
+        let published: [PortRow] = try await backend.state.read { view in
+            // A port in host mode may be on a node that serves no routes.
+            let allServe: Bool = try view.nodes().allSatisfy { $0.labels[WebPlan.label] != "no" }
+            return try view.ports() + (allServe ? view.hostPorts() : [])
+        }
+        guard let row = published.first(where: { $0.port.protocol == .tcp && numbers.contains($0.port.hostPort) })
+        else { return }
+        throw Problem(
+            .portConflict,
+            "cannot serve the web UI: app `\(row.app)` publishes port \(row.port.hostPort), which it needs",
+            hint: "remove that port from the app, and reach the app through a route"
+        ).at("serve_ui")
     }
 
     func describe(in cluster: inout ClusterView) async throws {

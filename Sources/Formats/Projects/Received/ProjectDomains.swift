@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-internal import Compose
+package import Compose
 internal import FeatureAPI
 internal import Model
 
@@ -25,7 +25,7 @@ extension Project {
     }
 
     /// Adds entries to the `routes` of services. An address that the file routes stays as it is.
-    mutating func add(domains: [String]) throws {
+    package mutating func add(domains: [String]) throws {
         let targets: [ProjectInputs.Service] = domains.isEmpty ? [] : domainTargets
         for domain in try ProjectDomain.all(domains) where !routedAddresses.contains(domain.address) {
             guard let target = targets.first(where: { domain.service == nil || $0.name == domain.service }),

@@ -138,6 +138,7 @@ package struct AppDeploy: AsyncParsableCommand {
         var up = try UpCommand.parse([])
         (up.project.file, up.project.profile, up.project.envFile) = (file, profile, service.envFile)
         up.project.projectName = try app.optional()
+        up.route = route
         (up.dryRun, up.plan, up.yes) = (dryRun, plan, yes)
         (up.wait, up.global, up.scope) = (wait, global, scope)
         try await up.run()

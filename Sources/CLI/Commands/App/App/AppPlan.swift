@@ -70,7 +70,7 @@ struct AppPlan: AsyncParsableCommand {
             (service.image, app.name) = (app.name, nil)
         }
         if !file.isEmpty || service.image == nil && app.name == nil && app.nameOption == nil {
-            try service.refuseBesideProject(domain + command, terminal)
+            try service.refuseBesideProject(domain + command + (route.route ? ["--route"] : []), terminal)
             return try await planProject(client, output)
         }
         let name = try app.required()

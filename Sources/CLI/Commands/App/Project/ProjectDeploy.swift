@@ -18,6 +18,8 @@ struct ProjectDeploy: Sendable {
     let base: PutAppRequest
     /// Set if `base` was merged here with this version of the app.
     let mergedVersion: UInt64?
+    /// A lone Dockerfile cannot state routes, so it keeps those that an earlier `up` has added.
+    let keepsRoutes: Bool
 
     var plan: ProjectPlan { release.plan }
 
@@ -40,6 +42,8 @@ struct ProjectDeploy: Sendable {
         let release = try ProjectRelease(project, on: ground, chosen: chosen, pull: pull, recreates: recreates)
         var base: PutAppRequest = release.request
         base.files = nil
+        keepsRoutes = project.isLoneDockerfile && release.plan.routes.isEmpty
+        for index in base.services.indices where keepsRoutes { base.services[index].routes = nil }
         mergedVersion = try await base.mergeForOlderCluster(over: current, of: release.plan.app, client)
         (self.release, self.base, self.current) = (release, base, current)
     }

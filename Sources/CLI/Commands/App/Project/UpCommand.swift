@@ -22,11 +22,14 @@ package struct UpCommand: AsyncParsableCommand {
             changed.
 
             A directory with only a Dockerfile is built and deployed under the directory's
-            name. Its exposed ports are published on 127.0.0.1 of the nodes.
+            name. Its exposed ports are published on 127.0.0.1 of the nodes. It keeps the
+            routes of --route and --domain; with a Compose file, repeat these flags or add
+            the routes to the file.
 
             Examples:
               hivemind up
               hivemind up --build
+              hivemind up --route
               hivemind up web
               hivemind up -f compose.yaml -f production.yaml --env-file production.env
               hivemind up --dry-run
@@ -46,6 +49,12 @@ package struct UpCommand: AsyncParsableCommand {
     var yes = false
     @Flag(help: "Build the images from the current files, not only the missing ones.")
     var build = false
+    @Option(
+        help: ArgumentHelp(
+            "Route a domain, or a host below the cluster domain, to a service; repeatable.",
+            valueName: "domain[=service[:port]]"))
+    var domain: [String] = []
+    @OptionGroup var route: RouteOption
     @Flag(help: "Do not start or update the dependencies of the named services.")
     var noDeps = false
     @Option(help: ArgumentHelp("Set the number of replicas of a service; repeatable.", valueName: "service=n"))
@@ -101,6 +110,7 @@ package struct UpCommand: AsyncParsableCommand {
         }
         var recorded: RecordedProject = try source.record(terminal, naming: names)
         if !names.isEmpty || !scale.isEmpty { recorded.kept.partial = true }
+        try await addRoutes(to: &recorded, client)
         let deploy = try await ProjectDeploy(
             recorded.project, client, isSocket: try global.isSocket(terminal), chosen: chosen,
             pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes)
@@ -131,6 +141,11 @@ package struct UpCommand: AsyncParsableCommand {
             made.noteReusedImages(besides: checked.builds, terminal)
         }
         guard !dryRun, var checked else { return }
+        if deploy.keepsRoutes {
+            // An edit in the web UI must keep them too.
+            let routes: [DeclaredRoute] = (deploy.current?.services ?? []).flatMap { $0.routes ?? [] }
+            recorded.kept.domains = routes.filter { $0.webAddress.match == nil }.map(\.address)
+        }
         checked.request.project = recorded.kept
 
         for service in made.services where !scale.isEmpty {
@@ -168,6 +183,14 @@ package struct UpCommand: AsyncParsableCommand {
             }
             throw error
         }
+    }
+
+    private func addRoutes(to recorded: inout RecordedProject, _ client: Client) async throws {
+        let domains: [String] = try await route.adding(to: domain, app: ObjectName.make(recorded.project.name), client)
+        do { try recorded.project.add(domains: domains) } catch let problem as Problem {
+            throw CLIError.usage("invalid --domain: \(problem.detail)", hint: problem.hint)
+        }
+        recorded.kept.domains = domains
     }
 
     private struct Checked {

@@ -30,6 +30,7 @@ struct ClusterStatus: AsyncParsableCommand {
         let status = try await client.call(SystemAPI.status)
         let block = Self.block(view, status.value)
         try output.show(json: cluster.body, names: []) { block.rendered($0) }
+        output.warn(view.uiWarning)
         if view.leader == nil {
             output.next("cluster status --socket OTHER", afterReading: true)
         } else if view.members.count > 1 {
@@ -57,6 +58,8 @@ struct ClusterStatus: AsyncParsableCommand {
         if cluster.encryption == "wireguard" { block.add("traffic", "encrypted between nodes with WireGuard", .good) }
         if let stage = cluster.encryptionStage { block.add("traffic", EncryptionWait.text(ofStage: stage), .busy) }
         if let failure = cluster.encryptionFailure { block.add("traffic", "not encrypted: \(failure.message)", .bad) }
+        if let domain = cluster.domain { block.add("domain", domain) }
+        if let url = cluster.uiUrl { block.add("web UI", url) }
         block.add("DNS records for your provider", DNSRecordText.table(cluster.dnsRecords ?? []))
         block.add(
             "this node",

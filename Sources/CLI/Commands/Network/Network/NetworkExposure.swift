@@ -73,6 +73,7 @@ struct NetworkExposure: AsyncParsableCommand {
         var items: [Entry]
         var domains: [Domain]
         var hostServices: [HostService]
+        var uiUrl: String?
         var index: UInt64
     }
 
@@ -83,7 +84,9 @@ struct NetworkExposure: AsyncParsableCommand {
         let entries = apps.value.items.flatMap(Self.entries).map { Self.restricted($0, guarded) }.sorted {
             ($0.hostPort, $0.protocol.rawValue, $0.app) < ($1.hostPort, $1.protocol.rawValue, $1.app)
         }
-        let domains: [Domain] = try await Self.domains(client, apps.value.items)
+        let routes: [WebRouteView] = try await Self.routes(client)
+        let domains: [Domain] = Self.domains(of: routes, apps.value.items)
+        let uiURL: String? = try await Self.uiURL(client)
         let hostServices: [HostService] = apps.value.items.flatMap(Self.hostServices)
         var rows: [[Cell]] = entries.map { entry in
             [
@@ -99,6 +102,11 @@ struct NetworkExposure: AsyncParsableCommand {
                 Cell("web"), Cell(domain.url), Cell(domain.app), Cell(domain.leadsTo), Cell(clients), Cell(""),
             ])
         }
+        if let uiURL {
+            rows.append([
+                Cell("web"), Cell(uiURL), Cell(nil), Cell("web UI and API"), Cell("any client with a login"), Cell(""),
+            ])
+        }
         for service in hostServices {
             rows.append([
                 Cell("host network"), Cell("all"), Cell(service.app), Cell(service.service),
@@ -106,24 +114,37 @@ struct NetworkExposure: AsyncParsableCommand {
                 Cell(service.warning, service.warning == nil ? .plain : .bad),
             ])
         }
-        let report = Report(items: entries, domains: domains, hostServices: hostServices, index: apps.value.index)
+        let report = Report(
+            items: entries, domains: domains, hostServices: hostServices, uiUrl: uiURL, index: apps.value.index)
         let shown = rows
         try output.show(json: Array(try JSON.encode(report)), names: entries.map { "\($0.hostPort)" }) {
             shown.isEmpty
                 ? "no published ports and no routes\n"
                 : Table(["PORT", "ADDRESS", "APP", "LEADS TO", "REACHED BY", "WARNING"], shown).rendered($0)
         }
+        if let warning = routes.compactMap(\.certificateWarning).first {
+            output.note("note: \(warning.message); \(warning.hint ?? "")")
+        }
     }
 
-    private static func domains(_ client: Client, _ apps: [AppView]) async throws -> [Domain] {
-        let routes: [WebRouteView]
-        do {
-            let answer = try await client.call(RouteAPI.list)
-            routes = answer.value.items
-        } catch let error as CLIError where error.exit == .notFound {
+    private static func uiURL(_ client: Client) async throws -> String? {
+        do { return try await client.call(ClusterAPI.get).value.uiUrl } catch let error as CLIError
+            where error.exit == .notFound
+        {
+            return nil
+        }
+    }
+
+    private static func routes(_ client: Client) async throws -> [WebRouteView] {
+        do { return try await client.call(RouteAPI.list).value.items } catch let error as CLIError
+            where error.exit == .notFound
+        {
             // A node of an earlier version has no domains.
             return []
         }
+    }
+
+    private static func domains(of routes: [WebRouteView], _ apps: [AppView]) -> [Domain] {
         var domains: [Domain] = []
         for route in routes where route.spec.redirect == nil {
             for name in Set(route.spec.goals.filter { $0.weight > 0 }.map(\.app)).sorted() {

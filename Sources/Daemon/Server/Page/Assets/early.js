@@ -18,6 +18,7 @@ export function keepProof(word) {
 }
 // A link that logs in leads here with it.
 const given = /^#login=(\w+)$/.exec(location.hash)?.[1];
+const earlier = proof();
 if (given) {
   keepProof(given);
   history.replaceState(null, '', location.pathname);
@@ -39,4 +40,11 @@ export function early(path) {
 }
 
 // Who is not logged in is asked for a token, and gets no lists.
-begin('/v1/whoami?endpoints=true').then(answer => { if (answer.ok) Object.values(lists).forEach(begin); }, () => {});
+begin('/v1/whoami?endpoints=true').then(answer => {
+  if (answer.ok) Object.values(lists).forEach(begin);
+  // Any page can link here with a wrong half, which must not end the login.
+  if (given && answer.status === 401 && earlier !== '1' && earlier !== given) {
+    keepProof(earlier);
+    location.reload();
+  }
+}, () => {});

@@ -6,6 +6,7 @@ import { get } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, keyOf, need, one } from '../base/state.js';
 import { prose } from '../base/words.js';
+import { fullName } from '../network/routes.js';
 import { button, field, note, refused, tabs } from '../widgets/parts.js';
 import { live, loaded } from '../widgets/views.js';
 import { draft, emptyDraft, nextId } from './draft.js';
@@ -30,7 +31,7 @@ async function deployWith(plan, send, more) {
 function planOf(plan, domains) {
   const app = one('app', keyOf(plan));
   return [h('h2', 'Plan'), app && note('warn', h('p', { 'data-test': 'replaces' }, 'The app ', h('b', plan.name), ' already exists. This deploy replaces it.')), app && gitNotice(app), planView(plan),
-    domains.length > 0 && h('p', { 'data-test': 'plan-domains' }, `It will serve ${domains.join(', ')}.`)];
+    domains.length > 0 && h('p', { 'data-test': 'plan-domains' }, `It will serve ${domains.map(fullName).join(', ')}.`)];
 }
 
 // MARK: Reading a repository or a Compose project

@@ -6,6 +6,7 @@ import { draw, h } from '../base/dom.js';
 import { can, known, need } from '../base/state.js';
 import { prose, state } from '../base/words.js';
 import { setAuthority } from '../network/https.js';
+import { fullName, shortNameHint } from '../network/routes.js';
 import { live } from '../widgets/views.js';
 
 const VISIBLE_MAX = 8;
@@ -70,7 +71,7 @@ export const envText = (given, variables = {}) => [given, ...Object.entries(vari
 
 /** `services` are the possible targets, the most likely one first. */
 export const domainFields = (services, hint = 'Optional. The cluster serves it with HTTPS.') => can('PUT /v1/routes/{name}') && {
-  domain: { label: 'Domain', mono: true, placeholder: 'shop.example.com', hint, errorOf: ['domains', 'routes'],
+  domain: { label: 'Domain', mono: true, placeholder: 'shop.example.com', hint: hint + shortNameHint(), errorOf: ['domains', 'routes'],
     check: text => !/^[\w*.-]+(\/[^\s=]*)?$/.test(text) && 'Enter a domain without `https://`, such as shop.example.com.' },
   ...services && {
     service: services.length > 1 && { label: 'Service', short: true, options: services.map(({ name }) => name), value: services[0].name, when: values => values.domain },
@@ -111,8 +112,8 @@ function dnsLine(domain, namespace) {
 
 /** Where the domain points, and who will issue its certificate. */
 export function domainView(values, namespace) {
-  const domain = values.domain?.split('/')[0];
-  if (!/^[\w-]+(\.[\w-]+)+$/.test(domain ?? '')) return null;
+  const domain = fullName(values.domain ?? '').split('/')[0];
+  if (!/^[\w-]+(\.[\w-]+)+$/.test(domain)) return null;
   const [tone, text] = dnsLine(domain, namespace), authority = live('/v1/certificate-authority').value;
   return h('ul.remarks', { 'aria-live': 'polite' }, h('li', { 'data-test': 'dns-check' }, state({ tone, word: 'DNS' }), h('p', prose(text))),
     authority && h('li', { 'data-test': 'certificate-check' }, state({ tone: authority.acme ? 'good' : 'warn', word: 'Certificate' }),

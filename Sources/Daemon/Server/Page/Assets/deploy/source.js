@@ -6,8 +6,9 @@ import { appLink } from '../apps/apps.js';
 import { isSame, ownHints } from '../apps/spec.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { can, keyOf } from '../base/state.js';
+import { can, keyOf, known } from '../base/state.js';
 import { plural, prose, state, when } from '../base/words.js';
+import { originWarning, publicOrigin } from '../network/routes.js';
 import { button, copyable, empty, facts, link, note, why } from '../widgets/parts.js';
 import { buttons, loaded, section } from '../widgets/views.js';
 import { connect } from './draft.js';
@@ -27,7 +28,7 @@ const sync = action({
   command: (_, source) => ['app', 'source', 'sync', source.name, inNamespace(source)],
 });
 
-const hasPreviews = values => values.preview_domain;
+const hasPreviews = values => values.previews || values.preview_domain;
 const variables = label => ({ label, widget: 'map', add: 'Add variable', secret: true, item: { widget: 'text', mono: true, placeholder: 'unchanged' }, hint: 'Stored values are never shown. Type a value to replace one.' });
 const envFile = label => ({ label, widget: 'area', rows: 3, upload: true, advanced: true, hint: 'It sets the variables that it names. The others stay.' });
 /** The fields for variables, with their flags. */
@@ -36,7 +37,8 @@ const settings = ownHints({
   git: { label: 'Repository URL', required: true, mono: true }, branch: { label: 'Branch', short: true, placeholder: 'the default branch' }, path: { label: 'Compose file or its folder', short: true, placeholder: 'compose.yaml' },
   domains: { label: 'Domains', add: 'Add domain', item: { mono: true, placeholder: 'shop.example.com=web:8080' }, hint: 'In addition to the routes of the Compose file. The service and the port are optional.' },
   variables: variables('Variables'), env: envFile('Variables from a .env file'), credentials: { label: 'Secret with the token or SSH key', pick: 'secret' },
-  preview_domain: { label: 'Domain for previews', mono: true, placeholder: 'preview.example.com', hint: 'Deploys other branches at `BRANCH.DOMAIN`.' },
+  previews: { label: 'Preview other branches below the cluster domain', when: () => known.cluster?.domain, hint: 'Each one becomes public at `APP-BRANCH.DOMAIN`.' },
+  preview_domain: { when: values => !values.previews, label: 'Domain for previews', mono: true, placeholder: 'preview.example.com', hint: 'Deploys other branches at `BRANCH.DOMAIN`.' },
   preview_branches: { label: 'Branches to preview', add: 'Add pattern', item: { mono: true, placeholder: 'feature/*' }, when: hasPreviews },
   preview_ttl: { label: 'Delete a preview after', placeholder: '7d', when: hasPreviews },
   preview_secrets: { label: 'Secrets to copy to previews', add: 'Add secret', item: { mono: true, placeholder: 'NAME=TEST_SECRET' }, when: hasPreviews },
@@ -65,9 +67,12 @@ function removalNote(values, current) {
 function changes(values, current) {
   const { settings: old = {} } = current;
   const removal = key => (Array.isArray(old[key]) ? [] : typeof old[key] === 'number' ? 0 : '');
+  const isPlain = key => !(key in variableFlags) && key !== 'previews' && !(key === 'preview_domain' && values.previews);
   const changed = Object.fromEntries([
-    ...Object.keys(settings).filter(key => !(key in variableFlags) && !isSame(values[key], old[key] ?? undefined)).map(key => [key, values[key] ?? removal(key)]),
+    ...values.previews && !old.previews ? [['previews', true]] : [],
+    ...Object.keys(settings).filter(key => isPlain(key) && !isSame(values[key], old[key] ?? undefined)).map(key => [key, values[key] ?? removal(key)]),
     ...Object.keys(variableFlags).map(key => [key, variableChanges(values[key], current[key])]).filter(([, list]) => list.length > 0)]);
+  if (old.previews && !values.previews && known.cluster?.domain) changed.preview_domain ??= '';
   return changed.git ? { branch: values.branch ?? '', path: values.path ?? '', ...changed } : changed;
 }
 
@@ -92,7 +97,7 @@ const edit = action({
 });
 
 const webhookSecret = source => `${source.name}-webhook`;
-const webhookURL = source => location.origin + source.webhook_path;
+const webhookURL = source => publicOrigin() + source.webhook_path;
 
 const addWebhook = action({
   label: source => (source.webhook_path ? 'New webhook secret' : 'Set up a webhook'), title: 'Webhook', test: 'webhook', endpoint: `PUT ${SOURCE}`, also: [SECRET_ENDPOINT], renew,
@@ -103,7 +108,7 @@ const addWebhook = action({
     return request({ body: { webhook_secret: webhookSecret(source) } });
   },
   result: (source, { secret }) => [h('p', 'Enter these in the webhook settings of your repository. The secret is not shown again.'),
-    h('div.field', h('span', 'URL'), copyable(webhookURL(source), 'webhook-url')), h('div.field', h('span', 'Secret'), copyable(secret, 'webhook-secret'))],
+    h('div.field', h('span', 'URL'), copyable(webhookURL(source), 'webhook-url')), why(originWarning()), h('div.field', h('span', 'Secret'), copyable(secret, 'webhook-secret'))],
   command: (_, source) => ['secret', 'set', webhookSecret(source), inNamespace(source), then, setCommand(source, flags({ 'webhook-secret': webhookSecret(source) }))],
 });
 
@@ -134,7 +139,7 @@ function sourceView(found) {
     facts([['Repository', h('span.value', link(own.git))], ['Branch', source.branch], ['Commit', source.commit && [short(source.commit), ` ${source.subject}`]],
       ['Deployed', source.deployed_at && [when(source.deployed_at), ` as release ${source.release}`]], ['Deploying', short(source.deploying_commit)], ['Checked', `every ${own.interval}`],
       ['Domains', own.domains?.join(', ')], ['Permissions of', source.owner]]),
-    source.webhook_path && h('div.field', h('span', 'Webhook URL'), copyable(webhookURL(source))),
+    source.webhook_path && h('div.field', h('span', 'Webhook URL'), copyable(webhookURL(source))), source.webhook_path && !source.webhook_url && why(originWarning()),
     drift.length > 0 && note('warn', h('p', h('b', source.state === 'paused' ? 'The source is paused:' : 'The next commit will replace these changes:')), drift.map(line => h('p', { 'data-test': 'drift' }, prose(line)))),
     [...warnings, ...notes].map(message => why({ message })), buildView(source), previewsView(source)];
 }

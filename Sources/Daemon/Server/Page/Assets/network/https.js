@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Where the certificates of domains come from, and which proxies in front of the cluster are trusted.
+// The cluster domain, where the certificates of domains come from, and which proxies in front of the cluster are trusted.
 import { action, flags, millisecondsText, then } from '../actions/action.js';
 import { ownHints } from '../apps/spec.js';
 import { h } from '../base/dom.js';
-import { can } from '../base/state.js';
+import { can, known } from '../base/state.js';
 import { state, when } from '../base/words.js';
-import { button, facts, save } from '../widgets/parts.js';
+import { button, facts, link, save, why } from '../widgets/parts.js';
 import { buttons, live, loaded, section } from '../widgets/views.js';
 import { certificate, issuers, networkTabs, read, routeLink } from './routes.js';
 
@@ -48,6 +48,28 @@ const stopAuthority = action({
   loses: 'The ACME settings are deleted. Existing certificates are kept, but not renewed: browsers will warn once they expire.', command: () => ['route', 'acme', '--off'],
 });
 
+const setDomain = action({
+  label: cluster => (cluster.domain ? 'Edit' : 'Set a domain'), title: 'Cluster domain', test: 'set-domain', endpoint: 'PATCH /v1/cluster', edits: true, renew: ['/v1/cluster', 'routes'],
+  text: 'No app becomes public until it gets a route. Existing routes keep their names.',
+  fields: ownHints({
+    domain: { label: 'Domain', mono: true, placeholder: 'apps.example.com', hint: 'Point a wildcard DNS record at the nodes. An empty field removes the domain.' },
+    serve_ui: { label: 'Serve the web UI, the API and webhooks at hivemind.DOMAIN', when: values => values.domain, hint: 'Anyone who reaches the nodes can then open the login page.' },
+  }),
+  values: (_, { domain, serve_ui }) => ({ domain, serve_ui }),
+  view: values => known.cluster?.ui_url === location.origin && (!values.serve_ui || values.domain !== known.cluster.domain)
+    && why({ message: 'This page is served at the present name, and stops working when you save.', hint: 'Log in again with `hivemind ui`.' }),
+  body: ({ domain = '', serve_ui }) => ({ domain, serve_ui: Boolean(domain && serve_ui) }),
+  done(cluster) {
+    known.cluster = cluster;
+    return 'Saved.';
+  },
+  command: ({ domain, serve_ui }) => ['cluster', 'set', domain ? flags({ domain, 'serve-ui': Boolean(serve_ui), 'no-serve-ui': !serve_ui }) : '--no-domain'],
+  example: { subject: {}, current: {}, values: { domain: 'apps.example.com', serve_ui: true } },
+});
+
+const domainFacts = cluster => [facts([['Domain', cluster.domain ?? 'None'], cluster.domain && ['Web UI', cluster.ui_url ? link(cluster.ui_url) : 'Not served at the domain'],
+  cluster.dns_records && ['DNS records', cluster.dns_records.map(({ name, type, value }) => h('div', h('code', `${name} ${type} ${value}`)))]]), why(cluster.ui_warning)];
+
 const ranges = (label, hint) => ({ label, hint, add: 'Add address range', item: { placeholder: '10.0.5.0/24', mono: true } });
 
 const setFronts = action({
@@ -79,6 +101,7 @@ const authorityFacts = ({ acme, local_authority: own }) => facts([
 export function httpsPage() {
   const domains = new Map(read().value?.items.filter(route => route.https !== 'off').map(route => [route.domain, route]));
   return [networkTabs('https'), h('div.page', h('h1', 'HTTPS and proxies'),
+    part('Cluster domain', 'With a domain, a route can name just a host: shop means shop.DOMAIN.', '/v1/cluster', [setDomain], domainFacts),
     part('Automatic certificates', 'Without an ACME server, the cluster\'s own CA issues the certificates, and browsers warn.', AUTHORITY, [stopAuthority, setAuthority], authorityFacts),
     section({ title: 'Certificates', text: 'To use your own certificate, edit the domain\'s route.', items: read().value && [...domains.values()], key: route => route.domain, none: 'No route uses HTTPS.', columns: [
       ['Domain', route => h('a', { href: routeLink(route) }, route.domain)], ['State', route => state(certificate(route))], ['Expires', route => when(route.certificate_ends_at)], ['Issued by', route => issuers[route.certificate_source]]] }),

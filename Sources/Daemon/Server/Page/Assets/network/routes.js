@@ -6,7 +6,7 @@ import { ownHints } from '../apps/spec.js';
 import { namespaceOf } from '../apps/update.js';
 import { at, get } from '../base/api.js';
 import { h, icon } from '../base/dom.js';
-import { all, can, need } from '../base/state.js';
+import { all, can, known, need } from '../base/state.js';
 import { bytes, dot, plural, prose, span, state, when } from '../base/words.js';
 import { link, namespaceField, read as readFiles } from '../data/secrets.js';
 import { logView } from '../monitoring/logs.js';
@@ -18,6 +18,18 @@ export const networkTabs = here => tabs([['network', 'Network', '#/network'], ['
 
 export const nameOf = route => (route.path === '/' ? route.domain : route.domain + route.path) + (route.match ? `#${route.match}` : '');
 export const routeLink = route => `#/routes/${encodeURIComponent(route.namespace)}/${encodeURIComponent(nameOf(route))}`;
+
+/** The address that a typed one stands for: a single label gets the cluster domain. */
+export const fullName = text => (known.cluster?.domain ? text.replace(/^(?!localhost(\/|$))[\w-]+(?=\/|$)/i, `$&.${known.cluster.domain}`) : text);
+export const shortNameHint = () => (known.cluster?.domain ? ` A name such as \`shop\` means \`shop.${known.cluster.domain}\`.` : '');
+
+/** The URL at which git servers and identity providers reach the cluster. */
+export const publicOrigin = () => known.cluster?.ui_url ?? location.origin;
+
+/** Why other programs may reject the certificate of `publicOrigin`. */
+export const originWarning = () => (known.cluster?.ui_url ? known.cluster.ui_warning : (location.port !== '' || undefined) && {
+  message: 'This is the address of one node, which has no publicly trusted certificate.', hint: 'For a trusted address, run `hivemind cluster set --domain DOMAIN --serve-ui`.' });
+
 const idOf = route => `${route.namespace}/${nameOf(route)}`;
 export const read = () => need('routes', () => get('/v1/routes'), { every: 10_000, isLive: true });
 const none = [];
@@ -171,7 +183,7 @@ const exampleRoute = { domain: 'shop.example.com', path: '/', namespace: 'defaul
 export const addRoute = action({
   ...routeForm, label: 'Add a route', submit: 'Add', icon: 'plus', kind: 'primary', test: 'add-route', creates: true, values: subject => ({ app: subject?.app }),
   fields: subject => ({
-    name: { label: 'Domain', mono: true, placeholder: 'shop.example.com', test: 'domain', hint: 'Optionally with a path: `shop.example.com/api`. Its DNS record must point to a node.' },
+    name: { label: 'Domain', mono: true, placeholder: 'shop.example.com', test: 'domain', hint: `Optionally with a path: \`shop.example.com/api\`. Its DNS record must point to a node.${shortNameHint()}` },
     namespace: namespaceField(subject), ...settingFields,
     match: { label: 'Only requests with these headers', widget: 'map', add: 'Add condition', advanced: true, hint: 'A `*` at the start or end of a value is a wildcard. An empty value matches any.' } }),
   example: { values: { name: 'shop.example.com/api', app: 'web', match: { 'X-Canary': 'a b*' }, tls: 'new', chain: 'chain', key: 'private key', access: 'new', logins: [{ user: 'ann', password: 'open sesame' }] } },

@@ -5,6 +5,7 @@ import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { known, need } from '../base/state.js';
 import { moment } from '../base/words.js';
+import { publicOrigin } from '../network/routes.js';
 import { copyable, facts, small } from '../widgets/parts.js';
 import { buttons, live, loaded, section } from '../widgets/views.js';
 import { revoke, roleFields, withoutField } from './tokens.js';
@@ -57,7 +58,7 @@ const deleteRule = action({
 
 const providerFacts = provider => [
   facts([['Issuer', provider.issuer], ['Client ID', provider.client_id], ['Client secret', provider.has_secret ? 'stored' : 'none'], ['Scopes', provider.scopes.join(' ')], ['Username claim', provider.username_claim], ['Groups claim', provider.groups_claim], ['Session lifetime', provider.ttl],
-    ['Redirect URI', copyable(`${location.origin}/oidc/callback`)]]),
+    ['Redirect URI', [...new Set([publicOrigin(), location.origin])].map(origin => copyable(`${origin}/oidc/callback`))]]),
   small(['Group', 'Role', 'Namespace'], provider.mappings.map((mapping, index) => ({ key: index, cells: [h('b', mapping.group), mapping.role, mapping.namespace ?? 'all'] })), { label: 'Group mappings' })];
 
 const conditions = rule => Object.entries({ ...rule.subject && { sub: rule.subject }, ...rule.claims }).map(pair => h('div', h('code', pair.join('='))));
