@@ -44,7 +44,7 @@ let targets: [Target] = [
     module("APIModel", "API/Core", [.optimized], uses: "Model"),
     module("APIClient", "API/Client", [.optimized, .loose], uses: "APIModel HTTPClient Crypto"),
     module("Admission", "API/Admission", uses: "APIModel"),
-    module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles"),
+    module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles Programs"),
     module("ResourceAPI", "API/Resources", uses: "APIModel"),
 
     // The files that users write. The CLI and the daemon both read them.
@@ -118,7 +118,7 @@ let targets: [Target] = [
         uses: "Alerts AppManagement OfflineTools PageFiles Projects Telemetry"),
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
-        uses: "Builds CSocketMount DockerReading Crypto GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
+        uses: "Builds CSocketMount DockerReading Crypto NIOCore NIOPosix"),
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "AppManagement FleetLink"),
 
     // Features that deploy and scale apps.
@@ -132,7 +132,9 @@ let targets: [Target] = [
         "CustomResources", "Daemon/Apps/Resources/Controller", [.loose],
         uses: "Backend FeatureAPI Findings ResourcePlan"),
     module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "ClusterAdmin FeatureAPI FleetProtocol Telemetry"),
-    module("Builds", "Daemon/Apps/Builds", [.loose], uses: "AppManagement FeatureAPI"),
+    module(
+        "Builds", "Daemon/Apps/Builds", [.loose],
+        uses: "AppManagement FeatureAPI GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds Projects"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
     module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),

@@ -78,22 +78,12 @@ public struct TarWriter {
         }
     }
 
-    /// Whether a file is written. `.content` leaves a directory out, but asks about each of its files.
-    public enum Choice: Sendable { case whole, content, nothing }
-
-    /// Writes the chosen files of a directory under the name `folder`, without the end of the archive.
-    /// - Parameter choose: gets a path relative to the directory.
-    public static func write(
-        _ directory: Int32, as folder: String, choosing choose: @escaping (String) -> Choice,
-        to output: @escaping Output
-    ) throws(ArchiveError) {
+    /// Writes the files of a directory under the name `folder`, without the end of the archive.
+    public static func write(_ directory: Int32, as folder: String, to output: @escaping Output) throws(ArchiveError) {
         var writer = Self(output: output, pass: nil, skipsHoles: false)
-        writer.choose = { choose(FilePath(joining: Array($0.parts.dropFirst())).text) }
         try writer.add(FilePath("."), from: directory, as: FilePath(folder), depth: 0)
         if let file = writer.shortened { throw ArchiveError("`\(file.text)` shrank while it was being read") }
     }
-
-    private var choose: ((FilePath) -> Choice)?
 
     private init(output: @escaping Output, pass: Pass?, skipsHoles: Bool) {
         (self.output, self.pass, self.skipsHoles) = (output, pass, skipsHoles)
@@ -126,10 +116,6 @@ public struct TarWriter {
             modifiedAt: FileTime(seconds: Int64(info.st_mtim.tv_sec), nanoseconds: info.st_mtim.tv_nsec))
         let identity = Identity(device: UInt64(info.st_dev), inode: UInt64(info.st_ino))
         let type = info.st_mode & S_IFMT
-        if depth > 0, let choice = choose?(path), choice != .whole {
-            if choice == .content, type == S_IFDIR { try addContent(of: name, from: directory, as: path, depth: depth) }
-            return
-        }
         if type != S_IFDIR, type != S_IFSOCK, info.st_nlink > 1 {
             if let first = linked[identity] {
                 (header.kind, header.target) = (.hardLink, first)

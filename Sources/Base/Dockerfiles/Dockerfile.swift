@@ -38,20 +38,6 @@ package enum Dockerfile {
         return names.sorted()
     }
 
-    /// The IDs of the secrets that `RUN --mount=type=secret` names.
-    package static func secrets(in text: String) -> [String] {
-        var names: Set<String> = []
-        for flag in instructions(in: text).flatMap({ $0.dropFirst().prefix { $0.hasPrefix("--") } }) {
-            let fields: [String: String] = Dictionary(options(of: ["", flag]).map { ($0[0], $0[1]) }) { $1 }
-            let target: String? = fields["target"] ?? fields["dst"] ?? fields["destination"]
-            guard fields["type"] == "secret", let name = fields["id"] ?? target?.splitBytes(at: "/").last else {
-                continue
-            }
-            names.insert(name)
-        }
-        return names.sorted()
-    }
-
     /// The name and value of each flag, and of each field of a mount.
     private static func options(of words: [String]) -> [[String]] {
         words.dropFirst().prefix { $0.hasPrefix("--") }

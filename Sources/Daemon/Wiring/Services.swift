@@ -232,6 +232,7 @@ struct Services {
         backend.register(UpdateCheck())
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
         SessionRelay(backend, sessions: features.sessions).register(served: sessions)
+        builder.register(sessions: sessions)
         LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)
         LogTargetCall.register(with: calls, desk: logTargetDesk)
         TaskCall.register(with: calls, runtime: effects.runtime, seal: seal)

@@ -18,16 +18,29 @@ package enum BuildAPI {
     /// The reply has one `BuildEvent` on each line.
     package static let build = Endpoint<RawBody, RawBody>(
         .post, "/v1/images/build", access: .write(.image), group: .images, summary: "Build an image from an archive",
-        query: ["owner"], bodyType: "application/x-tar", replyType: "application/x-ndjson")
+        query: ["owner", "namespace"], bodyType: "application/x-tar", replyType: "application/x-ndjson")
+    /// The session's input and output are a gRPC connection to BuildKit. Each frame of its error output is a `BuildEvent`.
+    package static let connect = Endpoint<BuilderSessionRequest, SessionView>(
+        .post, "/v1/images/builder/sessions", access: .write(.image), group: .images,
+        summary: "Open a session with BuildKit", query: ["owner", "namespace"], statuses: [201])
 }
 
 package struct BuilderView: Codable, Sendable {
     /// False if the node cannot start builds.
     package var available: Bool
-    /// True for the Buildah that Hivemind ships, false for that of the node's system.
+    /// True for the builder that Hivemind ships. A node of release 0.4.0 may use the Buildah of its system.
     package var pinned: Bool
+    /// True if the node opens sessions with BuildKit.
+    package var buildkit: Bool?
 
-    package init(available: Bool, pinned: Bool) { (self.available, self.pinned) = (available, pinned) }
+    package init(available: Bool) { (self.available, pinned, buildkit) = (available, available, available) }
+}
+
+package struct BuilderSessionRequest: Codable, Sendable {
+    /// The names of each image that the session builds.
+    package var names: [String]
+
+    package init(names: [String]) { self.names = names }
 }
 
 /// The last event has `images` or `error`. One without any field is a heartbeat.
@@ -35,8 +48,15 @@ package struct BuildEvent: Codable, Sendable {
     package var log: String?
     package var images: ItemList<ImageSummary>?
     package var error: Problem?
+    /// Only in a session: the builder takes input from now on.
+    package var ready: Bool?
+    /// Only in a session: the names of an image whose build has started.
+    package var started: [String]?
 
-    package init(log: String? = nil, images: ItemList<ImageSummary>? = nil, error: Problem? = nil) {
-        (self.log, self.images, self.error) = (log, images, error)
+    package init(
+        log: String? = nil, images: ItemList<ImageSummary>? = nil, error: Problem? = nil, ready: Bool? = nil,
+        started: [String]? = nil
+    ) {
+        (self.log, self.images, self.error, self.ready, self.started) = (log, images, error, ready, started)
     }
 }

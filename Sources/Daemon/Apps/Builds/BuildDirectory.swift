@@ -15,6 +15,7 @@ package final class BuildDirectory: Sendable {
 
     package let path: String
     private let configuration: DaemonConfiguration
+    private let descriptor: Int32
 
     private static func root(_ configuration: DaemonConfiguration) -> String {
         "\(configuration.dataDirectory)/docker-builds"
@@ -28,9 +29,16 @@ package final class BuildDirectory: Sendable {
         self.configuration = configuration
         path = "\(Self.root(configuration))/\(String(UInt64.random(in: 0...UInt64.max), radix: 36))"
         try ensureDirectory(path, mode: 0o700)
+        descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     }
 
-    deinit { Thread.spawn { [path] in try? FileManager.default.removeItem(atPath: path) } }
+    deinit {
+        close(descriptor)
+        Thread.spawn { [path] in try? FileManager.default.removeItem(atPath: path) }
+    }
+
+    /// The directory's own path may be too long for a socket.
+    func socketPath(_ name: String) -> String { "/proc/self/fd/\(descriptor)/\(name)" }
 
     /// The CLI beside the daemon's executable.
     package static func cli() throws -> String {

@@ -12,12 +12,12 @@ package struct BuildRequest: Sendable {
     package enum Source: Sendable {
         /// A directory of this node. The build's paths are absolute.
         case directory(String)
-        /// A tar file of this node, which only the job unpacks. The build's paths are relative.
+        /// A tar file of this node, which is unpacked without privileges. The build's paths are relative.
         case archive(String)
     }
 
     package private(set) var build: ImageBuild
-    let source: Source
+    private(set) var source: Source
     /// Decides which images and registry logins the build can use.
     package var caller: Caller
     /// The namespace that owns the result; nil for the cluster.
@@ -73,6 +73,8 @@ package struct BuildRequest: Sendable {
             if given.dockerfileText == nil {
                 build.file = try confined(given.file ?? Self.dockerfile(in: given.context, source), "the Dockerfile")
             }
+        } else if given.file?.hasBytePrefix("/") == true {
+            throw Problem(.badRequest, "the Dockerfile of a repository must have a relative path")
         } else if GitContext(given.context) == nil {
             throw Problem(
                 .badRequest, "the cluster cannot fetch the build context \(Validation.shown(given.context))",
@@ -89,6 +91,27 @@ package struct BuildRequest: Sendable {
         }
         (self.source, self.caller, self.owner, self.namespace) = (source, caller, caller.namespace, namespace)
         (self.cacheKey, self.deadline, self.basePull) = (cacheKey, deadline, given.pulls ? .always : .missing)
+    }
+
+    var terms: BuildTerms {
+        var terms = BuildTerms(names: build.names, caller: caller, namespace: namespace)
+        (terms.owner, terms.cacheKey, terms.basePull, terms.projectPrefix) = (owner, cacheKey, basePull, projectPrefix)
+        terms.limits = BuildTerms.Limits(memoryBytes: memoryBytes, ceiling: ceiling)
+        return terms
+    }
+
+    /// The same request, once its archive is in a directory. The archive's links must not lead out of it.
+    func unpacked(into directory: String) throws(Problem) -> BuildRequest {
+        var moved = build
+        if !build.isRemote {
+            (moved.context, moved.file) = ("\(directory)/\(build.context)", build.file.map { "\(directory)/\($0)" })
+        }
+        moved.contexts = build.contexts.mapValues { ImageBuild.isDirectory($0) ? "\(directory)/\($0)" : $0 }
+        let checked = try BuildRequest(
+            moved, inside: directory, caller: caller, namespace: namespace, cacheKey: cacheKey, deadline: deadline)
+        var request = self
+        (request.build, request.source) = (checked.build, checked.source)
+        return request
     }
 
     private static func dockerfile(in context: String, _ source: Source) -> String {

@@ -7,33 +7,67 @@ internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 package import HTTPAPI
-internal import Model
+package import Model
 internal import NIOCore
 internal import Replication
 
 package enum BuildRoutes {
     private static let descriptionBytesMax: Int = 8 << 20
 
-    /// - Parameter builder: nil on a node that cannot build.
-    package static func routes(_ builder: Builder?) -> [Route] {
+    /// - Parameters:
+    ///   - builder: nil on a node that cannot build.
+    ///   - keep: takes over a session, and returns its ID.
+    package static func routes(
+        _ builder: Builder?, keep: @escaping @Sendable (any ContainerSession, Caller) async throws -> String
+    ) -> [Route] {
         [
-            Route(BuildAPI.builder) { _ in try .json(builder?.view ?? BuilderView(available: false, pinned: false)) },
+            Route(BuildAPI.builder) { _ in try .json(builder?.view ?? BuilderView(available: false)) },
             Route(BuildAPI.build, isImageWork: true) { request in
                 guard let builder, builder.runsContainers else { throw Builder.simulated }
                 var reply: APIReply = APIReply(.ok)
                 reply.body = .stream(try await accept(request, builder))
                 return reply
             },
+            Route(BuildAPI.connect, isImageWork: true) { request in
+                guard let builder, builder.runsContainers else { throw Builder.simulated }
+                let id: String = try await keep(try await openSession(request, builder), request.caller)
+                return try .json(SessionView(id: id, task: nil, node: builder.backend.identity.name), .created)
+            },
         ]
     }
 
-    private static func accept(_ request: APIRequest, _ builder: Builder) async throws -> BuildStream {
-        guard let upload = request.archive else { throw Problem(.internal, "the archive was not stored") }
+    private static func openSession(_ request: APIRequest, _ builder: Builder) async throws -> BuildSession {
+        let names: [String] = try request.json(for: BuildAPI.connect).names
+        guard !names.isEmpty else { throw Problem(.badRequest, "`names` must name the image") }
+        let caller: Caller = request.caller
+        let (owner, namespace) = try await place(of: request, builder)
+        var draft: BuildTerms = BuildTerms(names: names, caller: caller, namespace: namespace)
+        draft.owner = owner
+        let terms: BuildTerms = draft
+        try await builder.backend.checkNames(names, for: terms)
+        request.audit(name: names.joined(separator: ", "), namespace: owner ?? "")
+        let accepted: CallerPool.Slot = try await builder.accept(caller)
+        return BuildSession { client in
+            defer { accepted.release() }
+            let slot: CallerPool.Slot = try await builder.slots.take(for: caller, within: .seconds(1800))
+            defer { slot.release() }
+            do { try await Builder.limited { try await builder.connect(terms, to: client) } } catch let problem
+                as Problem
+            {
+                throw caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
+            }
+        }
+    }
+
+    /// The namespace that owns the image, and the one in which the builder runs.
+    private static func place(of request: APIRequest, _ builder: Builder) async throws -> (
+        owner: String?, namespace: String
+    ) {
         let caller: Caller = request.caller
         let owner: String? = request.query["owner"] ?? caller.namespace
-        let namespace: String = owner ?? ObjectKey.defaultNamespace
+        let namespace: String = owner ?? request.query["namespace"] ?? ObjectKey.defaultNamespace
+        try Validation.name(namespace, kind: "namespace")
         if let owner {
-            try Validation.name(owner, kind: "namespace")
             try Authorization.judge(caller, .write, .image, namespace: owner)
             if try await !ImageChoice(builder.backend).hasImageOwners(waits: true) {
                 try await builder.backend.core.require(.level6)
@@ -41,6 +75,13 @@ package enum BuildRoutes {
         }
         // A Dockerfile runs any program, as a job does.
         try Authorization.judge(caller, .write, .job, namespace: namespace)
+        return (owner, namespace)
+    }
+
+    private static func accept(_ request: APIRequest, _ builder: Builder) async throws -> BuildStream {
+        guard let upload = request.archive else { throw Problem(.internal, "the archive was not stored") }
+        let caller: Caller = request.caller
+        let (owner, namespace) = try await place(of: request, builder)
         let slot: CallerPool.Slot = try await builder.accept(caller)
         let directory: BuildDirectory = try BuildDirectory(builder.configuration)
         let archive: String = "\(directory.path)/upload.tar"
@@ -52,7 +93,7 @@ package enum BuildRoutes {
             deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
         build.owner = owner
         request.audit(name: described.names.joined(separator: ", "), namespace: owner ?? "")
-        try await builder.checkNames(of: build)
+        try await builder.backend.checkNames(described.names, for: build.terms)
         return BuildStream(builder: builder, request: build, directory: directory, slot: slot)
     }
 

@@ -2,13 +2,14 @@
 internal import APIModel
 internal import Backend
 internal import ClusterAdmin
+internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
 
 /// Builds with a program of the node, without a job and its limits. The node's administrator must ask for that.
 extension Builder {
-    /// Nil for Buildah, which runs in a job.
+    /// Nil for the builder that runs in a job. Release 0.4.0 called that `buildah`.
     static var nodeProgram: String? {
         ProcessInfo.processInfo.environment["HIVEMIND_BUILDER"].flatMap { ["", "buildah"].contains($0) ? nil : $0 }
     }
@@ -17,18 +18,21 @@ extension Builder {
         async throws -> [ImageSummary]
     {
         let build: ImageBuild = request.build
-        let text: String = build.dockerfileText ?? (build.isRemote ? nil : build.file.flatMap(BuildInputs.text)) ?? ""
+        let text: String = build.dockerfileText ?? (build.isRemote ? nil : build.file.flatMap(BuildxRun.text)) ?? ""
         // The program has its own image store, and would not find a base image that was imported into the cluster.
-        let bases: [BaseImage] =
-            program == "buildctl" ? [] : try await baseImages(in: text, request, pull: .never, log: log)
+        let names: [String] = program == "buildctl" ? [] : Dockerfile.images(in: text, arguments: build.argumentValues)
         var settings: [String: String] = ["HIVEMIND_BUILDER": program]
-        for base in bases {
+        for name in (names + build.contextImages.values).prefix(64) {
+            // The program pulls an image that the cluster lacks.
+            guard let base = try? await ImageLibrary(backend).baseImage(name, for: request.terms, pull: .never) else {
+                continue
+            }
             let archive: String = "\(directory.path)/base.tar"
             let file: ArchiveFile = try ArchiveFile(archive, leaving: 0)
-            try await base.archive.forEachPiece { try file.append($0) }
+            try await ImageLibrary(backend).archive(of: [base.storedName]).forEachPiece { try file.append($0) }
             try await directory.run([program, "load", "-i", archive])
             // Podman fails to cache steps on top of an image that has no history.
-            if try await ImageLibrary(backend).describe(image: base.name).history.isEmpty {
+            if try await ImageLibrary(backend).describe(image: base.storedName).history.isEmpty {
                 settings["BUILDAH_LAYERS"] = "false"
             }
         }

@@ -6,12 +6,11 @@ package import Model
 internal import Replication
 internal import Store
 
-/// An image that a Dockerfile uses, ready to be sent to a builder.
+/// An image that a Dockerfile uses. This node has it.
 package struct BaseImage: Sendable {
-    /// As the Dockerfile writes it.
-    package var name: String
+    /// With the namespace that owns it.
+    package var storedName: String
     package var digest: String
-    package var archive: ImageArchiveStream
 }
 
 extension ImageLibrary {
@@ -34,7 +33,7 @@ extension ImageLibrary {
         do { try await backend.effects.runtime.pull(image: stored, digest: digest) } catch {
             throw backend.problem(for: error)
         }
-        return BaseImage(name: name, digest: digest, archive: try await archive(of: [stored]))
+        return BaseImage(storedName: stored, digest: digest)
     }
 }
 

@@ -16,7 +16,7 @@ extension ImageStore {
     /// Without progress for so long, it is not waited for: unpacking shows none.
     private static let patience = Duration.seconds(30)
 
-    private struct Parts: Sendable {
+    struct Parts: Sendable {
         var target: Descriptor
         /// nil when the target is the manifest itself.
         var index: (descriptor: Descriptor, bytes: [UInt8])?
@@ -192,7 +192,7 @@ extension ImageStore {
     // MARK: Both
 
     /// - Parameter obtain: stores a layer, unless it is there.
-    private func store(
+    func store(
         _ parts: Parts,
         as reference: ImageReference,
         labels: [String: String],

@@ -57,7 +57,8 @@ struct InstallSource: Sendable {
             found.append(File(local: "\(directory)/\(name)", remote: "bin/\(name)"))
         }
         let scripts: [String] = [
-            "builder.tar.gz", "check", "demo-image", "postgres-tools.tar.gz", "release-key.gpg", "restic", "start",
+            "builder-containerd", "builder-dockerd", "check", "demo-image", "docker-buildx", "postgres-tools.tar.gz",
+            "release-key.gpg", "restic", "start",
             "swift-backtrace", "uninstall",
         ]
         let others: [String] =

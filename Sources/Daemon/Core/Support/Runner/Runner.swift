@@ -98,6 +98,7 @@ package final class Runner: Sendable {
                 }
                 outputBytes += bytes.count
                 if pipe === log {
+                    job.onLog?(Array(bytes))
                     outcome.log += bytes
                     outcome.log.removeFirst(max(0, outcome.log.count - logBytesMax))
                 } else {

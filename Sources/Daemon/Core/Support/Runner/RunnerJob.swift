@@ -22,6 +22,8 @@ package struct RunnerJob: Sendable {
     package var isTrusted: Bool = false
     /// Sends standard output to the log, of which the runner keeps only the end.
     package var logsOutput: Bool = false
+    /// Receives the log as it is written, on the runner's thread.
+    package var onLog: (@Sendable ([UInt8]) -> Void)?
     private let directory: String
     private let command: [String]
 

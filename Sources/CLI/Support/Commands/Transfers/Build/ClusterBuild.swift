@@ -4,49 +4,64 @@ internal import APIModel
 internal import Archive
 internal import BaseText
 internal import Console
-internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
 
-/// Uploads the files of a build to a node, and shows the log of the cluster's builder.
+/// Builds an image with the cluster's builder, and shows its log.
 struct ClusterBuild {
     let client: Client
     let terminal: Terminal
 
-    /// Whether the cluster should build, and not a program of this machine.
-    func isChosen(for build: ImageBuild) async throws -> Bool {
+    /// Nil if a program of this machine should build.
+    func builder(for build: ImageBuild) async throws -> BuilderView? {
         let wanted: String? = terminal.setting("HIVEMIND_BUILDER")
-        guard wanted == nil || wanted == "buildah" else { return false }
+        guard wanted == nil || wanted == "buildah" else { return nil }
         let view: BuilderView
         do { view = try await client.call(BuildAPI.builder).value } catch let error as CLIError
             where error.exit == .notFound || error.code == Problem.Code.methodNotAllowed.rawValue
         {
             // Release 0.3.0 has no such endpoint.
-            return false
+            return nil
         }
-        guard view.available else { return false }
+        guard view.available else { return nil }
+        if view.buildkit == true, Buildx.program != nil { return view }
         guard let local = try? ImageBuild.builder(terminal) else {
-            return !BuildKitCommand.isChosen(terminal) || view.pinned
+            return !BuildKitCommand.isChosen(terminal) || view.pinned ? view : nil
         }
-        // Only this machine has the user's SSH keys, and its builder may be newer than that of the node's system.
+        // An upload has no SSH keys, and a local builder may be newer than that of the node's system.
         let needsThisMachine: Bool =
             !build.ssh.isEmpty || build.isRemote && GitContext(build.context) == nil
             || build.contexts.values.contains { value in
                 ["git@", "ssh:", "oci-layout:"].contains { value.hasBytePrefix($0) }
             }
-        return !needsThisMachine && (view.pinned || local == .buildah)
+        return !needsThisMachine && (view.pinned || local == .buildah) ? view : nil
     }
 
-    func run(_ build: ImageBuild) async throws -> ItemList<ImageSummary> {
+    func run(_ given: ImageBuild, on builder: BuilderView) async throws -> ItemList<ImageSummary> {
+        let build: ImageBuild = try completed(given)
+        try build.validate()
+        if builder.buildkit == true, let program: String = Buildx.program {
+            return try await terminal.wait(interrupted: "the build of `\(build.image)` was cancelled") {
+                try await BuildxSession(client: client, terminal: terminal, program: program).run(build)
+            }
+        }
+        terminal.note(
+            "note: the whole build context is uploaded, also its ignored files, because "
+                + (builder.buildkit == true
+                    ? "this client was installed without its package" : "the node runs an older release"))
+        return try await upload(build)
+    }
+
+    private func upload(_ build: ImageBuild) async throws -> ItemList<ImageSummary> {
         let archive: NamelessFile = try pack(build)
         defer { withExtendedLifetime(archive) {} }
         // The daemon limits the time of the upload and of the build.
         let request: APIRequest = client.request(
             BuildAPI.build.description, body: .file(archive.path), timeout: .seconds(4 * 3_600))
-        var line: [UInt8] = []
-        defer { show(line) }
+        let log: BuildOutput = BuildOutput(terminal)
+        defer { log.finish() }
         do {
             for try await bytes in client.transport.lines(request) where !bytes.isEmpty {
                 let event: BuildEvent = try JSON.decode(BuildEvent.self, from: Data(bytes))
@@ -58,12 +73,7 @@ struct ClusterBuild {
                         .general, "image `\(build.image)` was not built: \(problem.detail)",
                         hint: "check the builder's output above")
                 }
-                for byte in (event.log ?? "").utf8 {
-                    if byte != 10 { line.append(byte) }
-                    guard byte == 10 || line.count >= 1 << 16 else { continue }
-                    show(line)
-                    line = []
-                }
+                log.show(Array((event.log ?? "").utf8))
             }
         } catch let refused as RefusedReply { throw Client.error(refused.reply, request) }
         throw CLIError(
@@ -71,26 +81,13 @@ struct ClusterBuild {
             hint: "check `hivemind status`, then try again")
     }
 
-    /// A step must not control the user's terminal.
-    private func show(_ line: [UInt8]) {
-        guard !line.isEmpty else { return }
-        terminal.writeError(Array("\(String(decoding: line, as: UTF8.self).printable)\n".utf8))
-    }
-
     private func text(at path: String) -> String? {
         (try? terminal.readFile(InputSource(argument: path))).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    private func ignoreText(in directory: String, dockerfile: String?) -> String {
-        let folders: [String] = (dockerfile.map { [$0] } ?? []) + ["\(directory)/"]
-        let paths: [String] = folders.flatMap { ["\($0).dockerignore", "\($0).containerignore"] }
-        return paths.lazy.compactMap { text(at: $0) }.first ?? ""
-    }
-
-    /// Writes the description and the files that `.dockerignore` does not exclude.
-    private func pack(_ given: ImageBuild) throws -> NamelessFile {
+    /// Adds the Dockerfile, its ignore file, the values of bare arguments, and logins.
+    private func completed(_ given: ImageBuild) throws -> ImageBuild {
         var build: ImageBuild = given
-        var folders: [(name: String, path: String, ignore: String)] = []
         build.arguments = given.arguments.compactMap { name in
             name.containsBytes("=") ? name : terminal.environment(name).map { "\(name)=\($0)" }
         }
@@ -102,15 +99,26 @@ struct ClusterBuild {
                     .general, "cannot read the Dockerfile `\(file)`",
                     hint: "check the context, or name the file with -f")
             }
-            let ignore: String = ignoreText(in: given.context, dockerfile: given.dockerfileText == nil ? file : nil)
-            folders.append(("context", given.context, ignore))
-            (build.context, build.file, build.dockerfileText, build.ignoreText) = ("context", nil, dockerfile, "")
+            let ignoreFiles: [String] = given.ignoreFiles(dockerfile: given.dockerfileText == nil ? file : nil)
+            (build.file, build.dockerfileText) = (nil, dockerfile)
+            build.ignoreText = ignoreFiles.lazy.compactMap { text(at: $0) }.first
+        }
+        build.logins = logins(for: build)
+        return build
+    }
+
+    /// Writes the description and the contexts.
+    private func pack(_ given: ImageBuild) throws -> NamelessFile {
+        var build: ImageBuild = given
+        var folders: [(name: String, path: String)] = []
+        if !given.isRemote {
+            folders.append(("context", given.context))
+            build.context = "context"
         }
         for (name, path) in given.contexts.sorted(by: <) where ImageBuild.isDirectory(path) {
             build.contexts[name] = "context\(folders.count)"
-            folders.append(("context\(folders.count)", path, ignoreText(in: path, dockerfile: nil)))
+            folders.append(("context\(folders.count)", path))
         }
-        build.logins = logins(for: build)
         let archive: NamelessFile = try NamelessFile()
         var buffer: [UInt8] = FileSystemArchive.member(BuildAPI.descriptionFile, Array(try JSON.encode(build)))
         var offset: Int64 = 0
@@ -122,10 +130,6 @@ struct ClusterBuild {
                     hint: "specify a directory")
             }
             defer { close(directory) }
-            let rules: IgnoreRules = IgnoreRules(folder.ignore)
-            let choose: (String) -> TarWriter.Choice = {
-                !rules.excludes($0) ? .whole : rules.mayInclude(below: $0) ? .content : .nothing
-            }
             let output: TarWriter.Output = { bytes throws(ArchiveError) in
                 buffer += bytes
                 guard buffer.count >= 1 << 20 else { return }
@@ -135,10 +139,10 @@ struct ClusterBuild {
                 offset += Int64(buffer.count)
                 buffer.removeAll(keepingCapacity: true)
             }
-            do { try TarWriter.write(directory, as: folder.name, choosing: choose, to: output) } catch {
+            do { try TarWriter.write(directory, as: folder.name, to: output) } catch {
                 throw CLIError(
                     .general, "cannot pack the build context `\(folder.path)`: \(error.message)",
-                    hint: "list files that the build does not need in .dockerignore")
+                    hint: "move files that the build does not need out of the context")
             }
         }
         try archive.write(buffer + TarMember.end, at: offset)

@@ -90,8 +90,8 @@ extension ImageBuild {
     /// Builds the image on the cluster, or else on this machine.
     package func run(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
         let cluster: ClusterBuild = ClusterBuild(client: client, terminal: terminal)
-        guard try await cluster.isChosen(for: self) else { return try await runHere(client, terminal) }
-        let images: ItemList<ImageSummary> = try await cluster.run(self)
+        guard let builder = try await cluster.builder(for: self) else { return try await runHere(client, terminal) }
+        let images: ItemList<ImageSummary> = try await cluster.run(self, on: builder)
         return Answer(value: images, body: Array(try JSON.encode(images)), status: 200)
     }
 
@@ -139,7 +139,9 @@ extension ImageBuild {
                 hint: "check the builder's output above, or select another builder, such as "
                     + "HIVEMIND_BUILDER=buildah")
         }
-        let reply = try await ImageUpload(client: client).send(archive.path, name: image, timeout: .seconds(1_800)) {
+        let reply = try await ImageUpload(client: client, isBuilt: true).send(
+            archive.path, name: image, timeout: .seconds(1_800)
+        ) {
             terminal.note("\(image): \($0)")
         }
         var images: Answer<ItemList<ImageSummary>> = try client.decode(reply)

@@ -27,9 +27,10 @@ package struct ImageUpload {
 
     package let client: Client
 
-    package init(client: Client) {
-        self.client = client
-    }
+    /// The node may remove a built image that no release needs.
+    private let isBuilt: Bool
+
+    package init(client: Client, isBuilt: Bool = false) { (self.client, self.isBuilt) = (client, isBuilt) }
 
     /// - Parameters:
     ///   - name: for an image the archive does not name.
@@ -54,7 +55,9 @@ package struct ImageUpload {
     }
 
     private func post(_ path: String, _ name: String?, _ timeout: Duration) async throws -> APIReply {
-        try await client.send(ImageAPI.importArchive, query: [("name", name)], body: .file(path), timeout: timeout)
+        try await client.send(
+            ImageAPI.importArchive, query: [("name", name), ("built", isBuilt ? "true" : nil)], body: .file(path),
+            timeout: timeout)
     }
 
     /// - Returns: nil when nothing can be left out.

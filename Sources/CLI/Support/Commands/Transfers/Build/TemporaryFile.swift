@@ -4,7 +4,7 @@ internal import Glibc
 
 /// The name of a file that does not exist yet, in a directory that nobody else can read.
 package struct TemporaryFile {
-    private let directory: String
+    let directory: String
     package var path: String { "\(directory)/file" }
 
     package init(_ name: String) throws(CLIError) {

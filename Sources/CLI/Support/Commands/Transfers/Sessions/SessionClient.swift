@@ -20,6 +20,8 @@ package struct SessionClient: Sendable {
         package var source: String?
         package var output: @Sendable ([UInt8]) throws -> Void
         var errorOutput: @Sendable ([UInt8]) throws -> Void
+        /// Waits until `source` can be named. Nil for no input.
+        var laterSource: (@Sendable () async -> String?)?
         /// Of the terminal, whenever it changes.
         var sizes: AsyncStream<TerminalSize>?
         /// Names of signals for the program.
@@ -71,7 +73,7 @@ package struct SessionClient: Sendable {
             "volume `\(name)`", streams)
     }
 
-    private func run(_ opened: Answer<SessionView>, _ subject: String, _ streams: Streams) async throws -> Int {
+    func run(_ opened: Answer<SessionView>, _ subject: String, _ streams: Streams) async throws -> Int {
         do {
             return try await exchange(opened.value.id, subject, streams)
         } catch let error as CLIError where error.exit == .connection {
@@ -139,8 +141,9 @@ package struct SessionClient: Sendable {
                     }
                 }
             }
-            if let source = streams.source {
+            if streams.source != nil || streams.laterSource != nil {
                 group.addTask {
+                    guard let source = await streams.laterSource?() ?? streams.source else { return }
                     // As below. What cannot be read here, as a closed standard input, is the end of it.
                     do {
                         _ = try await client.send(SessionAPI.streamInput, id, body: .file(source), timeout: nil)

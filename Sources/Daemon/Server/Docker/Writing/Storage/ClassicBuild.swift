@@ -56,7 +56,7 @@ struct ClassicBuild: Sendable {
                 Result { try Self.unpack(directory.upload, to: context, finding: file) }
             }.get()
         }
-        // Only the job unpacks the context of a limited socket.
+        // The node's root does not unpack the context of a limited socket.
         let source: BuildRequest.Source =
             isAdmin || described.isRemote ? .directory(directory.path) : .archive(directory.upload)
         let build: BuildRequest = try BuildRequest(described, from: source, for: request)

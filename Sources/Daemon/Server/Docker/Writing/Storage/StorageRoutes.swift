@@ -15,7 +15,7 @@ package enum StorageRoutes {
             ImageRoutes(images: images).routes,
             RegistryRoutes(images: images, logins: logins, importer: importer).routes,
             VolumeRoutes(volumes: DockerVolumes(catalog)).routes,
-            BuildKitRoutes(images: images, configuration: configuration, builder: builder).routes,
+            BuildKitRoutes(images: images, builder: builder).routes,
             [
                 DockerRoute(
                     "POST", "/build", .write, .image,

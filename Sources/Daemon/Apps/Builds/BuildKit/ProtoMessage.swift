@@ -1,20 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRPCCore
 
-/// A Protocol Buffers message whose fields are addressed by number. Hivemind uses some thirty fields of BuildKit's
+/// A Protocol Buffers message whose fields are addressed by number. Hivemind uses ten fields of BuildKit's
 /// large schema, which is not worth generating and compiling.
 struct ProtoMessage: Sendable {
     private enum Value {
         case number(UInt64)
         case bytes(ArraySlice<UInt8>)
-    }
-
-    struct Codec: MessageSerializer, MessageDeserializer {
-        func serialize<Bytes: GRPCContiguousBytes>(_ message: ProtoMessage) -> Bytes { Bytes(message.encoded) }
-
-        func deserialize(_ bytes: some GRPCContiguousBytes) throws -> ProtoMessage {
-            try ProtoMessage(bytes.withUnsafeBytes { Array($0) }[...])
-        }
     }
 
     private static let fieldsMax: Int = 16_384
@@ -77,12 +69,7 @@ struct ProtoMessage: Sendable {
         return result
     }
 
-    func number(_ field: Int) -> UInt64 {
-        if case .number(let number)? = fields.last(where: { $0.number == field })?.value { number } else { 0 }
-    }
-
-    func bytes(_ field: Int) -> ArraySlice<UInt8> { all(field).last ?? [] }
-    func text(_ field: Int) -> String { String(decoding: bytes(field), as: UTF8.self) }
+    func text(_ field: Int) -> String { String(decoding: all(field).last ?? [], as: UTF8.self) }
     func messages(_ field: Int) throws -> [ProtoMessage] { try all(field).map(ProtoMessage.init) }
 
     func map(_ field: Int) throws -> [String: String] {
@@ -93,8 +80,12 @@ struct ProtoMessage: Sendable {
         fields.compactMap { if $0.number == field, case .bytes(let bytes) = $0.value { bytes } else { nil } }
     }
 
-    func with(_ field: Int, _ number: Int) -> ProtoMessage { with(field, .number(UInt64(truncatingIfNeeded: number))) }
-    func with(_ field: Int, _ bytes: ArraySlice<UInt8>) -> ProtoMessage { with(field, .bytes(bytes)) }
+    func without(_ field: Int) -> ProtoMessage {
+        var copy: ProtoMessage = self
+        copy.fields.removeAll { $0.number == field }
+        return copy
+    }
+
     func with(_ field: Int, _ text: String) -> ProtoMessage { with(field, .bytes(ArraySlice(text.utf8))) }
     func with(_ field: Int, _ message: ProtoMessage) -> ProtoMessage { with(field, .bytes(message.encoded[...])) }
 
