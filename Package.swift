@@ -250,7 +250,7 @@ let targets: [Target] = [
         uses: "AutomationPlan DatabasePlan DiskSimulation OIDCPlan SourcePlan"),
     tests(
         "FeatureTests", "Daemon/Features",
-        uses: "AutomationPlan Builds Compliance Controllers DatabasePlan FleetProtocol HelmCommands ClusterDNS "
+        uses: "AutomationPlan Builds Compliance Controllers DatabasePlan FleetProtocol HelmCommands NodeDiscovery "
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),

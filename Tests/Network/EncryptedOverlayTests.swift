@@ -73,6 +73,33 @@ private func subnet(_ text: String) -> IPv4Subnet {
         #expect(broken.entries.forwardings.values.allSatisfy { $0 == .to(address("10.210.2.0")) })
     }
 
+    @Test func `the stages of encryption replace neither the table nor the device`() throws {
+        let up0 = Link(index: 2, name: "up0", peer: 0, hardware: nil, mtu: 1500, isUp: true, tunnel: nil)
+        let tunnel = Link(index: 8, name: "hm.wg", peer: 0, hardware: nil, mtu: 1440, isUp: true, tunnel: nil)
+        let other = try remote(2)
+        var (link, steps, markers): (Link?, [OverlayDevice.Step], Set<String>) = (nil, [], [])
+        for stage in EncryptionStage.allCases {
+            var node = try node()
+            node.overlay?.encryption?.stage = stage
+            if stage == .off { node.overlay?.encryption = nil }
+            let device = try OverlayDevice(
+                try #require(node.overlay), subnet: node.subnet, underlay: up0, encrypted: stage == .off ? nil : tunnel)
+            steps.append(device.step(from: link))
+            link = Link(
+                index: 9, name: "hm.vx", peer: 0, hardware: device.hardware, mtu: device.mtu, isUp: true,
+                tunnel: device.tunnel)
+            markers.insert(Ruleset(node: node).marker)
+            let plan = OverlayPlan(node, device: 9, encrypted: 8, [other])
+            let target = stage.sendsEncrypted ? other.subnet.network : other.address
+            expectEqual(Array(plan.entries.forwardings.values), [.to(target)], "\(stage)")
+            expectEqual(plan.peers.isEmpty, stage == .off)
+        }
+        expectEqual(steps, [.add, .keep, .move, .move])
+        expectEqual(markers.count, 1)
+        #expect(EncryptedLink.obstacle(toContainerMTU: 1339, hasIPv6: true) != nil)
+        expectEqual(EncryptedLink.obstacle(toContainerMTU: 1339, hasIPv6: false), nil)
+    }
+
     @Test func `encryption takes 60 bytes more`() throws {
         let node = try node()
         let up0 = Link(index: 2, name: "up0", peer: 0, hardware: nil, mtu: 1500, isUp: true, tunnel: nil)

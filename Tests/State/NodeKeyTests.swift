@@ -60,6 +60,28 @@ import Testing
         try expectEqual(fixture.refusal(.recordNodeKey(RecordNodeKey(node: "z", end: key)))?.code, .notFound)
     }
 
+    @Test func `a running cluster takes the stages of encryption in order, and admits no node meanwhile`() throws {
+        let fixture = try F()
+        try fixture.rise()
+        try fixture.apply(.putNode(Self.node("b", 1)))
+        func step(_ stage: EncryptionStage) -> Change { .setNetwork(SetNetwork(EncryptionStep(stage))) }
+        func settings() throws -> ClusterSettings { try fixture.state.read { try $0.settings() } }
+        let admission = Change.admitNode(AdmitNode(token: "t", node: Self.node("c", 2)))
+        expectEqual(step(.testing).level, .level8)
+        try expectEqual(fixture.refusal(step(.switching))?.code, .conflict)
+        try fixture.apply([step(.testing), .recordNodeKey(RecordNodeKey(node: "b", end: try Self.end(1))), step(.off)])
+        try expectEqual(fixture.state.read { try $0.nodeKeys() }, [:])
+        try expectEqual(settings().nodePorts, [4_789])
+
+        try fixture.apply([step(.testing), step(.switching)])
+        try expectEqual(fixture.refusal(admission)?.detail, "the cluster is turning on encryption")
+        try expectEqual(fixture.refusal(step(.off))?.code, .conflict)
+        try expectEqual(settings().encryption, "none")
+        try fixture.apply(step(.on))
+        #expect(try settings().isEncrypted && settings().encryptionStep == nil)
+        try expectEqual(fixture.refusal(admission)?.code, .unauthenticated)
+    }
+
     @Test func `whether nodes encrypt is decided while there is one`() throws {
         let fixture = try F()
         try fixture.rise()

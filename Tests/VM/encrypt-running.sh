@@ -72,13 +72,15 @@ for node in 1 2 3; do eventually 120 'the tunnel is removed' has_no_tunnel $node
 inside "$near" ip link show eth0 | has 'mtu 1450'
 ip netns exec hivedev-3 nft delete table ip cloud
 
-on 1 cluster set --encrypt --no-wait
 is_switching() { ip -n hivedev-1 link show hm.vx | has 'mtu 1390' || ip -n hivedev-2 link show hm.vx | has 'mtu 1390'; }
 victim=$(leader)
+daemon=$(pgrep -f -- "daemon --data-dir .* --socket /var/lib/hivemind-dev/$victim.sock")
+mapfile -d '' command <"/proc/$daemon/cmdline"
+on 1 cluster set --encrypt --no-wait
 until is_switching; do sleep 0.05; done
-"$program" dev cluster kill "$victim"
+kill -KILL "$daemon"
 echo "killed node$victim; the others say: $(on $((victim % 3 + 1)) cluster status | grep traffic)"
-"$program" dev cluster start "$victim"
+setsid nsenter "--net=/run/netns/hivedev-$victim" -- "${command[@]}" &>>"/var/lib/hivemind-dev/node$victim.log" &
 eventually 600 'encryption is on' says 'is encrypted' on 1 cluster set --encrypt
 for node in 1 2 3; do
     eventually 120 'the device sends through the tunnel' says 'dev hm.wg' ip -n hivedev-$node -details link show hm.vx

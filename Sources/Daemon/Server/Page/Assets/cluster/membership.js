@@ -40,7 +40,7 @@ export const addNode = action({
   label: 'Add a node', icon: 'plus', kind: 'primary', submit: 'Create join command', test: 'add-node', formTest: 'join-form', endpoint: 'POST /v1/cluster/tokens', also: [INIT], edits: () => '/v1/authority', renew: '/v1/cluster/tokens',
   text: (_, authority) => isStandalone(authority) && 'This node is standalone, so it first becomes a cluster. Its apps keep running.',
   fields: (_, authority) => ({
-    ...isStandalone(authority) && { ...addressFields, encrypt: { label: 'Encrypt the traffic between nodes', widget: 'check', hint: 'It uses WireGuard, and cannot be changed later.' } },
+    ...isStandalone(authority) && { ...addressFields, encrypt: { label: 'Encrypt the traffic between nodes', widget: 'check', hint: 'It uses WireGuard, and cannot be turned off.' } },
     ttl: { label: 'Valid for', value: '24h', short: true, hint: '', options: [['1h', '1 hour'], ['24h', '1 day'], ['7d', '1 week']] },
     uses: { label: 'Number of machines', value: 1, short: true, hint: '', options: [[1, '1'], [5, '5'], ['', 'Unlimited']] }, role }),
   async run(values, _, request, authority) {

@@ -25,11 +25,19 @@ const changeCluster = action({
   command: (values, _, current) => ['cluster', 'set', flags({ 'down-after': values.down_after, 'overlay-port': changed(values, current).overlay_port })],
 });
 
+const encryptTraffic = action({
+  label: 'Encrypt traffic', title: 'Encrypt the traffic between nodes?', submit: 'Encrypt', test: 'encrypt-traffic', endpoint: 'PATCH /v1/cluster', when: now => now.encryption === 'none' && !now.encryption_stage,
+  text: 'Open UDP port 4486 between all nodes first. Apps keep running, and nothing changes if a node fails the test. Encryption cannot be turned off.',
+  body: () => ({ encrypt: true }), done: now => { known.cluster = now; }, command: () => ['cluster', 'set', '--encrypt'],
+});
+
+const traffic = now => (now.encryption_stage ? 'turning on encryption' : now.encryption === 'none' ? 'not encrypted' : now.encryption);
+
 function cluster() {
   const now = known.cluster;
   if (!now) return waiting();
-  return [h('header.split', h('p.dim', 'These settings apply to all nodes.'), changeCluster.button()),
-    facts([['Node down timeout', now.down_after], ['Overlay UDP port', now.overlay_port], ['Traffic between nodes', now.encryption === 'none' ? 'not encrypted' : now.encryption], ['Feature level', now.feature_level]])];
+  return [h('header.split', h('p.dim', 'These settings apply to all nodes.'), h('div.tools', buttons([encryptTraffic], now), changeCluster.button())), why(now.encryption_failure, 'bad'),
+    facts([['Node down timeout', now.down_after], ['Overlay UDP port', now.overlay_port], ['Traffic between nodes', traffic(now)], ['Feature level', now.feature_level]])];
 }
 
 const connectFleet = action({
