@@ -54,16 +54,17 @@ const setDomain = action({
   fields: ownHints({
     domain: { label: 'Domain', mono: true, placeholder: 'apps.example.com', hint: 'Point a wildcard DNS record at the nodes. An empty field removes the domain.' },
     serve_ui: { label: 'Serve the web UI, the API and webhooks at hivemind.DOMAIN', when: values => values.domain, hint: 'Anyone who reaches the nodes can then open the login page.' },
+    serve_dns: { label: 'Answer DNS queries for the domain, and leave out failed nodes', when: values => values.domain, hint: 'Open TCP and UDP port 53, and replace the wildcard record with the records that this page then shows.' },
   }),
-  values: (_, { domain, serve_ui }) => ({ domain, serve_ui }),
+  values: (_, { domain, serve_ui, serve_dns }) => ({ domain, serve_ui, serve_dns }),
   view: values => known.cluster?.ui_url === location.origin && (!values.serve_ui || values.domain !== known.cluster.domain)
     && why({ message: 'This page is served at the present name, and stops working when you save.', hint: 'Log in again with `hivemind ui`.' }),
-  body: ({ domain = '', serve_ui }) => ({ domain, serve_ui: Boolean(domain && serve_ui) }),
+  body: ({ domain = '', serve_ui, serve_dns }) => ({ domain, serve_ui: Boolean(domain && serve_ui), serve_dns: Boolean(domain && serve_dns) }),
   done(cluster) {
     known.cluster = cluster;
     return 'Saved.';
   },
-  command: ({ domain, serve_ui }) => ['cluster', 'set', domain ? flags({ domain, 'serve-ui': Boolean(serve_ui), 'no-serve-ui': !serve_ui }) : '--no-domain'],
+  command: ({ domain, serve_ui, serve_dns }, _, current) => ['cluster', 'set', domain ? flags({ domain, 'serve-ui': Boolean(serve_ui), 'no-serve-ui': !serve_ui, 'serve-dns': Boolean(serve_dns), 'no-serve-dns': Boolean(current?.serve_dns) && !serve_dns }) : '--no-domain'],
   example: { subject: {}, current: {}, values: { domain: 'apps.example.com', serve_ui: true } },
 });
 
