@@ -257,7 +257,7 @@ let targets: [Target] = [
     module("FuzzGenerator", "../Tests/Fuzz/Generator", [.optimized], uses: "TestSupport"),
     tests(
         "FuzzTests", "Fuzz", [.loose], data: "Grammars",
-        uses: "Console Daemon FuzzGenerator HopsFeatures Projects GRPCCore"),
+        uses: "Console Daemon FuzzGenerator HopsFeatures Projects"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.

@@ -101,7 +101,7 @@ class Docker:
 
 
 @contextlib.contextmanager
-def docker() -> Iterator[Docker]:
+def docker(*more_flags: str) -> Iterator[Docker]:
     """A dockerd with its defaults. Its firewall rules would drop our node's packets in a shared namespace."""
     place, peer = f"{DIRECTORY}/peer", Docker(f"unix://{DIRECTORY}/peer.sock")
     with contextlib.ExitStack() as stack:
@@ -113,7 +113,7 @@ def docker() -> Iterator[Docker]:
         Path(f"{place}.json").write_text("{}")
         flags = [f"--data-root={place}/data", f"--exec-root={place}/exec", f"--pidfile={place}.pid"]
         flags += [f"--config-file={place}.json", f"--host={peer.address}", f"--cgroup-parent=/{CGROUP}/peer"]
-        flags += ["--exec-opt=native.cgroupdriver=cgroupfs"]
+        flags += ["--exec-opt=native.cgroupdriver=cgroupfs", *more_flags]
         stack.callback(stop, stack.enter_context(program("dockerd", *IN_NETNS, "dockerd", *flags)))
         eventually("dockerd answers", lambda: succeeds(peer.command("info")), pause=0.5)
         stack.callback(peer.remove)

@@ -19,7 +19,6 @@ extension FuzzTarget {
             try accept(if: !AuthChallenge.parse(input[0]).isEmpty)
         },
         FuzzTarget("image-config", kib: 1024) { input in
-            _ = ImageHistory.completed(input.text)
             _ = try Documents.config(input.bytes, layers: 1, platform: .current, of: "image").config.health?
                 .patienceMilliseconds
         },
@@ -37,14 +36,10 @@ extension FuzzTarget {
         },
         FuzzTarget("compressed-tar", kib: 16) { try survey($0) },
         FuzzTarget("dockerfile", kib: 1024) { input in
-            _ = (Dockerfile.secrets(in: input.text), Dockerfile.adaptedForBuildah(input.text, buildID: "1"))
+            _ = Dockerfile.hasUncacheableStep(input.text)
             try accept(if: !Dockerfile.images(in: input.text, arguments: ["A": "given"]).isEmpty)
         },
-        FuzzTarget("dockerignore", kib: 64) { input in
-            let rules: IgnoreRules = IgnoreRules(input.text)
-            _ = (rules.excludes("a/b/a.txt"), rules.mayInclude(below: "a/b"))
-            try accept(if: !rules.patterns.isEmpty)
-        },
+        FuzzTarget("mirror-request", kib: 16) { try accept(if: BaseImageMirror.Request(head: $0.text) != nil) },
         FuzzTarget("build-description", kib: 1024) { input in
             let archive: Input = try Input(tar("0;hivemind-build.json;;;" + input.text), at: input.path + ".tar")
             let build: ImageBuild = try BuildRoutes.description(in: archive.path)
@@ -53,7 +48,7 @@ extension FuzzTarget {
         },
         FuzzTarget("buildkit-message", kib: 1024) { input in
             let message: ProtoMessage = try ProtoMessage(input.bytes[...])
-            _ = (try? message.map(4), message.number(4), message.encoded)
+            _ = (try? SolveSettings.withExporters(message), try? SolveSettings.withoutSnapshotterLabel(message))
         },
         FuzzTarget("docker-head", kib: 64) { _ = try RequestHead(lines: $0.text.splitBytes(at: "\n")) },
         FuzzTarget("docker-filters", kib: 64) { input in

@@ -120,16 +120,6 @@ extension FuzzTarget {
         log.end(.failed)
         _ = lastLines(3, of: Array(input[5].utf8), hiding: [])
 
-        var values: [String: String] = [:]
-        for line in input[6].splitBytes(at: "\n") {
-            let pair: [String] = line.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            if pair.count == 2 { values[pair[0]] = pair[1] }
-        }
-        let options: SolveOptions = SolveOptions(values: values)
-        _ = options.warnings
-        _ = try? options.result(named: "a")
-        try? options.settings(named: ["a:1"]).validate()
-
         _ = try ProjectDomain.all(input[0].splitBytes(at: ","))
     }
 

@@ -186,11 +186,6 @@ extension Parsers {
         expectEqual((try? LeftOutLayer.all(Array(list.utf8))), nil)
     }
 
-    @Test func `a BuildKit client can end its list of files only once`() throws {
-        try expectEqual(error(of: "buildkit-context", "0\u{1e}3"), nil)
-        #expect(try error(of: "buildkit-context", "0\u{1e}0\u{1e}3") != nil)
-    }
-
     @Test func `an upload that ends after the first byte of a gzip stream is rejected`() throws {
         let directory: TemporaryDirectory = try TemporaryDirectory("fuzz")
         defer { directory.remove() }

@@ -2,20 +2,16 @@
 import Archive
 import BackupFormat
 import BaseText
-import Dispatch
 import FeatureAPI
 import FoundationEssentials
-import GRPCCore
 import Glibc
 import Model
 import Programs
 import RaftLog
 import Store
-import Synchronization
 
 @testable import ClusterBackups
 @testable import ContainerRuntime
-@testable import DockerWriting
 @testable import NodeUpgrade
 @testable import ProjectDeploys
 @testable import Projects
@@ -27,7 +23,6 @@ extension FuzzTarget {
         FuzzTarget("backup-manifest", kib: 1024) { try fuzzBackupManifest($0) },
         FuzzTarget("backup-export", kib: 1024) { try fuzzBackupExport($0) },
         FuzzTarget("project-upload", kib: 64) { try fuzzProjectUpload($0) },
-        FuzzTarget("buildkit-context", kib: 1024) { try fuzzBuildContext($0) },
     ]
 
     private static func fuzzPackage(_ input: Input) throws {
@@ -86,49 +81,5 @@ extension FuzzTarget {
         let project: ProjectTranslation = try ReceivedProject.translate(job)
         let answer: Data = try ProjectTranslator.answer(project)
         _ = try JSON.decodeExact(ProjectTranslation.self, from: answer)
-    }
-
-    /// The result of a task, for the thread that waits for it.
-    private final class ContextResult: Sendable {
-        let ended: DispatchSemaphore = DispatchSemaphore(value: 0)
-        let isComplete: Mutex<Bool> = Mutex(false)
-    }
-
-    private static func fuzzBuildContext(_ input: Input) throws {
-        let (stream, source) = AsyncThrowingStream<ProtoMessage, any Error>.makeStream()
-        for recipe in input.text.splitBytes(at: "\u{1e}").prefix(2000) { source.yield(contextPacket(recipe)) }
-        source.finish()
-        let packets: RPCAsyncSequence<ProtoMessage, any Error> = RPCAsyncSequence(wrapping: stream)
-        let reply: AsyncStream<ProtoMessage>.Continuation = AsyncStream<ProtoMessage>.makeStream().continuation
-
-        let path: String = input.path + ".context"
-        let archive: ContextArchive = try ContextArchive(path)
-        defer { _ = unlink(path) }
-        let result: ContextResult = ContextResult()
-        Task<Void, Never> {
-            let received: Void? = try? await archive.receive(packets, as: "context", reply: reply)
-            _ = await archive.text(of: "Dockerfile")
-            if received != nil { result.isComplete.withLock { $0 = true } }
-            result.ended.signal()
-        }
-        result.ended.wait()
-        let isComplete: Bool = result.isComplete.withLock { $0 }
-        try accept(if: isComplete)
-
-        let file: Int32 = open(path, O_RDONLY | O_CLOEXEC)
-        defer { close(file) }
-        _ = try TarReader.survey(file: file, for: ["a"]) { _ in }
-    }
-
-    private static func contextPacket(_ recipe: String) -> ProtoMessage {
-        var fields: [String] = recipe.splitBytes(at: ";", maxSplits: 5, omittingEmpty: false)
-        while fields.count < 6 { fields.append("") }
-        let numbers: [Int] = fields.map { (field: String) -> Int in Int(field) ?? 0 }
-        let packet: ProtoMessage = ProtoMessage().with(1, numbers[0])
-        guard numbers[0] == 0 else { return packet.with(3, numbers[1]).with(4, fields[2]) }
-        if fields[1].isEmpty { return packet }
-        var status: ProtoMessage = ProtoMessage().with(1, fields[1]).with(2, numbers[2])
-        status = status.with(5, numbers[3]).with(6, numbers[4])
-        return packet.with(2, status.with(7, fields[5]))
     }
 }

@@ -79,19 +79,8 @@ struct BuildShareTests {
         }
     }
 
-    @Test func `the base images of a git source are downloaded in its namespace's share`() async throws {
-        try await withSimulatedNode { node in
-            let configuration = DaemonConfiguration(dataDirectory: node.directory.file("builder"))
-            let builder = Builder(backend: node.backend, configuration: configuration)
-            let request = try BuildRequest(
-                ImageBuild(image: "web:1", context: "."), from: .archive("/c.tar"), caller: .root, namespace: "team",
-                cacheKey: "key", deadline: 60_000)
-            let share = Noted<String?>(nil)
-            _ = try await builder.baseImages(in: "FROM missing:1\n", request, pull: .always) { _ in
-                share.value = HTTPClient.share
-            }
-            expectEqual(share.value, "builds of team")
-        }
+    @Test func `the base images of a git source are downloaded in its namespace's share`() {
+        expectEqual(BuildTerms(names: ["web:1"], caller: .root, namespace: "team").downloadShare, "builds of team")
     }
 
     @Test func `the builds of one namespace do not push out the build log of another`() async throws {

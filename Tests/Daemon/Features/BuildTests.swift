@@ -23,28 +23,30 @@ struct BuildTests {
         (quota.memoryBytes, quota.cpuMillis) = (1 << 30, 1_000)
         let use = NamespaceUse(services: [.init(app: "a", name: "a", tasks: 1, cpuMillis: 250, memoryBytes: 256 << 20)])
         try expectEqual(
-            BuildJob.resources(Self.request(), quota: nil, use: use),
+            BuildJob.resources(Self.request().terms.limits, quota: nil, use: use),
             Resources(cpuMillis: 2_000, memoryBytes: (2 << 30) + BuildJob.overheadBytes))
         try expectEqual(
-            BuildJob.resources(Self.request(), quota: quota, use: use),
+            BuildJob.resources(Self.request().terms.limits, quota: quota, use: use),
             Resources(cpuMillis: 561, memoryBytes: 576 << 20)
         )
         try expectEqual(
-            BuildJob.resources(Self.request(memory: 4 << 30), quota: quota, use: use).memoryBytes,
+            BuildJob.resources(Self.request(memory: 4 << 30).terms.limits, quota: quota, use: use).memoryBytes,
             (4 << 30) + BuildJob.overheadBytes)
         quota.memoryBytes = 300 << 20
-        try expectEqual(BuildJob.resources(Self.request(), quota: quota, use: use).memoryBytes, 256 << 20)
+        try expectEqual(BuildJob.resources(Self.request().terms.limits, quota: quota, use: use).memoryBytes, 256 << 20)
     }
 
-    @Test func `the job is valid at feature level 6, has no host path, and stays closed to limited tokens`() throws {
-        let spec = try BuildJob.spec(
-            Self.request(), digest: "sha256:" + String(repeating: "0", count: 64), resources: Resources(),
-            node: NodeID("abcdefghijkl"), now: 0)
+    @Test func `the job is valid at feature level 6, writes to no host path, and stays closed to limited tokens`()
+        throws
+    {
+        let spec = BuildJob.spec(
+            cacheKey: "key", digest: "sha256:" + String(repeating: "0", count: 64), files: ["/usr": "/usr"],
+            resources: Resources(), node: NodeID("abcdefghijkl"))
         let service = try Validation.job(spec, named: BuildJob.name).service
         #expect(service.level <= .level6)
         expectEqual(service.options?.privileged, nil)
         #expect(service.isInCluster)
-        #expect(service.mounts.allSatisfy { $0.emptyDirectory != nil })
+        #expect(service.mounts.allSatisfy { $0.emptyDirectory != nil || $0.readOnly })
         expectEqual(service.capabilitiesAdd, ["CAP_SYS_ADMIN"])
         #expect(Authorization.reachesNode(service))
     }
@@ -76,29 +78,6 @@ struct BuildTests {
                 --mount=type=secret,target=/root/.npmrc --mount=type=cache,id=other,target=/c true
             """
         expectEqual(Dockerfile.images(in: text, arguments: [:]), ["example.com/base:1"])
-        expectEqual(Dockerfile.secrets(in: text), [".npmrc", "token"])
-    }
-
-    @Test(arguments: [
-        ("*.log", "a.log", true), ("*.log", "logs/a.log", false), ("**/*.log", "a.log", true),
-        ("**/*.log", "a/b/c.log", true), ("**.log", "a/b.log", true), ("/node_modules/", "node_modules/a/b", true),
-        ("./a/../b", "b", true), ("a/**", "a", false), ("a/**", "a/b", true), ("# a", "# a", false),
-        ("*\n!src", "src/a", false), ("*\n!src\nsrc/a", "src/a", true), ("temp?\r\n", "temp1", true),
-    ])
-    func `ignore files have the meaning that Docker gives them`(text: String, path: String, isExcluded: Bool) {
-        expectEqual(IgnoreRules(text).excludes(path), isExcluded)
-    }
-
-    @Test func `only the flags that Buildah lacks are rewritten`() {
-        let same = "FROM a\r\nRUN --mount=type=secret,id=a \\\n  # note\n  true\nCOPY --exclude=*.md . /\n"
-        expectEqual(Dockerfile.adaptedForBuildah(same, buildID: "1"), same)
-        expectEqual(
-            Dockerfile.adaptedForBuildah("COPY --exclude=*.md \\\n ./docs/ /d", buildID: "1"),
-            "COPY --exclude=*.md --exclude=docs/*.md ./docs/ /d")
-        expectEqual(
-            Dockerfile.adaptedForBuildah("RUN --mount=type=secret,id=a,env=A make", buildID: "1"),
-            "RUN --mount=type=secret,id=a,target=/run/secrets/.env-A,mode=0444 :; "
-                + #"[ ! -e /run/secrets/.env-A ] || export A="$(cat /run/secrets/.env-A)"; make"#)
     }
 
     @Test(arguments: [
@@ -117,23 +96,42 @@ struct BuildTests {
         "RUN docker run --mount=from=a\n# RUN --mount=from=a\nCOPY --from=build /a /a",
         "COPY <<-'END' /Dockerfile\nRUN --mount=from=build,target=/in make\n\tEND\n",
     ])
-    func `a step whose mounted files are not in its cache key differs in each build`(marked: String) {
+    func `a step whose mounted files a local Buildah would miss is found`(marked: String) {
         let text = marked.replacing("@", with: "")
-        let expected = marked.replacing("@", with: "--mount=type=secret,id=no-cache-x7 ")
-        expectEqual(Dockerfile.adaptedForBuildah(text, buildID: "x7"), expected)
         expectEqual(Dockerfile.hasUncacheableStep(text), (marked != text))
     }
 
-    @Test func `a base image gets a history entry for each layer`() throws {
-        let config = #"{"rootfs":{"diff_ids":["a","b"]},"history":[{"empty_layer":true},{"created_by":"x"}]}"#
-        let completed = try #require(ImageHistory.completed(config))
-        #expect(completed.contains("imported") && completed.contains("created_by"))
-        expectEqual(ImageHistory.completed(completed), nil)
+    @Test func `steps use the job's network unless they ask for none, and keep their own proxy`() throws {
+        for (given, expected) in [("", "host"), ("none", "none")] {
+            let request = ProtoMessage().with(2, "dockerfile.v0")
+                .with(3, ["force-network-mode": given, "build-arg:HTTP_PROXY": "own"])
+            let proxies = ["HTTP_PROXY": "node", "NO_PROXY": "a"]
+            let options = try SolveSettings.withOptions(request, SolveSettings.gateway, proxies: proxies).map(3)
+            let keys = ["force-network-mode", "build-arg:HTTP_PROXY", "build-arg:NO_PROXY"]
+            expectEqual(keys.map { options[$0] }, [expected, "own", "a"])
+        }
     }
 
-    @Test func `an excluded directory is read only if an exception can match below it`() {
-        let rules = IgnoreRules("*\n!src/*/keep")
-        #expect(rules.mayInclude(below: "src") && rules.mayInclude(below: "src/a") && !rules.mayInclude(below: "data"))
+    @Test func `an image is neither pushed nor compressed by the builder, and other outputs stay`() throws {
+        let image = ProtoMessage().with(1, "moby").with(2, ["name": "a:1,b:2", "push": "true", "compression": "zstd"])
+        let files = ProtoMessage().with(1, "local")
+        let (request, names) = try SolveSettings.withExporters(ProtoMessage().with(13, image).with(13, files))
+        let exporters = try request.messages(13)
+        expectEqual(names, ["a:1", "b:2"])
+        expectEqual(exporters.map { $0.text(1) }, ["image", "local"])
+        try expectEqual([exporters[0].map(2)["push"], exporters[0].map(2)["compression"]], [nil, "uncompressed"])
+        try expectEqual(SolveSettings.withExporters(ProtoMessage().with(13, files)).names, nil)
+    }
+
+    @Test func `a builder ends when a build needs other limits, but not while it is used`() async {
+        let builder = WarmBuilder(cache: "/nonexistent", limits: BuildTerms.Limits())
+        #expect(builder.join(BuildTerms.Limits()))
+        await builder.leave()
+        #expect(!builder.retireIfUnused())
+        #expect(builder.join(BuildTerms.Limits()) && !builder.join(BuildTerms.Limits(memoryBytes: 1)))
+        #expect(!builder.retireIfUnused())
+        await builder.leave()
+        #expect(builder.retireIfUnused() && !builder.join(BuildTerms.Limits()))
     }
 
     @Test func `a build cannot name files outside its source`() throws {
@@ -141,6 +139,7 @@ struct BuildTests {
             { $0.context = "/etc" }, { $0.context = "a/../.." }, { $0.file = "../Dockerfile" },
             { $0.contexts = ["a": "/cache"] }, { $0.contexts = ["a": "oci-layout:///cache"] },
             { $0.context = "git@example.com:a.git" }, { $0.secrets = ["a,src=/etc/passwd": SecretBytes([])] },
+            { ($0.context, $0.file) = ("https://example.com/a.git", "/etc/shadow") },
             { $0.network = "ns:/proc/1/ns/net" }, { $0.arguments = ["A=" + String(repeating: "a", count: 1 << 20)] },
         ]
         for change in changes {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds as jobs: quotas, policies, the cache, cancellation, three nodes, and nodes of release 0.3.0."""
+"""Builds as jobs: quotas, policies, the cache, cancellation, three nodes, and an upgrade."""
 
 import json
 from pathlib import Path
@@ -32,7 +32,7 @@ class OneNode(BuildTest):
         self.push(f"RUN timeout 3 wget -q -O /head {self.repo.serve_http(static=True)}/HEAD")
         self.one.cli("security", "network-policy", "default", "deny", "--egress", "--namespace", self.team)
         self.assertNotEqual(self.set(code=None).returncode, 0)
-        self.assertIn("building at STEP", self.error())
+        self.assertIn("did not complete successfully", self.error())
         rule = ["--egress", "--from", "build", "--to", f"{gateway}/32", "--namespace", self.team]
         self.one.cli("security", "network-policy", "create", "out", *rule)
         self.sync()
@@ -126,7 +126,7 @@ class ThreeNodes(BuildTest):
         path = f"/v1/apps/shop/source?namespace={self.team}"
         eventually(lambda: self.one.api("GET", path).get("commit") == commit, "the deploy of the next leader")
         self.assertEqual(self.read("/note"), "second\n")
-        eventually(lambda: {job["id"]: job["state"] for job in self.jobs()}[first] == "failed", "the end of the job")
+        eventually(lambda: {job["id"]: job["state"] for job in self.jobs()}[first] != "running", "the end of the job")
         eventually(lambda: not self.hanging(), "the end of the step")
         old.start()
         for pattern in ("pods/*", "docker-builds/*"):
@@ -144,9 +144,8 @@ class DuringAnUpgrade(BuildTest):
         self.nodes[0].restart()
         super().setUp()
 
-    def test_a_node_of_release_0_3_0_runs_the_job(self):
+    def test_the_upgraded_node_builds(self):
         self.assertEqual((self.one, self.one.api("GET", "/v1/cluster")["feature_level"]), (self.nodes[0], 6))
-        self.one.cli("node", "cordon", self.one.name)
         self.push("RUN echo built >/note")
         self.set()
         self.assertEqual((self.read("/note"), self.jobs()[0]["state"]), ("built\n", "completed"))

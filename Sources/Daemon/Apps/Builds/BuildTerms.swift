@@ -47,6 +47,9 @@ package struct BuildTerms: Codable, Sendable {
         (owner, cacheKey) = (caller.namespace, Builder.cacheKey(for: caller))
     }
 
+    /// The builds of a namespace delay neither its deploys nor the builds of others.
+    var downloadShare: String { "builds of \(namespace)" }
+
     var caller: Caller {
         Caller(
             kind: Caller.Kind(rawValue: rights.kind) ?? .anybody, name: rights.name, token: rights.token,

@@ -7,7 +7,7 @@ package func lastLines(_ count: Int, of log: [UInt8], hiding secrets: [Secret]) 
     for secret in secrets { index.add(secret) }
     return index.hide(in: String(decoding: log, as: UTF8.self)).split(whereSeparator: \.isNewline).suffix(count)
         .map { (line: Substring) -> String in
-            // Buildah names the cause at the end of a long line.
+            // A builder names the cause at the end of a long line.
             let scalars: Substring.UnicodeScalarView = line.unicodeScalars
             guard scalars.count > 300 else { return oneLine(line, 300) }
             return oneLine(line, 120) + " ... " + oneLine(Substring(scalars.suffix(175)), 175)

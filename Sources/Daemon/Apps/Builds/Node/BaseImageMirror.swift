@@ -146,8 +146,7 @@ final class BaseImageMirror: Sendable {
 
 extension ImageLibrary {
     func baseImage(_ name: String, for terms: BuildTerms, pull: PullPolicy) async throws -> BaseImage {
-        // Git sources and admins have no share of their own.
-        try await HTTPClient.$share.withValue(HTTPClient.share ?? "builds of \(terms.namespace)") {
+        try await HTTPClient.$share.withValue(terms.downloadShare) {
             try await baseImage(name, for: terms.caller, pull: pull)
         }
     }
