@@ -24,6 +24,7 @@ rm root/etc/resolv.conf root/etc/fstab root/etc/systemd/network/*
 echo nameserver {resolver} >root/etc/resolv.conf
 echo {name} >root/etc/hostname
 echo 127.0.0.1 localhost {name} >root/etc/hosts
+export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
 exec systemd-nspawn -q --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off --timezone=off \\
     -D root -M {directory.name} --bind={directory}/lib:/var/lib --network-namespace-path=/run/netns/{netns} \\
     --capability=all --system-call-filter='@keyring bpf' sh -c '
