@@ -47,6 +47,9 @@ class Rejections(CreateTest):
         three.sh("rm /usr/local/bin/date")
         self.assertIn("no HAProxy", self.rejected("one", "three", *DOMAIN, code=7))
         self.assertIn("same server", self.rejected("one", f"root@{one.address}", *DOMAIN, code=2))
+        rule = "add table ip f; add chain ip f in { type filter hook input priority 0; }; add rule ip f in tcp dport 4484 drop"
+        three.sh(f"nft '{rule}'")
+        self.assertIn("one cannot reach TCP port 4484 of three", self.rejected("one", "three", "--no-encrypt", code=7))
         if self.user.run("ip", "link", "add", "wg0", "type", "wireguard", code=None).returncode != 0:
             self.assertRegex(self.rejected("one", code=7), r"(?s)no WireGuard.*--no-encrypt")
         self.assert_untouched(one, two, three)

@@ -128,7 +128,7 @@ class FirstHour(NodeTest):
         (self.home / ".pki/nssdb").mkdir(parents=True)
         self.user.run("certutil", "-d", "sql:.pki/nssdb", "-A", "-n", "pebble", "-t", "C,,", "-i", ca.root)
         names = f"--host-resolver-rules=MAP hivemind.{DOMAIN} {three.address}, MAP shop.{DOMAIN} {two.address}"
-        browser = self.enterContext(Browser(self.home, self.user.enter, options=[f"{names}, MAP * ~NOTFOUND"]))
+        browser = self.enterContext(Browser(self.home, self.user.enter, flags=[f"{names}, MAP * ~NOTFOUND"]))
         browser.open(made["url"])
         eventually(lambda: "debian-3" in "".join(browser.texts("main")), "the overview")
         self.assertEqual([node["role"] for node in self.user.json("node", "ls")["items"]], ["voter"] * 3)

@@ -38,20 +38,15 @@ struct CreationReport: Encodable, Sendable {
             let rows: [[Cell]] = nodes.map { [Cell($0.name), Cell($0.address), Cell($0.publicAddress)] }
             let parts: [String?] = [
                 "cluster \(id) is ready, and `\(context)` is your current context\n",
-                Table(["NODE", "ADDRESS", "PUBLIC ADDRESS"], rows).rendered(style), records,
+                Table(["NODE", "ADDRESS", "PUBLIC ADDRESS"], rows).rendered(style)
+                    + DNSRecordText.instructions(dnsRecords),
                 recoveryCode.map { "recovery code (store it with your backups; a restore needs it):\n  \($0)\n" },
                 login,
             ]
             return parts.compactMap { $0 }.joined(separator: "\n")
         }
+        output.warn(DNSRecordText.warning(dnsRecords))
         if urlWarning == nil { output.next("up") } else { output.next("ui", "up") }
-    }
-
-    /// Not a table, which would shorten a name to fit the terminal.
-    private var records: String? {
-        guard !dnsRecords.isEmpty else { return nil }
-        let lines: [String] = dnsRecords.map { "  \($0.name)  \($0.type)  \($0.value)".printable + "\n" }
-        return "add these records at your DNS provider, if they are not there yet:\n" + lines.joined()
     }
 
     private var login: String {

@@ -29,6 +29,11 @@ struct ServerSurvey: Sendable {
         if machines.count == servers.count {
             let plan = CreationPlan(machines, wanted, nodes: try await nodes(of: machines))
             problems += plan.problems
+            if plan.problems.isEmpty {
+                let checks: [PathCheck] = PathCheck.all(for: plan, wanted)
+                problems += try await board.results(on: checks.map(\.source.destination)) { try await checks[$0].run() }
+                    .failures()
+            }
             if problems.isEmpty { return plan }
         }
         throw (CLIError(all: problems) ?? CLIError(.general, "cannot check the servers")).beforeAnyChange

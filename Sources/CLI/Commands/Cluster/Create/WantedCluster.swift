@@ -27,9 +27,11 @@ struct WantedCluster: Sendable {
     var peerPort: Int?
     var apiPort: Int?
 
+    var nodePorts: (api: Int, peers: Int) { (apiPort ?? Int(StandardPorts.api), peerPort ?? Int(StandardPorts.peers)) }
+
     /// The ports that a node needs.
     func ports(web: [Int]) -> [Port] {
-        let (api, peers) = (apiPort ?? Int(StandardPorts.api), peerPort ?? Int(StandardPorts.peers))
+        let (api, peers): (Int, Int) = nodePorts
         let overlay = Int(encrypts ? StandardPorts.encrypted : OverlayEnd.standardPort)
         let webAlternative = "set web-ports in its /etc/hivemind/daemon.yaml"
         var ports: [Port] = web.map {

@@ -54,6 +54,7 @@ struct MachineFacts: Sendable {
         say "web-ports $web"
         flag apt command -v apt-get
         flag haproxy command -v haproxy
+        flag firewall $sudo sh -c 'LC_ALL=C ufw status | grep -q "^Status: active" || firewall-cmd --state'
         # A container has no module files, but may use its host's. The interface disappears with its namespace.
         flag wireguard $sudo sh -c '[ -d /sys/module/wireguard ] || modprobe -nq wireguard ||
             unshare -n ip link add wg0 type wireguard'
@@ -129,6 +130,8 @@ struct MachineFacts: Sendable {
     var hasApt: Bool { values["apt"] != nil }
     var hasHAProxy: Bool { values["haproxy"] != nil }
     var hasWireGuard: Bool { values["wireguard"] != nil }
+    /// ufw or firewalld is active.
+    var hasManagedFirewall: Bool { values["firewall"] != nil }
     var webPorts: [Int] { words("web-ports").compactMap { Int($0) } }
     /// The machine's own address at which SSH arrived.
     var address: IPv4Address? { words("connection").dropFirst(2).first.flatMap { IPv4Address($0) } }
