@@ -27,6 +27,8 @@ class Repository:
 
     def __init__(self, address="127.0.0.1"):
         self.directory, self.address, self.port, self.servers = temporary_directory(), address, free_port(), []
+        # The `Authorization` header and the reply of each HTTP request.
+        self.exchanges = []
         self.work, self.bare = self.directory / "work", self.directory / "shop.git"
         self.url, self.remote = f"git://{address}:{self.port}/shop.git", self.bare
         self.work.mkdir()
@@ -72,12 +74,15 @@ class Repository:
         self.git("config", "-f", ".gitmodules", f"submodule.{path}.url", url)
         self.git("update-index", "--add", "--cacheinfo", f"160000,{commit},{path}")
 
-    def serve_http(self, login=None, tls=False, static=False):
+    def serve_http(self, login=None, tls=False, static=False, redirect=None):
         """Serves `git http-backend`, or only the files, and returns the URL. The certificate is in `directory/ca.pem`."""
-        root = self.directory
+        root, exchanges = self.directory, self.exchanges
 
         class Handler(http.server.SimpleHTTPRequestHandler):
             def do_GET(self):
+                if redirect:
+                    location = redirect.removesuffix("/shop.git") + self.path
+                    return self.wfile.write(f"HTTP/1.0 302 Found\r\nLocation: {location}\r\n\r\n".encode())
                 if static:
                     self.directory = str(root)
                     return super().do_GET()
@@ -87,8 +92,11 @@ class Repository:
                 env = GIT_ENV | {"GIT_PROJECT_ROOT": str(root), "GIT_HTTP_EXPORT_ALL": "1", "PATH_INFO": path}
                 env |= {"QUERY_STRING": query, "REQUEST_METHOD": self.command}
                 env |= {"CONTENT_TYPE": self.headers.get("Content-Type", "")}
+                env |= {"HTTP_GIT_PROTOCOL": self.headers.get("Git-Protocol", "")}
+                env |= {"HTTP_CONTENT_ENCODING": self.headers.get("Content-Encoding", "")}
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 reply = subprocess.run(["git", "http-backend"], input=body, env=env, capture_output=True).stdout
+                exchanges.append((self.headers["Authorization"], reply))
                 length = len(reply.partition(b"\r\n\r\n")[2])
                 return self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n" % length + reply)
 

@@ -98,6 +98,17 @@ import Testing
         #expect(try ResticRepository.snapshots(Array("null".utf8)).isEmpty)
     }
 
+    @Test func `only a region that restic does not know is spelled differently`() {
+        let cases: [String: String?] = [
+            "s3:https://s3.eu-west-1.amazonaws.com/b/x": nil, "s3:s3.amazonaws.com/b": nil,
+            "s3:https://s3.us-west-004.backblazeb2.com/b": nil, "s3:s3-fips.xx-new-1.amazonaws.com/b": nil,
+            "s3:s3.xx-new-1.amazonaws.com/b/x": "s3:https://xx-new-1.amazonaws.com/b.s3/x",
+            "s3:https://s3.dualstack.xx-new-1.amazonaws.com/b": "s3:https://xx-new-1.amazonaws.com/b.s3.dualstack",
+            "s3:https://s3.cn-new-1.amazonaws.com.cn/a.b/x": "s3:https://S3.cn-new-1.amazonaws.com.cn/a.b/x",
+        ]
+        for (given, wanted) in cases { expectEqual(AmazonLocation(given)?.location, wanted, "\(given)") }
+    }
+
     // MARK: - With a real one
 
     private static let isThere = access("/usr/bin/restic", X_OK) == 0

@@ -17,6 +17,30 @@ extension BlackBox.Installation {
         ).checked().lines.map { "\($0)" }
     }
 
+    /// The versions of Ubuntu 22.04. That of containerd is from its updates.
+    private static let ubuntu: [String: String] = [
+        "libc6": "2.35", "libgcc-s1": "12-20220319", "libstdc++6": "12-20220319", "libnftables1": "1.0.2",
+        "libnl-3-200": "3.5.0", "libnl-nf-3-200": "3.5.0", "libnl-route-3-200": "3.5.0", "libseccomp2": "2.5.3",
+        "libsqlite3-0": "3.37.2", "zlib1g": "1:1.2.11", "libcurl4": "7.81.0", "containerd": "1.6.12", "runc": "1.1.0",
+        "ca-certificates": "20211016", "gpgv": "2.2.27", "debconf": "1.5.79",
+    ]
+
+    /// A build on a newer system than Debian 12 needs that system's libraries.
+    private static func expectInstallableOnUbuntu(_ package: String) async throws {
+        guard try await Shell.run(["grep", "-q", "^12[.]", "/etc/debian_version"]).status == 0 else { return }
+        let depends = try await Shell.run(["dpkg-deb", "--field", package, "Depends"]).checked().text
+        for dependency in depends.split(separator: ",") {
+            var isMet = false
+            for choice in dependency.split(separator: "|") {
+                let words = choice.split { " ()\n".contains($0) }.map(String.init)
+                guard let version = ubuntu[words[0]] else { continue }
+                let comparison = ["dpkg", "--compare-versions", version, "ge", words.count == 3 ? words[2] : "0"]
+                if try await Shell.run(comparison).status == 0 { isMet = true }
+            }
+            #expect(isMet, "Ubuntu 22.04 lacks \(dependency)")
+        }
+    }
+
     @Test func `the client package is small, gives way to the full one, and does not replace it`() async throws {
         try await withTemporaryDirectory("packages") { directory in
             let files = try await Self.make("build", ["--quick"], in: directory)
@@ -27,6 +51,7 @@ extension BlackBox.Installation {
             for name in ["libnftables", "libnl", "libseccomp", "sqlite", "containerd"] {
                 #expect(!depends.contains(name), "\(depends)")
             }
+            for package in [full, client] { try await Self.expectInstallableOnUbuntu(package) }
             try await Shell.run(["tar", "-xzf", archive, "--strip-components=1", "-C", directory.path]).checked()
             try await expectEqual(Shell.run(["ls", directory.file("bin")]).checked().stdout, "hivemind\nmllm\n")
             let daemon = try await Shell.run([directory.file("bin/hivemind"), "daemon"])

@@ -49,6 +49,22 @@ class Simulated(SourceTest):
         self.set(url=self.repo.serve_http(static=True))
         self.assertNotIn("credentials", self.view()["settings"])
 
+    def test_polls_send_the_credentials_and_get_only_branches(self):
+        self.repo.git("push", self.repo.bare, f"{self.repo.push(compose())}:refs/pull/1/head")
+        self.one.cli("secret", "set", "public", stdin="ana:token")
+        self.set("--credentials", "public", "--branch", "main", url=self.repo.serve_http())
+        self.deployed(self.repo.push({}))
+        self.assertEqual({login for login, _ in self.repo.exchanges}, {"Basic YW5hOnRva2Vu"})
+        self.assertFalse([reply for _, reply in self.repo.exchanges if b"refs/pull/" in reply])
+
+    def test_a_redirect_to_another_server_gets_no_credentials(self):
+        other = self.keep(Repository())
+        commit = other.push(compose())
+        self.one.cli("secret", "set", "moved", stdin="ana:token")
+        self.set("--credentials", "moved", url=self.repo.serve_http(redirect=other.serve_http()))
+        self.deployed(commit)
+        self.assertEqual({login for login, _ in other.exchanges}, {None})
+
     def test_credentials_go_only_to_submodules_on_the_same_server(self):
         other = self.keep(Repository())
         commit = other.push({"web.env": "A=private\n"})
