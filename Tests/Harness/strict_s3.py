@@ -32,7 +32,6 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote_to_bytes
 
-REGION = "us-east-1"
 SKEW_SECONDS_MAX = 900
 AUTHORIZATION = re.compile(
     r"AWS4-HMAC-SHA256 Credential=([^/]+)/(\S+), ?SignedHeaders=(\S+), ?Signature=([0-9a-f]{64})"
@@ -90,6 +89,7 @@ class Rules:
     secrets: dict[str, str]
     # For the database tools of 0.4.0.
     accepts_unsigned_md5: bool = False
+    region: str = "us-east-1"
 
     def check(self, request: Request, now: float) -> None:
         found = AUTHORIZATION.fullmatch(request.headers["authorization"])
@@ -97,7 +97,7 @@ class Rules:
             raise Rejected(400, "AuthorizationHeaderMalformed", "the header cannot be parsed")
         key, scope, listed, signature = found.groups()
         stamp = self.checked_stamp(request, now)
-        if scope != f"{stamp[:8]}/{REGION}/s3/aws4_request":
+        if scope != f"{stamp[:8]}/{self.region}/s3/aws4_request":
             raise Rejected(400, "AuthorizationHeaderMalformed", f"the scope {scope} is wrong")
         if key not in self.secrets:
             raise Rejected(403, "InvalidAccessKeyId", "the access key is unknown")

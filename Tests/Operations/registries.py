@@ -11,10 +11,13 @@ import json
 import os
 import re
 import tarfile
+import tempfile
 import threading
 import time
+from pathlib import Path
 
-from nodes import Network, NodeTest, image_archive
+from assembled_images import busybox_image
+from nodes import Network, NodeTest
 
 OCI = "application/vnd.oci.image"
 MIB = 1 << 20
@@ -25,11 +28,14 @@ def digest_of(content):
 
 
 @functools.cache
-def hello():
-    """The config and the layers of the image `hello`."""
-    with tarfile.open(image_archive()) as archive:
-        entry = json.load(archive.extractfile("manifest.json"))[0]
-        return archive.extractfile(entry["Config"]).read(), [archive.extractfile(n).read() for n in entry["Layers"]]
+def base():
+    """The config and the layers of an image with busybox that sleeps."""
+    with tempfile.TemporaryDirectory() as directory:
+        path = busybox_image(Path(directory, "base.tar"), "base:1", Cmd=["sleep", "1d"], StopSignal="SIGKILL")
+        with tarfile.open(path) as archive:
+            entry = json.load(archive.extractfile("manifest.json"))[0]
+            config, *layers = (archive.extractfile(name).read() for name in [entry["Config"], *entry["Layers"]])
+    return config, layers
 
 
 def random_layer(size):
@@ -65,18 +71,18 @@ class Registry(http.server.ThreadingHTTPServer):
         return {"mediaType": kind, "digest": digest_of(content), "size": len(content)}
 
     def push(self, name, *sizes):
-        """Adds `hello` with further layers, under an index. Returns its reference and the digests of these layers."""
-        config, layers = json.loads(hello()[0]), [random_layer(size) for size in sizes]
+        """Adds the base image with further layers, under an index. Returns its reference and the digests of these layers."""
+        config, layers = json.loads(base()[0]), [random_layer(size) for size in sizes]
         config["rootfs"]["diff_ids"] += [digest_of(layer) for layer in layers]
         config.pop("history", None)
         config["author"] = name
-        blobs = [layer if layer[:2] == b"\x1f\x8b" else gzip.compress(layer, 0) for layer in hello()[1] + layers]
+        blobs = [gzip.compress(layer, 0, mtime=0) for layer in base()[1] + layers]
         listed = [self.add(f"{OCI}.layer.v1.tar+gzip", blob) for blob in blobs]
         parts = {"config": self.add(f"{OCI}.config.v1+json", json.dumps(config).encode()), "layers": listed}
         manifest = self.add(f"{OCI}.manifest.v1+json", {"schemaVersion": 2} | parts)
         manifest["platform"] = {"os": "linux", "architecture": config["architecture"]}
         self.tags[name] = self.add(f"{OCI}.index.v1+json", {"schemaVersion": 2, "manifests": [manifest]})["digest"]
-        return f"{self.host}/{name}:1", [layer["digest"] for layer in listed[len(hello()[1]) :]]
+        return f"{self.host}/{name}:1", [layer["digest"] for layer in listed[len(base()[1]) :]]
 
     def size(self, digest):
         return len(self.content[digest][1])
@@ -133,8 +139,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 time.sleep(16384 / registry.bytes_per_second)
         return None
 
-    def do_HEAD(self):
-        self.do_GET()
+    do_HEAD = do_POST = do_GET
 
     def log_message(self, *_):
         pass

@@ -30,6 +30,7 @@ final class PartialPulls: Sendable {
     private static let sizeLabel: String = "hivemind.size"
 
     private let client: ContainerdClient
+    private let startedAt: Timestamp = ContainerdRuntime.now()
     /// By lease. After a restart of the daemon, a lease's creation time and label take its place.
     private let uses: Mutex<[String: Use]> = Mutex([:])
     /// Orders the creation and deletion of leases.
@@ -74,9 +75,12 @@ final class PartialPulls: Sendable {
             let kept: [Kept] = leases.compactMap { lease in
                 let use = uses.withLock { $0[lease.id] }
                 guard lease.id.hasPrefix(Self.prefix), use?.pulls ?? 0 == 0 else { return nil }
+                var idleSeconds = (now - (use?.endedAt ?? Timestamp(protobuf: lease.createdAt))) / 1000
+                // The pull may have run until the daemon restarted, and its task is about to try again.
+                if idleSeconds < Self.lifeSeconds { idleSeconds = min(idleSeconds, (now - startedAt) / 1000) }
                 return Kept(
                     lease: lease.id, bytes: use?.bytes ?? lease.labels[Self.sizeLabel].flatMap { Int64($0) } ?? 0,
-                    idleSeconds: (now - (use?.endedAt ?? Timestamp(protobuf: lease.createdAt))) / 1000)
+                    idleSeconds: idleSeconds)
             }
             let excess = all ? kept : Self.excess(kept)
             for pull in excess { try await delete(pull.lease, collecting: pull == excess.last) }
