@@ -6,7 +6,8 @@ import Testing
 
 @Suite struct DataMountTests {
     private func dataVolume(_ volume: String, at target: String) throws -> String? {
-        let plain = ServiceSpec(name: "db", image: "postgres:18", mounts: [MountSpec(source: .volume(volume), target: target)])
+        let plain = ServiceSpec(
+            name: "db", image: "postgres:18", mounts: [MountSpec(source: .volume(volume), target: target)])
         return DatabaseService.volume(of: try DatabaseService.expanded(plain, app: "db", isSynchronous: true))
     }
 

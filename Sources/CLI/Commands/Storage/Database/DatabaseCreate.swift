@@ -55,8 +55,10 @@ struct DatabaseCreate: AsyncParsableCommand {
         spec.resources = Resources(
             cpuMillis: try cpu.map { try SizeParser.cpuMillis($0, flag: "--cpu") },
             memoryBytes: try memory.map { try SizeParser.bytes($0, flag: "--memory") })
-        let first: Answer<DatabaseView> = try await watch.client.call(
-            DatabaseAPI.create, name, body: spec, timeout: .seconds(360))
+        let login: LoginHandover = LoginHandover(client: watch.client, terminal: watch.output.terminal)
+        let first: Answer<DatabaseView> = try await login.retrying {
+            try await watch.client.call(DatabaseAPI.create, name, body: spec, timeout: .seconds(360))
+        }
         if !wait.isNotWaiting { watch.output.note("starting \(plural(replicas, "replica")) of database `\(name)`") }
         try await watch.follow(first, "creation") { view in
             if view.isComplete { return true }

@@ -71,9 +71,11 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
         if !dryRun, output.terminal.canAsk {
             try output.terminal.confirm("stop writes to database `\(name)` while its data is copied", yes: yes)
         }
-        let first: Answer<DatabaseView> = try await watch.client.call(
-            DatabaseAPI.upgrade, name, body: DatabaseUpgradeRequest(image: image, check: dryRun), timeout: .seconds(360)
-        )
+        let request: DatabaseUpgradeRequest = DatabaseUpgradeRequest(image: image, check: dryRun)
+        let login: LoginHandover = LoginHandover(client: watch.client, terminal: watch.output.terminal)
+        let first: Answer<DatabaseView> = try await login.retrying {
+            try await watch.client.call(DatabaseAPI.upgrade, name, body: request, timeout: .seconds(360))
+        }
         var shown: Set<String> = []
         try await watch.follow(first, dryRun ? "check" : "upgrade") { view in
             let upgrade: DatabaseUpgrade = try Self.progress(of: first.value, in: view)
