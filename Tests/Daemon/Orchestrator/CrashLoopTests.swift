@@ -67,8 +67,10 @@ import Testing
                 pass(run)
                 restarts[id, default: 0] += 1
                 let reason = Reason(.exited, "exited with code \(code)")
+                let isRoutine: Bool = code == 0 && run >= Backoff.forgivenAfterMilliseconds
                 let status = TaskStatus(
-                    state: .running, restarts: restarts[id] ?? 0, exitCode: code, reason: reason, startedAt: started)
+                    state: .running, restarts: restarts[id] ?? 0, exitCode: code, reason: isRoutine ? nil : reason,
+                    startedAt: started)
                 let incident = code == 0 ? nil : TaskIncident(at: ground.now, exitCode: code, reason: reason)
                 try ground.apply(
                     .recordTasks(RecordTasks(reports: [TaskReport(task: id, status: status, incident: incident)])))
@@ -106,6 +108,20 @@ import Testing
             shop.loop("p1")?.reason.message.contains("service `proxy` is in a crash loop (4 restarts)"), true)
         shop.pass(4_000)
         try expectEqual(shop.loop("p1"), nil)
+    }
+
+    @Test func `a worker that ends after its work is no loop, and does not fail a release`() throws {
+        var shop = try Shop()
+        try shop.crash("a1", times: 5, run: 20_000, code: 0)
+        try expectEqual(shop.loop("a1"), nil)
+        try shop.start("a1")
+        try expectEqual(shop.loop("a1"), nil)
+        try shop.deploy(api: 1, proxy: 2)
+        try shop.assign("p2", "proxy", 2)
+        try shop.crash("p2", times: 5, run: 12_000, code: 0)
+        #expect(try shop.failure() == nil)
+        try shop.crash("p2", times: 1, run: 500, code: 0)
+        try expectEqual(shop.failure()?.reason.code, .crashLoop)
     }
 
     @Test func `rare crashes are no loop, nor are those before a release succeeded`() throws {

@@ -121,6 +121,84 @@ import Testing
         #expect(web[.config].first?.isExecutable == true && web.volume(at: "/uploads") != nil)
     }
 
+    @Test(arguments: ["closed", "", "two\nlines with $HOME", String(repeating: "é", count: 5_000)])
+    func `a later deploy keeps a value wherever the template uses it`(value: String) throws {
+        let text: String = """
+            services:
+              db: {image: db, volumes: ["data:/data"]}
+              web: {image: web, configs: [inline, named]}
+            configs: {inline: {content: "a=${A:-open}"}, named: {environment: B}}
+            volumes: {data: {labels: {kind: "${C:-plain}"}}}
+            """
+        var first: TemplateInstance = try instance(text)
+        (first.domain, first.startPeriodSeconds) = ("wiki.test", 900)
+        first.variables = ["A": Secret(value), "B": Secret(value), "C": Secret("fast")]
+        let before: PutAppRequest = try release(first)
+        var second: TemplateInstance = try instance(text)
+        second.deployed = before.services
+        let after: PutAppRequest = try release(second)
+        #expect(after.services == before.services)
+        expectEqual(after.files?.map(\.data?.bytes), before.files?.map(\.data?.bytes))
+        let stored = TemplateChoices(storedIn: after.services)
+        expectEqual(stored.variables, ["A": value, "B": value, "C": "fast"])
+        #expect(stored.domain == "wiki.test" && stored.startPeriodSeconds == 900)
+        try expectEqual(TemplateChoices(storedIn: [service("db", of: after)]).variables, ["C": "fast"])
+    }
+
+    @Test func `a secret that a newer template would show is not replaced by its default`() throws {
+        var first: TemplateInstance = try instance("services: {web: {image: a, environment: ['A=${API_KEY:-none}']}}")
+        first.variables = ["API_KEY": Secret("s3cret-word")]
+        var second: TemplateInstance = try instance("services: {web: {image: a, hostname: '${API_KEY:-none}'}}")
+        second.deployed = try release(first).services
+        let problem: Problem? = #expect(throws: Problem.self) { try release(second) }
+        expectEqual(problem?.fields?.first?.path, "variables.API_KEY")
+    }
+
+    @Test func `an inline file is writable unless its mounts are read-only`() throws {
+        let text: String = """
+            services:
+              web:
+                image: a
+                volumes:
+                  - {type: bind, source: ./db, target: /db, content: ""}
+                  - {type: bind, source: ./a, target: /a, content: "echo $MODE", read_only: true}
+                  - {type: bind, source: ./b, target: "/b:ro", content: b}
+              other: {image: a, environment: ["MODE=${MODE:-fast}"], volumes: ["./db:/copy:ro"]}
+            """
+        let request: PutAppRequest = try release(try instance(text))
+        let (web, other) = (try service("web", of: request), try service("other", of: request))
+        expectEqual(web[.config].map(\.target), ["/a", "/b", "/db"])
+        expectEqual(web[.config].map(\.copied), [nil, nil, true])
+        #expect(web[.config].allSatisfy(\.isExecutable) && web.level == .level8)
+        #expect(other.volume(at: "/copy") == web.volume(at: "/db") && other.mounts[0].readOnly)
+        expectEqual(web.environment["MODE"], "fast")
+    }
+
+    @Test func `services get time to start, and leave the ports of routes to the proxy`() throws {
+        let text: String = """
+            services:
+              web: {image: a, ports: ["80:80", "443:443/udp", "8080:81"], healthcheck: {test: "true", retries: 2}}
+              slow: {image: a, healthcheck: {test: "true", start_period: 1h}}
+              plain: {image: a}
+              extra: {image: a, exclude_from_hc: true, healthcheck: {test: "false"}}
+            """
+        var chosen: TemplateInstance = try instance(text)
+        chosen.domain = "wiki.test"
+        let request: PutAppRequest = try release(chosen)
+        try expectEqual(service("web", of: request).health?.startPeriodMilliseconds, 240_000)
+        try expectEqual(service("slow", of: request).health?.startPeriodMilliseconds, 3_600_000)
+        try expectEqual(service("plain", of: request).options?.healthTiming?.startPeriodMilliseconds, 240_000)
+        try expectEqual(service("extra", of: request).health?.probe, .disabled)
+        try expectEqual(service("web", of: request).ports.compactMap(\.hostPort).sorted(), [443, 8080])
+    }
+
+    @Test func `a file's name may have any case, and its text a byte order mark`() throws {
+        let index: String = #"{"templates": [{"type": 1.0, "title": "DB", "image": "db"}]}"#
+        try expectEqual(instance(index, file: "templates.JSON").template.images, ["db"])
+        let marked: String = "\u{FEFF}# slogan: A wiki.\nservices: {web: {image: a}}"
+        try expectEqual(instance(marked, file: "wiki.YML").template.description, "A wiki.")
+    }
+
     @Test func `an export deploys the same secrets again`() throws {
         let request: PutAppRequest = try release(try instance(Self.wiki))
         let db: ServiceSpec = try service("db", of: request)

@@ -181,3 +181,32 @@ class Containers(TemplateTest):
         self.one.cli(*deploy, "-e", "TITLE=New")
         eventually(lambda: shell("web", "echo $TITLE") == "New", "the new release")
         self.assertIn(password, shell("web", "echo $DATABASE_URL"))
+
+    def test_a_file_follows_the_template_until_the_app_changes_it(self):
+        cluster = self.real_cluster(1, "--min-healthy", "0s")
+        self.one, image = cluster[0], cluster.import_image("sleeper")
+
+        def deploy(content):
+            files = [
+                {"type": "bind", "source": f"./{name}", "target": f"/{name}", "content": text}
+                for name, text in {"rows": "", "settings": content, "theme": content}.items()
+            ]
+            web = {"image": image, "user": "1000", "stop_grace_period": "1s", "volumes": files}
+            self.add("team", self.folder("team", {"files.yaml": json.dumps({"services": {"web": web}})}))
+            return self.one.cli("template", "deploy", "files", "--name", "files")
+
+        def shell(script):
+            return self.one.cli("exec", "files/web", "--", "sh", "-c", script).stdout
+
+        deploy("first ")
+        shell("printf 'row ' >>/rows; printf 'mine ' >/settings")
+        self.assertIn("/settings", deploy("second ").stderr)
+        self.assertEqual(shell("cat /rows /settings /theme"), "row mine second ")
+        shell("printf again >>/theme")
+        self.one.cli("restart", "files")
+        self.assertEqual(shell("cat /rows /theme"), "row second again")
+
+        specs = self.specs("files")
+        (self.one.directory / "compose.yaml").write_text(self.one.cli("app", "export", "files").stdout)
+        self.one.cli("up")
+        self.assertEqual(self.specs("files"), specs)

@@ -50,6 +50,8 @@ class Crashes(containers.Faults):
         "twice": shell("httpd -h /www; httpd -f -h /www"),
         "caller": shell(f"wget -qO- $URL && {SLEEP}", "--env", "URL=http://good:8080"),
         "good": SERVER,
+        "empty": shell("echo 'Error: no password is specified'; exit 1", "--env", "DB_PASS=", "--env", "THEME="),
+        "vague": shell("echo 'cannot go on'; exit 1", "--env", "THEME="),
     }
 
     @classmethod
@@ -112,6 +114,10 @@ class Crashes(containers.Faults):
         self.update("file", "--config", "settings:/etc/app.conf")
         self.check("directory", "directory_mounted_as_file", "`/etc/app.conf`")
         self.update("directory", "--volume-rm", "/etc/app.conf", "--config", "settings:/etc/app.conf")
+
+    def test_an_empty_variable(self):
+        self.assertNotIn("THEME", self.check("empty", "empty_variable", "`DB_PASS` is empty", ".env")["text"])
+        self.check("vague", "task_failing", "`THEME` is empty")
 
     def test_a_well_known_error(self):
         self.check("twice", "logged_error", "port is taken", "Address already in use")
