@@ -21,7 +21,7 @@ class Proxy(NodeTest):
         self.one.cli("deploy", name, "--image", self.image, "--stop-timeout", "0s", "--", *command)
 
     def route(self, name, *flags):
-        self.addCleanup(self.one.discard, "route", "rm", name)
+        self.addCleanup(self.one.discard, "route", "rm", name, "--yes")
         return self.one.cli("route", "create", name, *flags)
 
     def curl(self, url, *words, times=1, stdin=""):
@@ -37,8 +37,10 @@ class Proxy(NodeTest):
         limit = ("x" * 1023 + "\n") * 100
         for url in ("http://sink.test/f", "https://sink.test/f"):
             eventually(lambda url=url: self.curl(url, "-T", "-", stdin=limit) == ["200"], "the upload to pass")
-            for _ in range(3):
-                self.assertEqual(self.curl(url, "-T", "-", stdin=limit + "x"), ["413"])
+            self.assertEqual(self.curl(url, "--http1.1", "-T", "-", stdin=limit + "x"), ["413"])
+        # Over HTTP/2, curl may report the reset of the stream instead of the status.
+        self.curl("https://sink.test/f", "--http2", "-T", "-", stdin=limit + "x")
+        eventually(lambda: self.one.cli("route", "logs", "sink.test").stdout.count(" 413 ") == 3, "three rejections")
         self.assertEqual(findings(self.one, "sink"), [])
 
     def test_a_post_over_http2_gets_the_redirect(self):

@@ -35,7 +35,9 @@ enum EmptyVariableRule {
 
     /// Those without a value, and URLs whose password is empty.
     static func emptyVariables(of spec: ServiceSpec) -> [String] {
-        spec.environment.filter { $0.value.isEmpty || lacksPassword($0.value) }.keys.sorted()
+        let empty: [String] = spec.environment.filter { $0.value.isEmpty || lacksPassword($0.value) }.map(\.key)
+        // Compose unsets a variable that a service lists without a value, if the shell lacks it too.
+        return (empty + (spec.options?.unsetVariables ?? [])).sorted()
     }
 
     static func statement(_ names: [String], of spec: ServiceSpec) -> String {
