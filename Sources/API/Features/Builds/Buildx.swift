@@ -24,7 +24,9 @@ package struct Buildx: Sendable {
     package init(_ build: ImageBuild, in directory: String, socket: String, contextKey: String?) throws {
         self.directory = directory
         environment = [
-            "DOCKER_CONFIG": directory, "BUILDX_CONFIG": directory, "DOCKER_HOST": "unix://\(socket)",
+            "DOCKER_CONFIG": directory, "BUILDX_CONFIG": directory,
+            // It pings Docker's daemon although it needs none.
+            "DOCKER_HOST": "unix:///dev/null",
             "DOCKER_CONTEXT": "", "BUILDX_GIT_INFO": "false",
             // Otherwise buildx itself would call the URLs that a registry names, from outside the build's network.
             "BUILDKIT_NO_CLIENT_TOKEN": "true",

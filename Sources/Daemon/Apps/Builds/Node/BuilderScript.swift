@@ -89,10 +89,14 @@ enum BuilderScript {
     static let runStep: String = #"""
         #!/bin/sh
         for word; do
+            shift
+            # The job's seccomp profile denies keyrings.
+            [ "$word" != --bundle ] || set -- "$@" --no-new-keyring
             [ "${previous:-}" != --bundle ] || sed -i -e 's/"cgroupsPath":"[^"]*",\?//' \
                 -e 's|,{"destination":"/sys/fs/cgroup","type":"cgroup"[^}]*}||' \
                 -e 's|"type":"sysfs","source":"sysfs","options":\[|"type":"bind","source":"/sys","options":["rbind",|' \
                 "$word/config.json"
+            set -- "$@" "$word"
             previous=$word
         done
         exec runc --rootless=true "$@"
