@@ -15,6 +15,7 @@ from nodes import NodeTest, eventually, free_port, run, temporary_directory
 
 # Without HOME, git reads no global configuration. Never set GIT_CONFIG_GLOBAL=/dev/null: Gitea would replace that file.
 GIT_ENV = {"PATH": os.environ["PATH"], "GIT_CONFIG_NOSYSTEM": "1"}
+LFS_POINTER = f"version https://git-lfs.github.com/spec/v1\noid sha256:{'0' * 64}\nsize 120000\n"
 
 
 def compose(image="web:1", top=None, **keys):

@@ -202,6 +202,22 @@ class Simulated(SourceTest):
         self.source("sync")
         self.assertEqual(self.view()["state"], "synced")
 
+    def test_a_secret_without_its_file_comes_from_the_cluster(self):
+        self.repo.push(compose(secrets=["key"], top={"secrets": {"key": {"file": "secrets/key.txt"}}}))
+        review = self.one.api("POST", f"/v1/apps/{self.app}/source/plan", {"git": self.repo.url})
+        self.assertEqual(review["inputs"]["missing_secrets"], [f"{self.app}.key"])
+        self.assertIn(f"secret set {self.app}.key", self.set(interval="1h", code=None).stderr)
+        self.one.cli("secret", "set", f"{self.app}.key", stdin="value")
+        self.source("sync")
+        self.assertEqual([secret["name"] for secret in self.spec()["secrets"]], [f"{self.app}.key"])
+
+    def test_a_deleted_compose_file_does_not_turn_the_app_into_its_dockerfile(self):
+        self.repo.push(compose() | {"Dockerfile": "FROM scratch\n"})
+        self.set(interval="1h")
+        (self.repo.work / "compose.yaml").unlink()
+        self.repo.push({})
+        self.assertIn("has only a Dockerfile", self.source("sync", code=8).stderr)
+
     def test_a_huge_commit_is_not_checked_out(self):
         blob = self.repo.git("hash-object", "-w", "--stdin", stdin="x" * (1 << 20))
         tree = self.repo.git("mktree", stdin="".join(f"100644 blob {blob}\t{name}\n" for name in range(2000)))
@@ -439,7 +455,7 @@ class Real(SourceTest):
         self.push("v1", "test -x /app/start", base="hivemind/hello:1.0", replicas=1)
         self.set()
         # The builder's own image is copied too, and earlier.
-        eventually(lambda: re.search(f"/{self.app}/web:.* copied an image", leader.log), "the second copy")
+        eventually(lambda: re.search("/web:1.* copied an image", leader.log), "the second copy")
         for node in others:
             leader.cli("node", "uncordon", node.name)
         self.push("v2", f"/busybox sleep {self.repo.port}", replicas=1)

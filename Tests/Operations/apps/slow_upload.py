@@ -55,12 +55,12 @@ class UploadedBuilds(BuildTest):
         self.assertEqual(send(project(step, secrets=["key"]), self.limits), "own\n")
 
         # `up` finds an image under its tag, and builds again only before the image gets its first secret.
+        self.cli("rm", "shop", "--yes")
         self.cli("image", "tag", "base:1", "web:1")
         self.repo.push(project(step, secrets=["key"]))
-        before = len(self.jobs())
-        for _ in range(2):
-            self.cli("up", self.repo.work, "-p", "shop", timeout=300)
-            self.assertEqual((self.read("/mark"), len(self.jobs())), ("own\n", before + 1))
+        for is_built in (True, False):
+            output = self.cli("up", self.repo.work, "-p", "shop", timeout=300).stderr
+            self.assertEqual((self.read("/mark"), "building web:1" in output), ("own\n", is_built))
 
     def test_a_long_build_does_not_replace_a_later_deploy(self):
         self.pack("RUN sleep 8")
@@ -95,11 +95,6 @@ class UploadedBuilds(BuildTest):
                 client.kill()
         self.assertEqual(settled(self.one, "shop", self.team)["image"], plan["builds"][0])
         self.assertEqual(self.read("/mark"), "built\n")
-
-        # The same files from git are built again, because a git source has its own cache.
-        self.set()
-        releases = self.one.api("GET", f"/v1/apps/shop/releases?namespace={self.team}")["items"]
-        self.assertEqual((len(self.jobs()), len(releases)), (2, 2))
 
         self.pack("RUN echo the$((1+1))cause && false")
         status, problem = self.send()

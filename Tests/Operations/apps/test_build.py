@@ -22,6 +22,6 @@ class Build(BuildTest):
         self.assertEqual((job["name"], job["namespace"], job["state"]), ("build", self.team, "completed"))
         self.assertEqual(job["spec"]["service"]["options"]["cpu_shares"], 128)
         images = self.one.api("GET", "/v1/images?all=true")["items"]
-        self.assertEqual([image.get("namespace") for image in images if "/shop/web:" in image["name"]], [self.team])
+        self.assertEqual([image.get("namespace") for image in images if image["name"].endswith("/web:1")], [self.team])
         # The team must not get the job's capability.
         self.cli("job", "retry", job["id"], code=5)

@@ -4,8 +4,9 @@
 import base64
 import hmac
 import json
+import shutil
 
-from git_servers import Repository, SourceTest, compose
+from git_servers import LFS_POINTER, Repository, SourceTest, compose
 from nodes import Node, eventually, run
 
 
@@ -56,9 +57,38 @@ class Sources(SourceTest):
         self.repo.push(compose(env_file="lib/inner/web.env"))
         self.set(interval="1h")
         self.assertEqual(self.spec()["environment"], {"A": "pinned"})
+        library.link("inner", inner.url, inner.git("rev-parse", "HEAD"))
+        library.remote = self.repo.directory / "library.git"
+        self.repo.link("lib", "../library.git", library.push({}))
+        self.repo.push({})
+        self.source("sync")
+        self.assertEqual(self.spec()["environment"], {"A": "newer"})
+        self.assertNotRegex(self.one.log, f"/{self.app} .*cloning a repository again")
         self.repo.link("local", str(inner.bare), inner.git("rev-parse", "HEAD"))
         self.repo.push({})
         self.assertIn("on the node's file system", self.source("sync", code=None).stderr)
+
+    def test_a_checkout_is_kept_and_always_has_the_files_of_the_commit(self):
+        def sync(files):
+            self.repo.push(files)
+            output = self.source("sync")
+            (kept,) = (path.parent for path in self.one.data.glob(f"checkouts/*/repository/{self.app}"))
+            return kept, output.stdout + output.stderr
+
+        self.repo.push(compose(env_file="web.env") | {"web.env": "B='$Id$'\n", self.app: ""})
+        self.set(interval="1h")
+        kept, _ = sync({})
+        before = (kept / "web.env").stat().st_mtime_ns
+        (kept / "compose.yaml").write_text("damaged")
+        (kept / "stray").write_text("")
+        sync({"README": ""})
+        self.assertEqual(((kept / "web.env").stat().st_mtime_ns, (kept / "stray").exists()), (before, False))
+        _, output = sync({".gitattributes": "web.env ident\n*.png filter=lfs\n", "logo.png": LFS_POINTER})
+        self.assertIn("$Id: ", self.spec()["environment"]["B"])
+        self.assertRegex(output, "(?s)LFS.*logo.png")
+        shutil.rmtree(kept.parent / "clone/objects")
+        sync({"web.env": "A=new\n"})
+        self.assertEqual(self.spec()["environment"], {"A": "new"})
 
     def test_drift_is_reported_and_sync_undoes_it(self):
         self.repo.push({"deploy/live.yaml": compose()["compose.yaml"]}, branch="live")

@@ -5,7 +5,7 @@ import base64
 import json
 import tarfile
 
-from git_servers import Repository, compose
+from git_servers import LFS_POINTER, Repository, compose
 from nodes import Node, NodeTest, eventually, run
 from uploads import archive, member, settled, upload
 
@@ -29,6 +29,8 @@ FILES = compose(
 
 def specs(view):
     return {service["name"]: service["spec"] for service in view["services"]}
+
+APPLE_DOUBLE = "\0\5\26\7\0\2\0\0"
 
 
 class Uploads(NodeTest):
@@ -98,7 +100,7 @@ class Uploads(NodeTest):
     def test_bad_input_gets_a_clear_error_and_changes_nothing(self):
         outside = self.one.directory / "outside.env"
         outside.write_text("A=private\n")
-        good = compose()
+        good, linked = compose(), compose(env_file="link")
         chain = [member("a/b", tarfile.SYMTYPE, ".."), member("c", tarfile.SYMTYPE, "a/b/..")]
         for body, status, text in (
             (b"", 400, "no body"),
@@ -106,9 +108,10 @@ class Uploads(NodeTest):
             (archive(good, mode="w:gz")[:60], 400, "truncated"),
             (archive(good | {"../up": "x"}), 400, "../up"),
             (archive(good | {f"{self.one.directory}/absolute": "x"}), 400, "outside"),
-            (archive(good, member("link", tarfile.SYMTYPE, str(outside))), 400, "outside the archive"),
-            (archive(good, member("link", tarfile.SYMTYPE, "../absent")), 400, "outside the archive"),
-            (archive(good, *chain), 400, "outside the archive"),
+            (archive(linked, member("link", tarfile.SYMTYPE, str(outside))), 422, "outside the archive"),
+            (archive(linked, member("link", tarfile.SYMTYPE, "../absent")), 422, "outside the archive"),
+            (archive(compose(env_file="c/upload"), *chain), 422, "outside the archive"),
+            (archive({}, member("shop", tarfile.SYMTYPE, str(self.one.directory))), 422, "no Compose file"),
             (archive(good, member("hard", tarfile.LNKTYPE, str(outside))), 400, "outside"),
             (archive(good, member("device", tarfile.CHRTYPE)), 400, "device"),
             (archive({"README": "", "docs/compose.yaml": ""}), 422, "no Compose file"),
@@ -129,6 +132,18 @@ class Uploads(NodeTest):
         self.assertIn("application/yaml", upload(self.one, "bad", "a: b", "", {"Content-Type": "text/html"})[1]["hint"])
         self.assertEqual(self.one.http("GET", "/v1/apps/bad")[0], 404)
         eventually(lambda: not [*self.one.data.glob("projects/*"), *self.one.data.glob("spool/*")], "the clean-up")
+
+    def test_the_extras_of_an_archive_are_ignored_and_its_gaps_are_named(self):
+        files = compose(volumes=["./site:/site:ro"]) | {"site/index.html": "hello", "site/._index.html": APPLE_DOUBLE}
+        files |= {"logo.png": LFS_POINTER, ".gitmodules": '[submodule "lib"]\n\tpath = lib\n'}
+        files = {f"shop/{name}": text for name, text in files.items()} | {"._shop": APPLE_DOUBLE, ".DS_Store": ""}
+        body = archive(files, member("shop/unused", tarfile.SYMTYPE, "/usr/bin/python3"))
+        status, plan = upload(self.one, "extras", body, "dry_run=true")
+        self.assertEqual(status, 200, plan)
+        self.assertNotIn("._index", json.dumps(plan))
+        self.assertRegex(json.dumps(plan["findings"]), "LFS pointers.*shop/logo.png.*submodules.*shop/lib")
+        exported = archive(compose() | {".gitattributes": "tests export-ignore\n"}, bits=0o664)
+        self.assertIn("export attribute", json.dumps(upload(self.one, "extras", exported, "dry_run=true")[1]))
 
     def test_an_upload_has_only_the_permissions_of_its_caller(self):
         def status(files, limits, query=""):

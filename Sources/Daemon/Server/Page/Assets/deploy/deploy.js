@@ -82,7 +82,7 @@ const sourceCommand = ({ name, namespace, source }, values = {}) => ['app', 'sou
 const readRepository = action({
   label: 'Continue', submit: 'Continue', test: 'continue', formTest: 'git-form', endpoint: SOURCE_PLAN, sometimes: [SECRET_ENDPOINT],
   fields: () => ({
-    git: { label: 'Repository URL', required: true, mono: true, placeholder: 'https://github.com/team/shop.git', hint: 'It must contain a Compose file. Each new commit is deployed.' },
+    git: { label: 'Repository URL', required: true, mono: true, placeholder: 'https://github.com/team/shop.git', hint: 'It must contain a Compose file or a Dockerfile. Each new commit is deployed.' },
     branch: { label: 'Branch', short: true, placeholder: 'the default branch', hint: undefined }, ...nameFields(repositoryName),
     token: can(SECRET_ENDPOINT) && { label: 'Access token', widget: 'secret', when: values => !isSSH(values), hint: 'Only for a private repository: a token, or `USER:PASSWORD`. It is stored as a secret.' },
     key: can(SECRET_ENDPOINT) && { label: 'Private SSH key', widget: 'area', rows: 3, upload: true, secret: true, when: isSSH, hint: 'It is stored as a secret.' },
@@ -130,7 +130,7 @@ const readCompose = action({
   label: 'Continue', submit: 'Continue', test: 'continue', formTest: 'compose-form', endpoint: PROJECT,
   fields: () => ({
     text: { label: 'Or paste a Compose file', test: 'compose-text', widget: 'area', language: 'yaml', rows: 14, required: true, when: values => !values.upload, marks: () => draft.faults, placeholder: 'services:\n  web:\n    image: nginx:1.27',
-      hint: 'If it builds an image or uses other files, upload its folder. You can also drop files anywhere on this page.' },
+      hint: 'If it builds an image or uses other files, upload its folder; a folder with only a Dockerfile works too. You can also drop files anywhere on this page.' },
     ...nameFields(projectName),
     file: { label: 'Compose file in the folder', advanced: true, mono: true, placeholder: 'compose.yaml', when: values => values.upload },
     profile: { label: 'Profiles', advanced: true, placeholder: 'none' }, env: envField,

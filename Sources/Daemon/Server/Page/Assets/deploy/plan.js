@@ -23,9 +23,10 @@ export function findingsView(findings = []) {
       h('p', finding.service && h('b', finding.service, ' '), finding.key && [h('code', finding.key), ' '], prose(finding.message), h('small', place(finding)))))));
 }
 
-function serviceCells({ name, action, image, nodes }, builds) {
+function serviceCells({ name, action, image, nodes, changes = [] }, builds) {
   const placed = nodes.filter(one => one.starts + one.stays > 0), isBuilt = builds.includes(image?.name);
-  return [name, outcomes[action] ?? action, isBuilt ? 'built first' : h('span.mono', shortImage(image?.name) || '–'),
+  const isOpen = isBuilt && action === 'changed' && changes.every(change => change.field === 'image_digest');
+  return [name, isOpen ? 'Updated if its image changes' : outcomes[action] ?? action, isBuilt ? 'built first' : h('span.mono', shortImage(image?.name) || '–'),
     placed.length > 3 ? plural(placed.length, 'node') : placed.map(one => one.node).join(', ') || '–'];
 }
 
