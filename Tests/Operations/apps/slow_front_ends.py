@@ -117,8 +117,9 @@ class OneNode(FrontEndTest):
             previews = self.one.api("GET", f"/v1/apps/{self.app}/source")["previews"]
             return next((preview for preview in previews if preview["state"] == "synced"), None)
 
-        namespace = eventually(deployed, "the preview", within=300)["namespace"]
-        self.assertEqual((self.read("-n", namespace), self.read()), ("branch", "one"))
+        preview = eventually(deployed, "the preview", within=300)
+        words = ["exec", "-n", preview["namespace"], preview["app"], "--", "/bin/cat", "/www/index.html"]
+        self.assertEqual((self.one.cli(*words).stdout, self.read()), ("branch", "one"))
         image = self.one.json("image", "inspect", f"{self.app}-web")
         self.assertEqual(image["digest"], self.specs()[0]["image_digest"])
 

@@ -80,9 +80,13 @@ extension Deployer {
 }
 
 extension SpecChange {
-    /// A plan has no digest for an image that is still to be built.
-    func explainingBuild(of services: Set<String>) -> SpecChange {
-        guard field == "image_digest", to == nil, services.contains(service) else { return self }
-        return SpecChange(service: service, field: field, from: from, to: "known after the build")
+    private static let unknownDigest: String = "known after the build"
+
+    /// For a service whose image is still to be built, and so has no digest in a plan.
+    var beforeBuild: SpecChange {
+        guard field == "image_digest", to == nil else { return self }
+        return SpecChange(service: service, field: field, from: from, to: Self.unknownDigest)
     }
+
+    var awaitsBuild: Bool { field == "image_digest" && to == Self.unknownDigest }
 }

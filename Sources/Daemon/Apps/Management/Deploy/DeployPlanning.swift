@@ -35,8 +35,7 @@ extension Deployer {
         view.losses = try await losses(of: deploy, release: release)
         var changes: [SpecChange] = try SpecChange.ofDeploy(from: deploy.present, to: release).map(
             PlannedServices.masked)
-        let unbuilt = Set(services.filter { built.contains($0.image) }.map(\.name))
-        changes = changes.map { $0.explainingBuild(of: unbuilt) }
+        changes += view.services.flatMap(\.changes).filter(\.awaitsBuild)
         changes += Self.contents(of: deploy, outlook)
         changes += try await routesOutsideRelease(of: deploy)
         changes += view.services.filter { $0.action == .restarted }.map {

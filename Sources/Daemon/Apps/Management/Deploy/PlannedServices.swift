@@ -27,7 +27,7 @@ struct PlannedServices: Sendable {
             let spec = after.first { $0.name == name }
             let future = forecast.services.first { $0.name == name }
             let isBuilt = spec.map { built.contains($0.image) } ?? false
-            let mine = (changes[name] ?? []).map { $0.explainingBuild(of: isBuilt ? [name] : []) }
+            let mine = (changes[name] ?? []).map { isBuilt ? $0.beforeBuild : $0 }
             let action: ServicePlanView.Action =
                 if spec == nil {
                     .removed
