@@ -90,8 +90,8 @@ enum BuilderScript {
         #!/bin/sh
         for word; do
             shift
-            # The job's seccomp profile denies keyrings.
-            [ "$word" != --bundle ] || set -- "$@" --no-new-keyring
+            # The job's seccomp profile denies keyrings and pivot_root.
+            [ "$word" != --bundle ] || set -- "$@" --no-new-keyring --no-pivot
             [ "${previous:-}" != --bundle ] || sed -i -e 's/"cgroupsPath":"[^"]*",\?//' \
                 -e 's|,{"destination":"/sys/fs/cgroup","type":"cgroup"[^}]*}||' \
                 -e 's|"type":"sysfs","source":"sysfs","options":\[|"type":"bind","source":"/sys","options":["rbind",|' \
