@@ -42,7 +42,9 @@ extension RouteTable {
             StandbyRoutes.routes(backend),
             RiskRoutes.routes(backend, standbys: features.standbyReports),
             ImageRoutes.routes(backend),
-            BuildRoutes.routes(builder) { try await features.sessions.add($0, of: $1) },
+            BuildRoutes.routes(builder) {
+                try await SessionRelay(backend, sessions: features.sessions).add($0, for: $1)
+            },
             ScanRoutes.routes(backend),
             UpdateRoutes.routes(backend),
             ConfigRoutes.routes(backend),

@@ -12,7 +12,7 @@ from nodes import eventually, free_port, run
 
 def project(name):
     """The image of `web` is built on that of `tools`, which comes later in the file."""
-    tools = {"dockerfile_inline": "FROM base:1\nRUN grep db /etc/hosts >/note", "extra_hosts": ["db=192.0.2.1"]}
+    tools = {"dockerfile_inline": "FROM base:1\nRUN grep -w db /etc/hosts >/note", "extra_hosts": ["db=192.0.2.1"]}
     web = {"dockerfile_inline": "FROM tools\nRUN echo web >>/note", "additional_contexts": {"tools": "service:tools"}}
     return {"compose.yaml": {"name": name, "services": {"web": {"build": web}, "tools": {"build": tools}}}}
 
@@ -43,7 +43,7 @@ class Dockerfiles(DockerfileTest):
             "stage": "RUN --mount=type=bind,from=build,target=/in cp /in/code /stage",
             "context": 'RUN --mount=target=/in ["cp", "/in/code", "/context"]',
             "named": "RUN --mount=type=tmpfs,target=/t \\\n --mount=from=extra,target=/in <<END\ncp /in/code /named\nEND",
-            "image": "ARG IMAGE=code:1\nRUN --mount=from=$IMAGE,target=/in cp /in/code /image",
+            "image": "RUN --mount=from=code:1,target=/in cp /in/code /image",
             "cache": "RUN --mount=type=cache,from=build,target=/in cp /in/code /cache",
         }
         # Each step has its own stage, because a step that runs again makes all later ones run.

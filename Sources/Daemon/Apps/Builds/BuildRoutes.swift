@@ -18,7 +18,7 @@ package enum BuildRoutes {
     ///   - builder: nil on a node that cannot build.
     ///   - keep: takes over a session, and returns its ID.
     package static func routes(
-        _ builder: Builder?, keep: @escaping @Sendable (any ContainerSession, Caller) async throws -> String
+        _ builder: Builder?, keep: @escaping @Sendable (any ContainerSession, APIRequest) async throws -> String
     ) -> [Route] {
         [
             Route(BuildAPI.builder) { _ in try .json(builder?.view ?? BuilderView(available: false)) },
@@ -30,7 +30,7 @@ package enum BuildRoutes {
             },
             Route(BuildAPI.connect, isImageWork: true) { request in
                 guard let builder, builder.runsContainers else { throw Builder.simulated }
-                let id: String = try await keep(try await openSession(request, builder), request.caller)
+                let id: String = try await keep(try await openSession(request, builder), request)
                 return try .json(SessionView(id: id, task: nil, node: builder.backend.identity.name), .created)
             },
         ]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
-internal import HTTPAPI
-internal import Model
+package import HTTPAPI
+package import Model
 internal import Replication
 package import Sessions
 internal import Store
@@ -29,7 +29,7 @@ package struct SessionRelay: Sendable {
         self.sessions = sessions
     }
 
-    func add(_ session: any ContainerSession, for request: APIRequest) async throws -> String {
+    package func add(_ session: any ContainerSession, for request: APIRequest) async throws -> String {
         try await sessions.add(
             session, of: request.caller, suffix: request.isProxied ? ".\(backend.identity.id.raw)" : "")
     }
