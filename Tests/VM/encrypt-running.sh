@@ -46,7 +46,6 @@ inside() { # PID COMMAND...
 }
 tables() { for node in 1 2 3; do ip netns exec hivedev-$node nft --handle --terse list table inet hivemind | sed -n 1p; done; }
 has_no_tunnel() { ! ip -n "hivedev-$1" link show hm.wg; }
-leader() { on 1 cluster status -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["leader"][-1])'; }
 
 "$program" dev cluster up --nodes 3
 # An emulated daemon needs long to restart, and its tasks are not to move meanwhile.
@@ -73,13 +72,14 @@ inside "$near" ip link show eth0 | has 'mtu 1450'
 ip netns exec hivedev-3 nft delete table ip cloud
 
 is_switching() { ip -n hivedev-1 link show hm.vx | has 'mtu 1390' || ip -n hivedev-2 link show hm.vx | has 'mtu 1390'; }
-victim=$(leader)
+victim=2
+eventually 120 'the victim leads' on 1 cluster transfer-leader node$victim
 daemon=$(pgrep -f -- "daemon --data-dir .* --socket /var/lib/hivemind-dev/$victim.sock")
 mapfile -d '' command <"/proc/$daemon/cmdline"
 on 1 cluster set --encrypt --no-wait
 until is_switching; do sleep 0.05; done
 kill -KILL "$daemon"
-echo "killed node$victim; the others say: $(on $((victim % 3 + 1)) cluster status | grep traffic)"
+echo "killed node$victim; the others say: $(on 1 cluster status | grep traffic)"
 setsid nsenter "--net=/run/netns/hivedev-$victim" -- "${command[@]}" &>>"/var/lib/hivemind-dev/node$victim.log" &
 eventually 600 'encryption is on' says 'is encrypted' on 1 cluster set --encrypt
 for node in 1 2 3; do

@@ -78,11 +78,9 @@ class Delegated(NodeTest):
 
     def test_zonemaster_finds_no_error_and_another_domain_follows_by_a_cname(self):
         flags = ["--hints", self.internet.hints, "--no-ipv6", "--level", "NOTICE", "--json", "--no-progress"]
-        # Connectivity03 asks a service on the internet who owns the addresses.
         report = self.visitor.run("zonemaster-cli", *flags, DOMAIN, timeout=600).stdout
         messages = json.loads(report)
         messages = messages["results"] if isinstance(messages, dict) else messages
-        print(*[(one["level"], one["tag"]) for one in messages], sep="\n", file=sys.stderr)
         self.assertTrue(messages)
         self.assertEqual([one for one in messages if one["level"] in ("ERROR", "CRITICAL")], [])
         self.assertEqual(self.internet.lookup("www.example.com"), [*PUBLIC, f"{DOMAIN}."])
@@ -165,7 +163,7 @@ class Delegated(NodeTest):
 
     def test_the_rate_over_udp_is_limited_and_the_zone_cannot_be_copied(self):
         start = time.monotonic()
-        answered, truncated = map(int, self.visitor.run(sys.executable, "-c", BURST, PUBLIC[1], DOMAIN).stdout.split())
+        answered, truncated = map(int, self.visitor.run("/usr/bin/python3", "-c", BURST, PUBLIC[1], DOMAIN).stdout.split())
         self.assertLess(answered, 201 + 100 * (time.monotonic() - start))
         self.assertGreater(min(answered, truncated), 100)
         self.assertEqual(values(self.visitor, PUBLIC[1], DOMAIN, "A", "+tcp"), PUBLIC)

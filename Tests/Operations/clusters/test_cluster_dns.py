@@ -27,7 +27,7 @@ class ClusterDNS(NodeTest):
             eventually(lambda: values(first, first.address, f"shop.{DOMAIN}") == expected, f"the answer {expected}")
 
         answers(both)
-        first.cli("node", "drain", "node1", "--yes")
+        first.cli("node", "drain", "node1")
         answers([second.address])
         # The cluster loses its quorum, and its only node that takes visitors.
         second.kill()

@@ -45,6 +45,12 @@ class Settings(PageTest):
         self.page.press("confirm")
         self.page.lacks("css dialog[open]")
 
+    def test_encryption_is_turned_on(self):
+        self.page.go("settings/cluster")
+        self.page.act("encrypt-traffic", {})
+        self.page.shows("settings-cluster", "wireguard")
+        self.page.lacks("encrypt-traffic")
+
     def test_network_policies_and_external_services(self):
         page = self.page
         page.go("network")

@@ -7,7 +7,7 @@ package import Store
 /// It keeps only counters and times. The stage is in the state, so a new leader starts with a new plan.
 package struct EncryptionPlan: Sendable {
     package enum Report: Hashable, Sendable {
-        /// The node's kernel is at the cluster's stage.
+        /// The node's kernel is at the cluster's stage, and its key is in the state.
         case ready
         case behind
         case failed(Reason)

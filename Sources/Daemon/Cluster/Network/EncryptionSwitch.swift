@@ -78,14 +78,14 @@ package struct EncryptionSwitch: Controller {
     package func makeMemory() -> Progress? { nil }
 
     package func reconcile(_: WholeCluster, _ memory: inout Progress?, as leader: Authority) async throws -> NextRun {
-        let (settings, nodes, index) = try await backend.state.read {
-            (try $0.settings(), try $0.nodes(), try $0.meta().appliedIndex)
+        let (settings, nodes, keys, index) = try await backend.state.read {
+            (try $0.settings(), try $0.nodes(), try $0.nodeKeys(), try $0.meta().appliedIndex)
         }
         guard settings.isTurningOnEncryption else { return .done }
         let stage = settings.encryptionStage
         var progress = Progress(plan: EncryptionPlan(stage: stage, now: Clock.monotonic()), index: index)
         if let memory, memory.plan.stage == stage { progress = memory }
-        var action = progress.plan.next(await reports(of: nodes, progress), now: Clock.monotonic())
+        var action = progress.plan.next(await reports(of: nodes, keys: keys, progress), now: Clock.monotonic())
         if action == .test { action = progress.plan.tested(fault: await test(nodes)) }
         memory = progress
         switch action {
@@ -101,7 +101,9 @@ package struct EncryptionSwitch: Controller {
         }
     }
 
-    private func reports(of nodes: [NodeRow], _ progress: Progress) async -> [String: EncryptionPlan.Report] {
+    private func reports(of nodes: [NodeRow], keys: [NodeID: EncryptedEnd], _ progress: Progress) async -> [String:
+        EncryptionPlan.Report]
+    {
         let call = EncryptionCall.encryptionProgress(since: progress.index)
         var reports: [String: EncryptionPlan.Report] = [:]
         for (node, result) in await backend.calls.answers(to: call, of: nodes, deadline: Self.callLimit) {
@@ -109,8 +111,8 @@ package struct EncryptionSwitch: Controller {
                 reports[node.name] = .silent
                 continue
             }
-            reports[node.name] =
-                answer.fault.map { .failed($0) } ?? (answer.stage == progress.plan.stage ? .ready : .behind)
+            let isReady = answer.stage == progress.plan.stage && keys[node.id] != nil
+            reports[node.name] = answer.fault.map { .failed($0) } ?? (isReady ? .ready : .behind)
         }
         return reports
     }

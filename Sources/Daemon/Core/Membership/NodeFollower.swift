@@ -228,7 +228,7 @@ package final class NodeFollower: Service {
                         metadata: ["node": "\(name)", "reason": "\(node.reason.message)"])
                 }
                 refused = refusedNow
-                if stage == .off || known.remotes.allSatisfy({ $0.encrypted != nil }) { progress.answer.stage = stage }
+                progress.answer.stage = stage
                 if membership.isVoter(cluster.own.id) { keysInput.yield() }
             } catch {
                 progress.answer.fault = reason(for: error)

@@ -251,7 +251,7 @@ function overview(route) {
   return h('div.pad', why(route.reason, route.state === 'ready' ? 'warn' : routeState(route).tone), warnings.map(message => why({ message })),
     route.maintenance ? note('warn', h('p', 'The route is in maintenance mode. Clients get status 503.'))
       : errorShare(route) >= 0.05 && note('bad', h('p', `${Math.round(errorShare(route) * 100)} % of the requests in the last minute got a status of 500 or above. `, h('a', { href: appLink({ name: route.app, namespace }) }, 'See the app'))),
-    checked.id === idOf(route) && h('section', { 'data-test': 'route-steps' }, h('h3', 'Request path, checked ', when(checked.at)), h('ul.alerts', checked.steps.map(step => h('li', { key: step.what }, dot(step.passed ? 'good' : 'bad'),
+    checked.id === idOf(route) && h('section', { 'data-test': 'route-steps' }, h('h3', 'Request path, checked ', when(checked.at)), h('ul.alerts', checked.steps.map(step => h('li', { key: step.what + step.detail }, dot(step.passed ? 'good' : 'bad'),
       h('div', h('p', prose(stepNames[step.what] ?? step.what[0].toUpperCase() + step.what.slice(1))), h('p.dim', prose(step.detail)), step.hint && h('p.dim', prose(step.hint))))))),
     facts([['Target', h('a', { href: appLink({ name: route.app, namespace }) }, route.app), route.service && route.service !== route.app && `, service ${route.service}`, route.port && `, port ${route.port}`],
       route.shares && ['Traffic weights', [route, ...route.shares].map(goal => `${goal.app}${goal.service && goal.service !== goal.app ? `/${goal.service}` : ''} ${goal.weight}`).join(', ')],
