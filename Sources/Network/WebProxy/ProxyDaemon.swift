@@ -27,6 +27,8 @@ enum ProxyDaemon {
                 + "unless { var(txn.scheme) -m str https }",
             // The daemon has its own deadlines, and a stream may be silent for long.
             "    timeout server 24h",
+            // A terminal's echo must not wait for more data.
+            "    option http-no-delay",
             "    option http-server-close",
             "    http-reuse never",
             "    server daemon unix@/\(WebTable.daemonSocket.name)",

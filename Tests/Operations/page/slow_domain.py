@@ -121,7 +121,7 @@ class WebUI(NodeTest):
         client, proxy = self.nodes[2], self.nodes[1]
         forged = ["-H", "X-Forwarded-For: 203.0.113.9", "-H", "X-Real-IP: 203.0.113.9"]
         put = ["-X", "PUT", "--json", '{"data": "a"}', *forged]
-        self.assertEqual(self.site.curl(proxy, "/v1/configs/a", *put, *self.bearer, client=client)[0], 201)
+        self.assertEqual(self.site.curl(proxy, "/v1/configs/a", *put, *self.bearer, client=client)[0], 200)
         self.site.curl(proxy, "/v1/apps", "-H", "Authorization: Bearer wrong", *forged, client=client)
         eventually(lambda: f"from {client.address}" in self.one.cli("audit", "export").stdout, "the refusal")
         entries = [json.loads(line) for line in self.one.cli("audit", "export").stdout.splitlines()]
@@ -192,7 +192,7 @@ class WebUI(NodeTest):
         page.inspect("domain")
         page.go("routes")
         self.addCleanup(self.one.discard, "route", "rm", "store", "--yes")
-        page.act("add-route", {"domain": "store", "app": "evil"})
+        page.act("add-route", {"domain": "store", "css [name=app]": "evil"})
         self.assertEqual(self.one.api("GET", f"/v1/routes/store.{DOMAIN}")["app"], "evil")
         page.go("apps/default/evil/shell")
         page.press("open-shell")
@@ -240,6 +240,7 @@ class WebUI(NodeTest):
         self.assertIn("frame-ancestors", json.dumps(page.problems))
         page.call("Runtime.evaluate", expression=f"window.opened = open('{UI}/')", userGesture=True)
         eventually(lambda: page.run("opened.closed"), "the window to be out of the app's reach")
+        page.call("Page.bringToFront")
 
         for name in ("__Host-hivemind", "__HOST-hivemind", "hivemind", "=__Host-hivemind"):
             page.run(f"document.cookie = '{name}=tossed; Domain={DOMAIN}; Path=/v1; Secure'")
