@@ -431,6 +431,6 @@ class NodeTest(unittest.TestCase):
             super()._callTestMethod(method)
         except Exception as error:
             parts = [*vars(self).get("parts", []), *vars(type(self)).values()]
-            nodes = [node for part in parts if isinstance(part, Cluster | Network) for node in part.nodes]
+            nodes = [node for part in parts if hasattr(part, "remove") for node in getattr(part, "nodes", [])]
             error.add_note(log_tails(nodes + [part for part in parts if isinstance(part, Node)]))
             raise

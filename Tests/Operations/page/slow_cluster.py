@@ -77,6 +77,8 @@ class Membership(PageTest):
         self.assertEqual(node()["availability"], "drained")
         page.press("uncordon")
         eventually(lambda: node()["availability"] == "active", "the node to be active")
+        page.act("set-public-address", {"addresses": "203.0.113.5 2001:db8::5"})
+        self.assertEqual(node()["public_addresses"], ["203.0.113.5", "2001:db8::5"])
         page.act("set-role", {"role": "observer"})
         pins = self.one.api("POST", "/v1/query", {"sql": "SELECT pin FROM nodes WHERE name = 'node2'"})
         self.assertEqual(pins["rows"], [["observer"]])

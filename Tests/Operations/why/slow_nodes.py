@@ -83,14 +83,16 @@ class Faults(Apps):
         self.assert_recovers("near")
 
     def test_a_path_with_a_smaller_mtu(self):
-        self.addCleanup(self.second.run, "ip", "link", "set", "eth0", "mtu", "1500")
-        self.second.run("ip", "link", "set", "eth0", "mtu", "1400")
+        # The overlay adapts to a node's own interface, but not to the network behind it.
+        rule = "chain in { type filter hook input priority 0; meta l4proto != tcp meta length gt 1400 drop; }"
+        self.addCleanup(self.second.run, "nft", "delete table inet narrow", code=None)
+        self.second.run("nft", f"table inet narrow {{ {rule}; }}")
 
         def look():
             return [found for found in self.first.json("doctor", code=None)["findings"] if "overlay" in found["code"]]
 
         self.assertIn("MTU", json.dumps(eventually(look, "the finding")))
-        self.second.run("ip", "link", "set", "eth0", "mtu", "1500")
+        self.second.run("nft", "delete table inet narrow")
         eventually(lambda: not look(), "the end of the finding")
 
     def test_dns_servers_that_do_not_respond(self):

@@ -73,7 +73,7 @@ public struct AppView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, version, release, image, status, reason, replicas, vip, ports, services, rollout,
-            createdAt, updatedAt, warnings, stopped, asleep, formerNames, losses
+            createdAt, updatedAt, warnings, stopped, asleep, formerNames, losses, publicAddress
     }
 
     public init(from decoder: any Decoder) throws {
@@ -96,6 +96,7 @@ public struct AppView: Hashable, Codable, Sendable {
         updatedAt = try container.decode(Timestamp.self, forKey: .updatedAt)
         warnings = try container.decodeIfPresent([Reason].self, forKey: .warnings)
         formerNames = try container.decodeIfPresent([String].self, forKey: .formerNames)
+        publicAddress = try container.decodeIfPresent(String.self, forKey: .publicAddress)
         losses = try container.decodeIfPresent([DeployLoss].self, forKey: .losses)
     }
 
@@ -121,6 +122,7 @@ public struct AppView: Hashable, Codable, Sendable {
         try container.encode(updatedAt, forKey: .updatedAt)
         try container.encodeIfPresent(warnings, forKey: .warnings)
         try container.encodeIfPresent(formerNames, forKey: .formerNames)
+        try container.encodeIfPresent(publicAddress, forKey: .publicAddress)
         try container.encodeIfPresent(losses, forKey: .losses)
     }
 }

@@ -6,8 +6,10 @@ internal import Store
 
 /// Finds the cluster address with which this machine can join, or tests the one that the user gave.
 struct JoinAddressSearch: Sendable {
+    private typealias Candidate = (address: IPv4Address, local: IPv4Address)
+
     /// No further address is tried after this time, so that the client still gets an answer.
-    private static let patience: Duration = .seconds(20)
+    private static let patience: Duration = .seconds(30)
 
     let preflight: Preflight
     /// It knows the address of the token that has answered.
@@ -21,10 +23,13 @@ struct JoinAddressSearch: Sendable {
         }
         let end: ContinuousClock.Instant = .now + Self.patience
         var (tried, firstFindings) = (Set<IPv4Address>(), [JoinFinding]?.none)
-        for (index, host) in joining.token.addresses.enumerated() where ContinuousClock.now < end {
-            let answer: PreflightAnswer? = index == 0 ? known : await joining.check(preflight.question, at: host)
-            guard let answer else { continue }
-            for (address, local) in candidates(toward: host, seenAs: answer.seenAs) {
+        let hosts: [String] = joining.token.addresses
+        for asksOthers in [false, true] {
+            let queue: [Candidate] =
+                asksOthers
+                ? await candidates(toward: Array(hosts.dropFirst()))
+                : candidates(toward: hosts[0], seenAs: known.seenAs)
+            for (address, local) in queue {
                 guard ContinuousClock.now < end, tried.insert(address).inserted else { continue }
                 let result = await test(address, local: local, isGiven: false, passes: firstFindings == nil ? 2 : 1)
                 if result.findings.isEmpty { return result }
@@ -34,14 +39,29 @@ struct JoinAddressSearch: Sendable {
         return (firstFindings ?? [], nil)
     }
 
+    /// Asks all at once, because some addresses of a token never answer.
+    private func candidates(toward hosts: [String]) async -> [Candidate] {
+        await withTaskGroup(of: (index: Int, found: [Candidate]).self) { group in
+            for (index, host) in hosts.enumerated() {
+                group.addTask {
+                    let answer: PreflightAnswer? = await joining.check(preflight.question, at: host)
+                    return (index, answer.map { candidates(toward: host, seenAs: $0.seenAs) } ?? [])
+                }
+            }
+            var all: [[Candidate]] = hosts.map { _ in [] }
+            for await (index, found) in group { all[index] = found }
+            return Array(all.joined())
+        }
+    }
+
     /// The address that the node saw, then the one that this machine sent from, then that of its default route.
-    private func candidates(toward host: String, seenAs: IPv4Address?) -> [(address: IPv4Address, local: IPv4Address)] {
+    private func candidates(toward host: String, seenAs: IPv4Address?) -> [Candidate] {
         let usual: IPv4Address? = IPv4Address(HostAddresses.primary())
         let node: IPv4Address? = PeerAddress(host).flatMap { IPv4Address($0.host) }
         let source: IPv4Address? = node.flatMap(HostAddresses.source)
-        var found: [(address: IPv4Address, local: IPv4Address)] = [source, usual].compactMap { $0 }.map { ($0, $0) }
-        if let source, let seenAs, HostAddresses.natTarget(of: seenAs) != nil { found.insert((seenAs, source), at: 0) }
-        return found
+        let own: [Candidate] = [source, usual].compactMap { $0 }.map { ($0, $0) }
+        guard let source, let seenAs, HostAddresses.natTarget(of: seenAs) != nil else { return own }
+        return [(seenAs, source)] + own
     }
 
     private func test(
