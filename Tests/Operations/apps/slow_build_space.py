@@ -77,7 +77,7 @@ class Builds(NodeTest):
             self.build(nodes[0], f"LABEL version={version}")
             app = "gone" if version == 1 else "site"
             digests.append(nodes[0].api("GET", "/v1/images/details?name=site:1")["digest"])
-            nodes[0].cli("deploy", app, "--image", "site:1", "--stop-timeout", "0s", "--constraint", "node.name==node2")
+            nodes[0].cli("deploy", app, "--image", "site:1", "--stop-timeout", "0s", "--constraint", "node.hostname==node2")
         nodes[0].cli("app", "delete", "gone", "--yes")
 
         def stored(node):

@@ -60,7 +60,7 @@ package struct DiskCleaner: NodeLoop {
         let unused = try await disk.replaceableImages { $0.name.contains("@") }.filter { $0.kind == .builtImage }
         // Reading all releases of a large cluster takes at most a hundredth of the time.
         nextImageCheck = began + min((ContinuousClock.now - began) * 100, .seconds(600))
-        let grace = DiskCleanup.graceOfUntaggedBuilds(among: disk.caches.entries(), now: now)
+        let grace = DiskCleanup.graceOfUntaggedBuilds(among: disk.caches.entries())
         let old = unused.filter { now - $0.usedAt >= grace }
         if !old.isEmpty { _ = try await disk.remove(images: Set(old.map(\.name))) }
         settledIndex = old.count == unused.count ? index : nil

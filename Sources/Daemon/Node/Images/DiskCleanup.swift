@@ -73,8 +73,8 @@ struct DiskCleanup: Hashable, Sendable {
     }
 
     /// How long a built image without a tag stays. Its deploy may come only after the builds of other services.
-    static func graceOfUntaggedBuilds(among caches: [BuildCaches.Entry], now: Timestamp) -> Int64 {
-        caches.contains { $0.isBuilding || now - $0.lastUse < 10_000 } ? hour : 2 * minute
+    static func graceOfUntaggedBuilds(among caches: [BuildCaches.Entry]) -> Int64 {
+        caches.contains(where: \.isBuilding) ? hour : 2 * minute
     }
 
     private func share(percent: Int64, atMost bytes: Int64) -> Int64 { min(room.totalBytes / 100 * percent, bytes) }

@@ -18,13 +18,13 @@ extension ImageChoice {
         }
         var images: [String: ResolvedImage] = [:]
         for service in services {
-            var stored = found[service.storedImage] ?? nil
+            let stored = found[service.storedImage] ?? nil
             if stored == nil, pull[service.name] == .never { throw Self.neverPulled(service.image) }
             let running = present.first { $0.name == service.name && $0.storedImage == service.storedImage }
-            if service.automation?.autoUpdate != nil, let running, let image = stored {
-                stored = try await keepingUpdate(of: running, in: app, over: image)
-            }
             images[service.name] = Self.chosenImage(stored, running: running)
+            if service.automation?.autoUpdate != nil, let running, let image = images[service.name] {
+                images[service.name] = try await keepingUpdate(of: running, in: app, over: image)
+            }
         }
         return images
     }
