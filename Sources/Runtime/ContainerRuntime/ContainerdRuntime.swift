@@ -302,6 +302,11 @@ public final class ContainerdRuntime: Runtime {
 
     public func discardPartialPulls(all: Bool) async throws -> Int64 { try await images.partialPulls.discard(all: all) }
 
+    /// The downloaded bytes that `discardPartialPulls(all: true)` would delete.
+    public func partialPullBytes() async throws -> Int64 {
+        try await images.partialPulls.kept().reduce(0) { $0 + $1.bytes }
+    }
+
     public func cachedManifest(_ reference: String) -> [UInt8]? { images.cachedManifest(reference) }
 
     public func held(image reference: String) async throws -> HeldImage? { try await images.held(image: reference) }

@@ -37,6 +37,14 @@ class Resumption(RegistryTest):
         self.one.cli("image", "pull", image)
         self.assertEqual(self.registry.sent, {broken: self.registry.size(broken)})
 
+    def test_prune_deletes_the_data_of_an_interrupted_pull(self):
+        image, (layer,) = self.registry.push("pruned", 2 * MIB)
+        self.fail_at(image, layer, MIB)
+        self.assertIn("<interrupted pulls>", self.one.cli("system", "prune", "--dry-run").stdout)
+        self.one.cli("system", "prune", "--yes")
+        self.assertNotIn(layer, containerd(self.one, "content", "active"))
+        self.assertEqual(containerd(self.one, "leases", "list", "--quiet"), "")
+
     def test_wrong_bytes_of_an_earlier_attempt_are_replaced(self):
         image, (layer,) = self.registry.push("healed", 3 * MIB)
         kind, content = self.registry.content[layer]

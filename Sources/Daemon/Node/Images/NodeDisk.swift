@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import ContainerRuntime
 package import DaemonSupport
 package import Logging
 package import Model
@@ -65,6 +66,7 @@ package struct NodeDisk: Sendable {
             }
             found.append(leftover)
         }
+        found += Self.partialPulls(try await (runtime as? ContainerdRuntime)?.partialPullBytes() ?? 0, on: name)
         for row in rows where withVolumes && Self.isUnused(row, needs) {
             found.append(
                 LeftoverView(
@@ -115,8 +117,14 @@ package struct NodeDisk: Sendable {
 
     /// Like `remove(images:)`, and also deletes what interrupted pulls have left.
     package func prune(images names: Set<String>) async throws -> [LeftoverView] {
-        try await runtime.discardPartialPulls(all: true)
-        return try await remove(images: names)
+        let bytes = try await runtime.discardPartialPulls(all: true)
+        let node = try await state.read { [own] in try $0.node(own)?.name } ?? own.raw
+        return try await remove(images: names) + Self.partialPulls(bytes, on: node)
+    }
+
+    /// Listed as an image, because released clients know no other kind. No real image can have this name.
+    private static func partialPulls(_ bytes: Int64, on node: String) -> [LeftoverView] {
+        bytes > 0 ? [LeftoverView(.image, name: "<interrupted pulls>", node: node, sizeBytes: bytes)] : []
     }
 
     /// Removes those of these images that nobody needs now.

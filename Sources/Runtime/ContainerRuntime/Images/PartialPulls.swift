@@ -65,23 +65,26 @@ final class PartialPulls: Sendable {
         await end(lease, keeping: nil)
     }
 
+    func kept() async throws -> [Kept] {
+        let leases = try await explaining("list containerd's leases") {
+            try await client.call(LeasesRPC.list, Containerd_Services_Leases_V1_ListRequest()).leases
+        }
+        let now = ContainerdRuntime.now()
+        return leases.compactMap { lease in
+            let use = uses.withLock { $0[lease.id] }
+            guard lease.id.hasPrefix(Self.prefix), use?.pulls ?? 0 == 0 else { return nil }
+            var idleSeconds = (now - (use?.endedAt ?? Timestamp(protobuf: lease.createdAt))) / 1000
+            // The pull may have run until the daemon restarted, and its task is about to try again.
+            if idleSeconds < Self.lifeSeconds { idleSeconds = min(idleSeconds, (now - startedAt) / 1000) }
+            let bytes = use?.bytes ?? lease.labels[Self.sizeLabel].flatMap { Int64($0) } ?? 0
+            return Kept(lease: lease.id, bytes: bytes, idleSeconds: idleSeconds)
+        }
+    }
+
     /// See `Runtime.discardPartialPulls`.
     func discard(all: Bool) async throws -> Int64 {
         try await inTurn { [self] in
-            let leases = try await explaining("list containerd's leases") {
-                try await client.call(LeasesRPC.list, Containerd_Services_Leases_V1_ListRequest()).leases
-            }
-            let now = ContainerdRuntime.now()
-            let kept: [Kept] = leases.compactMap { lease in
-                let use = uses.withLock { $0[lease.id] }
-                guard lease.id.hasPrefix(Self.prefix), use?.pulls ?? 0 == 0 else { return nil }
-                var idleSeconds = (now - (use?.endedAt ?? Timestamp(protobuf: lease.createdAt))) / 1000
-                // The pull may have run until the daemon restarted, and its task is about to try again.
-                if idleSeconds < Self.lifeSeconds { idleSeconds = min(idleSeconds, (now - startedAt) / 1000) }
-                return Kept(
-                    lease: lease.id, bytes: use?.bytes ?? lease.labels[Self.sizeLabel].flatMap { Int64($0) } ?? 0,
-                    idleSeconds: idleSeconds)
-            }
+            let kept = try await kept()
             let excess = all ? kept : Self.excess(kept)
             for pull in excess { try await delete(pull.lease, collecting: pull == excess.last) }
             return excess.reduce(0) { $0 + $1.bytes }
