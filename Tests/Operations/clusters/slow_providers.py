@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import databases
 from nodes import PROGRAMS, NodeTest, eventually, image_archive, released, run
-from providers import Internet, inside, ip, rows, token
+
+from clusters.providers import Internet, inside, ip, rows, token
 
 IMAGE = "hivemind/hello:1.0"
 

@@ -2,7 +2,8 @@
 """Nodes behind NAT form a cluster. slow_providers.py has the overlay network, VPNs and the failures."""
 
 from nodes import NodeTest, eventually
-from providers import Internet, rows, token
+
+from clusters.providers import Internet, rows, token
 
 
 class NAT(NodeTest):

@@ -19,7 +19,7 @@ package struct APITokens: Sendable {
     static let apiTokenNameBytesMax = 64
 
     package func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
-        let own: [String] = try await backend.apiAddresses()
+        let own: [String] = try await Nodes(backend).apiAddresses()
         guard !own.isEmpty else {
             throw Problem(
                 .conflict, "cannot create an API token: this node does not serve the API over TCP",

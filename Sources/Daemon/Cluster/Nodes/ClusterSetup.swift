@@ -101,7 +101,7 @@ package struct ClusterSetup: Sendable {
         guard let mtu = HostAddresses.mtu(of: [local], isBehindNAT: address != local) else { return }
         try await backend.core.require(.level8)
         let id: NodeID = backend.identity.id
-        try await backend.updateRecords(of: "the addresses of this node", as: .duty("node registration")) {
+        try await backend.updateRecords(of: "the addresses of this node") {
             let old = try await backend.state.read { try $0.get(NodeAddresses.records, id) }
             var record: NodeAddresses = old?.value ?? NodeAddresses()
             record.local = Array(HostAddresses.offered(by: address, local: local).prefix(NodeAddresses.addressesMax))

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import ClusterMembership
+internal import DaemonSupport
 internal import HTTPAPI
 package import Model
 internal import NodeAgent
@@ -58,6 +60,17 @@ package struct Nodes: Sendable {
         view.privateAddresses = inside.isEmpty ? nil : inside
         view.privatePeers = peers.isEmpty ? nil : peers
         view.mtu = book.records[node.id]?.mtu
+    }
+
+    /// `host:port` of this node's API, the public address first if the API listens there. Empty without a TCP listener.
+    package func apiAddresses() async throws -> [String] {
+        let usual: [String] = backend.membership.api.map { ["\($0)"] } ?? []
+        guard let listen = backend.membership.listen, listen.isEverywhere else { return usual }
+        let outside: IPv4Address? = try await backend.state.read { [id = backend.identity.id] view in
+            try view.node(id).flatMap { try view.publicAddresses(of: $0).first?.v4 }
+        }
+        guard let first = outside.map({ "\($0):\(listen.port)" }) else { return usual }
+        return [first] + usual.filter { $0 != first }
     }
 
     package func node(_ nameOrID: String) async throws -> NodeView {

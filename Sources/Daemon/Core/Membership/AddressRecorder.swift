@@ -20,7 +20,7 @@ package struct AddressRecorder: NodeLoop {
         var isInUse: Bool
     }
 
-    package let pace: Pace = .tick(.seconds(2))
+    package var pace: Pace { .state(every: .seconds(2), core.proposals) }
 
     private let identity: NodeIdentity
     /// Nil unless the node is in a cluster that was formed with join tokens.
@@ -57,7 +57,7 @@ package struct AddressRecorder: NodeLoop {
         let (level, row, old) = try await state.read {
             (try $0.meta().level, try $0.node(id), try $0.get(NodeAddresses.records, id))
         }
-        guard level >= .level8, let row else { return .onTimer }
+        guard level >= .level8, let row else { return .onWrite }
         let before: NodeAddresses = old?.value ?? NodeAddresses()
         var record: NodeAddresses = before
         record.detectedPublic = detectPublic().filter { $0.description != row.address }
@@ -72,7 +72,8 @@ package struct AddressRecorder: NodeLoop {
             try await core.propose(.changeRecords(change), as: .duty("node registration"), deadline: .seconds(5))
         }
         nextLook = .now + Self.lookInterval
-        return .onTimer
+        // The wait for a write has a limit, so an idle node still notices a new address or MTU.
+        return record.paths.isEmpty ? .onWrite : .onTimer
     }
 
     private func detectPublic() -> [IPAddress] {

@@ -1,6 +1,7 @@
-// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+// SPDX-License-Identifier: Apache-2.0
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
@@ -55,7 +56,7 @@ struct PageLinks: Sendable {
         let origin: String
         if caller.kind == .socket {
             origin = "http://127.0.0.1:\(try await listener.open())"
-        } else if let address = try await backend.apiAddresses().first {
+        } else if let address = try await Nodes(backend).apiAddresses().first {
             origin = "https://\(address)"
         } else {
             throw Problem(
