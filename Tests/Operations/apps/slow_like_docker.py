@@ -16,7 +16,8 @@ FILES = {
     "src/b.py": "b",
     "src/deep/c.py": "c",
     "src/notes.md": "notes",
-    ".dockerignore": "**\n!**/*.py\n",
+    # Docker's classic client enters an ignored folder only if an exception names it.
+    ".dockerignore": "**\n!**/*.py\n!src/deep/*.py\n",
 }
 DOCKERFILES = {
     "ignored": "FROM base:1\nCOPY . /app\nCOPY .npmrc* /app/",
@@ -94,7 +95,7 @@ class LikeDocker(DockerfileTest):
         return docker
 
     def saved(self, name):
-        self.one.cli("image", "save", name, "--file", archive := self.context({}) / "image.tar")
+        self.one.cli("image", "save", name, "-o", archive := self.context({}) / "image.tar")
         return contents(archive)
 
     def digests(self, app):
