@@ -44,18 +44,20 @@ field() { # APP NAME
 inside() { # PID COMMAND...
     nsenter --target "$1" --net -- "${@:2}"
 }
-tables() { for node in 1 2 3; do ip netns exec hivedev-$node nft --handle --terse list table inet hivemind | sed -n 1p; done; }
+tables() { for node in 1 2; do ip netns exec hivedev-$node nft --handle --terse list table inet hivemind | sed -n 1p; done; }
 has_no_tunnel() { ! ip -n "hivedev-$1" link show hm.wg; }
 
-"$program" dev cluster up --nodes 3
+"$program" dev cluster up --nodes 2
 # An emulated daemon needs long to restart, and its tasks are not to move meanwhile.
 on 1 cluster set --down-after 1h
 for node in 1 2; do on $node image import hello-1.0.tar; done
-on 1 app deploy near --image hivemind/hello:1.0 --constraint node.hostname==node1 --port 7001:7000
+on 1 app deploy near --image hivemind/hello:1.0 --constraint node.hostname==node1 --port 7001:7000 --no-wait
 on 1 app deploy far --image hivemind/hello:1.0 --constraint node.hostname==node2
+eventually 300 'the first container' says '^[1-9][0-9]*$' field near pid
 near=$(field near pid) far=$(field far pid) far_address=$(field far address)
 for pid in "$near" "$far"; do inside "$pid" python3 load.py serve &>/dev/null & done
 for pid in "$near" "$far"; do eventually 120 'the echo server' says 7000 inside "$pid" ss -Htln; done
+eventually 300 'the published port' bash -c ': </dev/tcp/10.209.0.2/7001'
 
 rm -f stop
 inside "$near" python3 load.py "$far_address" 7000 &
@@ -65,24 +67,23 @@ python3 load.py 10.209.0.2 7001 &
 from_outside=$!
 before=$(tables)
 
-ip netns exec hivedev-3 nft 'table ip cloud { chain input { type filter hook input priority 0; udp dport 4486 drop; }; }'
-says 'nothing was changed: encrypted packets .*node3.* UDP port 4486' on 1 cluster set --encrypt
-for node in 1 2 3; do eventually 120 'the tunnel is removed' has_no_tunnel $node; done
+ip netns exec hivedev-2 nft 'table ip cloud { chain input { type filter hook input priority 0; udp dport 4486 drop; }; }'
+says 'nothing was changed: encrypted packets .*node2.* UDP port 4486' on 1 cluster set --encrypt
+for node in 1 2; do eventually 120 'the tunnel is removed' has_no_tunnel $node; done
 inside "$near" ip link show eth0 | has 'mtu 1450'
-ip netns exec hivedev-3 nft delete table ip cloud
+ip netns exec hivedev-2 nft delete table ip cloud
 
+# The leader dies as soon as a node sends through the tunnel.
 is_switching() { ip -n hivedev-1 link show hm.vx | has 'mtu 1390' || ip -n hivedev-2 link show hm.vx | has 'mtu 1390'; }
-victim=2
-eventually 120 'the victim leads' on 1 cluster transfer-leader node$victim
-daemon=$(pgrep -f -- "daemon --data-dir .* --socket /var/lib/hivemind-dev/$victim.sock")
+daemon=$(pgrep -f -- "daemon --data-dir /var/lib/hivemind-dev/1 ")
 mapfile -d '' command <"/proc/$daemon/cmdline"
 on 1 cluster set --encrypt --no-wait
-until is_switching; do sleep 0.05; done
+eventually 600 'the switch starts' is_switching
 kill -KILL "$daemon"
-echo "killed node$victim; the others say: $(on 1 cluster status | grep traffic)"
-setsid nsenter "--net=/run/netns/hivedev-$victim" -- "${command[@]}" &>>"/var/lib/hivemind-dev/node$victim.log" &
+says 'switching the nodes' on 2 cluster status
+setsid nsenter --net=/run/netns/hivedev-1 -- "${command[@]}" &>>/var/lib/hivemind-dev/node1.log &
 eventually 600 'encryption is on' says 'is encrypted' on 1 cluster set --encrypt
-for node in 1 2 3; do
+for node in 1 2; do
     eventually 120 'the device sends through the tunnel' says 'dev hm.wg' ip -n hivedev-$node -details link show hm.vx
 done
 

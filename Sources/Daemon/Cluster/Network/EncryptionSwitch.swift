@@ -18,6 +18,8 @@ package struct EncryptionSwitch: Controller {
 
     package static let name: String = "encryption"
     private static let callLimit: Duration = .seconds(5)
+    /// The first check makes the kernel load its module.
+    private static let checkLimit: Duration = .seconds(15)
 
     private let backend: NodeBackend
 
@@ -43,7 +45,7 @@ package struct EncryptionSwitch: Controller {
         }
         try await backend.core.require(.level8)
         let answers = await backend.calls.answers(
-            to: EncryptionCall.encryptionCheck, of: nodes, deadline: Self.callLimit)
+            to: EncryptionCall.encryptionCheck, of: nodes, deadline: Self.checkLimit)
         let faults: [(node: String, reason: Reason)] = answers.compactMap { node, answer in
             switch answer {
             case .success(let answer): answer.fault.map { (node.name, $0) }
