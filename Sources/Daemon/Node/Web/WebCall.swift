@@ -19,6 +19,8 @@ package enum WebCall: NodeCall {
     package struct Answer: Codable, Sendable {
         package var secret: SecretBytes?
         package var web: [WebObstacle]?
+        /// The proxy serves the state up to this index. Nodes of 0.4.0 leave it out.
+        package var webIndex: UInt64?
         package var forwarded: [ForwardedCount]?
         package var errors: [RouteErrors.Count]?
 
@@ -42,7 +44,11 @@ extension WebCall {
     package static func register(with calls: NodeCalls, networking: any Networking, obstacles: WebObstacles) {
         calls.register(Self.self) { [state = calls.state, files = calls.files] call, _ in
             switch call {
-            case .webState: return Answer(web: obstacles.all)
+            case .webState:
+                let index: UInt64 = obstacles.index
+                var answer = Answer(web: obstacles.all)
+                answer.webIndex = index
+                return answer
             case .webCertificate(let domain): return Answer(secret: try await certificate(of: domain, state, files))
             case .forwarded(let routes):
                 let traffic: [WebTraffic] = await networking.webTraffic()

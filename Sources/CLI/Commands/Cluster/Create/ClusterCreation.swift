@@ -64,8 +64,15 @@ struct ClusterCreation: Sendable {
         try context.save()
         let request = JoinTokenRequest(ttl: "1h", uses: max(joining.count, 1))
         let token: JoinTokenView = try await Membership.firstToken(cluster, cluster: id, request)
-        for server in servers.prefix(1) + servers.filter(\.isMember) { board.show(server.destination, "ready") }
         try await NodeJoining.using(token, of: cluster) { token in
+            let members: [Server] = [servers[0]] + servers.dropFirst().filter(\.isMember)
+            try await board.each(on: members.map(\.destination)) { index in
+                // A member that was stopped has to find the leader again.
+                if members[index].machine.daemon == nil {
+                    try await Membership.wait(members[index].machine.remote) { $0.isReady }
+                }
+                board.show(members[index].destination, "ready")
+            }
             try await board.each(on: joining.map(\.destination)) { try await join(joining[$0], token: token) }
         }
         try await notePublicAddresses(servers)

@@ -69,8 +69,8 @@ struct DomainSetup: Sendable {
             guard terminal.elapsed() - begun < .seconds(resolves ? 90 : 10) else { return nil }
             try await terminal.sleep(.milliseconds(500))
         }
-        // The proxies load the certificate a moment later.
-        let end: Duration = terminal.elapsed() + .seconds(10)
+        // The check passes when every proxy has loaded the certificate.
+        let end: Duration = terminal.elapsed() + .seconds(15)
         while let step = try await client.call(RouteAPI.check, host).value.steps.first(where: { !$0.passed }) {
             guard terminal.elapsed() < end else { return Reason(.waiting, step.detail, hint: step.hint) }
             try await terminal.sleep(.milliseconds(500))

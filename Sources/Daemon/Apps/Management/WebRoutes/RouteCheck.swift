@@ -77,11 +77,22 @@ package struct RouteCheck: Sendable {
     private func nodeSteps(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
         typealias Step = WebRouteCheckView.Step
         var steps: [Step] = []
-        for (node, answer) in try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3)) {
+        // A proxy loads a new route or certificate a moment after the change.
+        let index: UInt64 = backend.core.proposals.appliedIndex
+        let end = ContinuousClock.now + .seconds(5)
+        var answers = try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3))
+        while answers.contains(where: { (try? $1.get().webIndex) ?? index < index }), ContinuousClock.now < end {
+            try await Task.sleep(for: .milliseconds(100))
+            answers = try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3))
+        }
+        for (node, answer) in answers {
             let isOut = node.labels[WebPlan.label] == "no"
             do {
-                let reasons = (try answer.get().web ?? []).filter { $0.domain == nil || $0.domain == address.domain }
+                var reasons = (try answer.get().web ?? []).filter { $0.domain == nil || $0.domain == address.domain }
                     .map(\.reason)
+                if try answer.get().webIndex ?? index < index {
+                    reasons.append(Reason(.waiting, "its proxy has not loaded the latest changes", hint: "check again"))
+                }
                 steps.append(
                     Step(
                         "node \(node.name)", passed: reasons.isEmpty,
