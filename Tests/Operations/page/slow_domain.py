@@ -11,7 +11,7 @@ from nodes import Cluster, NodeTest, eventually, run
 from uploads import archive
 
 from page.acme import CertificateServer
-from page.support import Page
+from page.support import IsolatedPageTest, Page
 
 DOMAIN = "apps.example.com"
 HOST = f"hivemind.{DOMAIN}"
@@ -102,6 +102,15 @@ class WebUI(NodeTest):
         self.assertIn("location: /#sso?code=a", self.site.curl(self.one, "/oidc/callback?code=a", "-i")[1])
         self.one.cli("route", "check", HOST)
 
+    def test_without_a_leader_logins_stay_and_new_links_lead_to_the_node(self):
+        login = self.log_in(self.one)
+        self.addCleanup(self.nodes.settled)
+        for node in self.nodes.nodes[1:]:
+            self.addCleanup(node.start, wait=False)
+            node.kill()
+        eventually(lambda: self.one.cli("ui", "--no-open").stdout.startswith("http://127.0.0.1"), "a local link")
+        self.assertEqual(self.site.curl(self.one, "/v1/cluster", *login)[0], 200)
+
     def test_turning_it_off_ends_the_logins_and_no_wildcard_gets_the_name(self):
         login = self.log_in(self.one)
         self.addCleanup(self.one.discard, "route", "rm", f"*.{DOMAIN}", "--yes")
@@ -188,11 +197,11 @@ class WebUI(NodeTest):
     def test_chromium_follows_events_opens_a_terminal_and_adds_a_short_route(self):
         page = self.browser(self.nodes[2])
         page.go("https")
-        page.shows("cluster", DOMAIN, UI)
+        page.shows("cluster", HOST)
         page.inspect("domain")
         page.go("routes")
         self.addCleanup(self.one.discard, "route", "rm", "store", "--yes")
-        page.act("add-route", {"domain": "store", "css [name=app]": "evil"})
+        page.act("add-route", {"domain": "store", "route-app": "evil"})
         self.assertEqual(self.one.api("GET", f"/v1/routes/store.{DOMAIN}")["app"], "evil")
         page.go("apps/default/evil/shell")
         page.press("open-shell")
@@ -251,6 +260,28 @@ class WebUI(NodeTest):
         visit_app()
         page.run(f"location = '{UI}/#login=0123'")
         is_still_logged_in()
+
+
+class Forms(IsolatedPageTest):
+    def test_the_domain_is_set_used_for_previews_and_removed(self):
+        page, node = self.page, self.one
+        page.go("https")
+        page.act("set-domain", {"domain": DOMAIN, "serve_ui": True})
+        page.shows("cluster", HOST, "route acme")
+        page.inspect("domain-set")
+
+        repository = self.keep(Repository(self.bridge.gateway))
+        repository.push(compose())
+        node.cli("app", "source", "set", "shop", "--git", repository.url)
+        page.go("apps/default/shop/source")
+        for wanted in (True, False):
+            page.act("edit-source", {"previews": wanted})
+            settings = node.json("app", "source", "info", "shop")["settings"]
+            self.assertEqual(settings.get("preview_domain"), DOMAIN if wanted else None)
+
+        page.go("https")
+        page.act("set-domain", {"domain": ""})
+        self.assertNotIn("domain", node.api("GET", "/v1/cluster"))
 
 
 class Certificate(NodeTest):

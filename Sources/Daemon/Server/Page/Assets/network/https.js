@@ -5,7 +5,7 @@ import { ownHints } from '../apps/spec.js';
 import { h } from '../base/dom.js';
 import { can, known } from '../base/state.js';
 import { state, when } from '../base/words.js';
-import { button, facts, link, save, why } from '../widgets/parts.js';
+import { button, facts, link, save, small, why } from '../widgets/parts.js';
 import { buttons, live, loaded, section } from '../widgets/views.js';
 import { certificate, issuers, networkTabs, read, routeLink } from './routes.js';
 
@@ -68,8 +68,8 @@ const setDomain = action({
   example: { subject: {}, current: {}, values: { domain: 'apps.example.com', serve_ui: true } },
 });
 
-const domainFacts = cluster => [facts([['Domain', cluster.domain ?? 'None'], cluster.domain && ['Web UI', cluster.ui_url ? link(cluster.ui_url) : 'Not served at the domain'],
-  cluster.dns_records && ['DNS records', cluster.dns_records.map(({ name, type, value }) => h('div', h('code', `${name} ${type} ${value}`)))]]), why(cluster.ui_warning)];
+const domainFacts = cluster => [facts([['Domain', cluster.domain ?? 'None'], cluster.domain && ['Web UI', cluster.ui_url ? link(cluster.ui_url, new URL(cluster.ui_url).host) : 'Not served at the domain']]), why(cluster.ui_warning),
+  cluster.dns_records?.length > 0 && small(['DNS record to add', 'Type', 'Value'], cluster.dns_records.map(({ name, type, value }) => ({ key: `${name} ${value}`, cells: [h('code', name), type, h('code', value)] })), { label: 'DNS records' })];
 
 const ranges = (label, hint) => ({ label, hint, add: 'Add address range', item: { placeholder: '10.0.5.0/24', mono: true } });
 
