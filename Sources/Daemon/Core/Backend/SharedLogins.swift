@@ -78,8 +78,17 @@ package struct SharedLogins: SharedLoginReader {
         }
     }
 
-    package func begin(_ caller: Caller, from address: String?) async throws -> PageSessions.Login {
-        try await begin(caller, from: address, using: nil)
+    /// Logs a browser in. At a node's own address, the login is that node's alone.
+    /// - Returns: the reply with both halves of the login.
+    package func logIn(_ caller: Caller, for request: APIRequest) async throws -> APIReply {
+        let login: PageSessions.Login =
+            try await request.isProxied
+            ? begin(caller, from: request.remoteAddress, using: nil) : backend.page.begin(caller, now: Clock.now())
+        var reply: APIReply = APIReply(.noContent)
+        reply.headers[.setCookie] = PageCookie.text(login.cookie, until: login.until, request, backend.page)
+        reply.headers[.pageProof] = login.proof
+        reply.headers[.cacheControl] = "no-store"
+        return reply
     }
 
     package func end(_ cookie: String, from address: String?) async throws {
@@ -135,20 +144,5 @@ package struct SharedLogins: SharedLoginReader {
 
     private static func hash(_ secret: String) -> String {
         Hexadecimal.text(Array(SHA256.hash(data: Data(secret.utf8))))
-    }
-}
-
-extension NodeBackend {
-    /// Logs a browser in to the web UI at the address that the request came to.
-    /// - Returns: the reply with both halves of the login.
-    package func logIn(_ caller: Caller, for request: APIRequest) async throws -> APIReply {
-        let login: PageSessions.Login =
-            try await request.isProxied
-            ? SharedLogins(self).begin(caller, from: request.remoteAddress) : page.begin(caller, now: Clock.now())
-        var reply: APIReply = APIReply(.noContent)
-        reply.headers[.setCookie] = PageCookie.text(login.cookie, until: login.until, request, page)
-        reply.headers[.pageProof] = login.proof
-        reply.headers[.cacheControl] = "no-store"
-        return reply
     }
 }

@@ -60,12 +60,8 @@ package struct CertificateKeeper: Controller {
 
     package func keys(for touched: Touched, in state: StateView) -> [Issuer] {
         if rest.isResting.exchange(false, ordering: .sequentiallyConsistent) { return Issuer.allCases }
-        for change in touched.changes {
-            switch change {
-            case .putWebRoute, .setDomain: return Issuer.allCases
-            default: continue
-            }
-        }
+        for case .putWebRoute in touched.changes { return Issuer.allCases }
+        for case .setDomain in touched.changes { return Issuer.allCases }
         // The first route of a cluster may come with a release. From the first certificate on, the keys poll.
         guard !touched.apps.isEmpty, (try? state.webCertificates().isEmpty) != false else { return [] }
         return touched.apps.contains { (try? state.webRoutes(to: $0).isEmpty) != true } ? Issuer.allCases : []

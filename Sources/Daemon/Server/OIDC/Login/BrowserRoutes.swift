@@ -74,7 +74,7 @@ enum BrowserRoutes {
         }
         let backend: NodeBackend = logins.backend
         let caller: Caller = try await Authentication.caller(Authentication.header + (session.token ?? ""), backend)
-        return try await backend.logIn(caller, for: request)
+        return try await SharedLogins(backend).logIn(caller, for: request)
     }
 
     /// The provider accepts only the redirect URIs that are registered with it.

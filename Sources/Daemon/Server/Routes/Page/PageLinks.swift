@@ -1,6 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
-// SPDX-License-Identifier: Apache-2.0
 internal import ClusterAdmin
 internal import DaemonSupport
 internal import HTTPAPI

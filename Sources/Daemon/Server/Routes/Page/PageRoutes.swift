@@ -35,7 +35,7 @@ package enum PageRoutes {
                 let token = try request.json(for: PageAPI.logIn).token.text
                 let caller = try await Authentication.caller("\(Authentication.header)\(token)", backend)
                 guard caller.standing != .overdue else { throw Authentication.overdue(caller) }
-                return try await backend.logIn(caller, for: request)
+                return try await SharedLogins(backend).logIn(caller, for: request)
             },
             Route(PageAPI.logOut) { request in
                 try judge(request)
