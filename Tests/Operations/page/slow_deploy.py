@@ -237,6 +237,25 @@ class Flows(IsolatedPageTest):
         page.press("connect")
         self.assertEqual(page.value("name"), "shop")
 
+    def test_a_repository_needs_neither_a_compose_file_nor_the_files_of_its_secrets(self):
+        page, repo = self.page, self.keep(Repository(self.bridge.gateway))
+        self.addCleanup(self.one.http, "DELETE", "/v1/apps/keyed/source")
+        repo.push({"Dockerfile": "FROM web:1\nEXPOSE 3000\n"})
+        page.go("new")
+        page.fill_in({"git": repo.serve_http(), "name": "keyed"})
+        page.press("continue")
+        page.shows("chosen", "services: web")
+        page.press("review")
+        page.shows("plan", "built first")
+        page.shows("plan-findings", "no Compose file")
+
+        repo.push(compose(secrets=["key"], top={"secrets": {"key": {"file": "secrets/key.txt"}}}))
+        page.press("change-source")
+        page.press("continue")
+        page.fill("secret-keyed.key", "sesame")
+        self.deploy("keyed")
+        self.assertEqual([secret["name"] for secret in self.spec("keyed")["secrets"]], ["keyed.key"])
+
     def test_a_source_whose_first_deploy_has_failed_can_be_found(self):
         repo = self.keep(Repository(self.bridge.gateway))
         repo.push({"compose.yaml": "services: {web: {imag: web}}"})
