@@ -55,7 +55,8 @@ package enum LoneDockerfile {
 }
 
 extension Project {
-    package var isLoneDockerfile: Bool { extensions[LoneDockerfile.key] != nil }
+    /// A user may have saved the implied file, and added services to it.
+    package var isLoneDockerfile: Bool { extensions[LoneDockerfile.key] != nil && services.count == 1 }
 
     /// A Compose file that was deleted or renamed by mistake must not take the app's other services and settings along.
     /// - Parameter deployed: the services of the app.

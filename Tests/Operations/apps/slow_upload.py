@@ -24,6 +24,10 @@ class UploadedBuilds(BuildTest):
     def send(self, query=""):
         return upload(self.node, "shop", self.tar.read_bytes(), query, {"Hivemind-Limits": self.limits})
 
+    def wait_for_step(self, step):
+        path = f"/v1/apps/shop/build-log?namespace={self.team}"
+        eventually(lambda: step in self.node.http("GET", path)[1].get("text", ""), f"the step `{step}`")
+
     def test_an_edit_after_a_rollback_keeps_the_built_image_and_its_volume(self):
         for version in ("first", "second"):
             self.push(f"RUN echo {version} >/mark", "VOLUME /data")
@@ -66,7 +70,7 @@ class UploadedBuilds(BuildTest):
         self.pack("RUN sleep 8")
         with ThreadPoolExecutor() as pool:
             older = pool.submit(self.send)
-            eventually(self.jobs, "the build")
+            self.wait_for_step("sleep 8")
             newer = upload(self.node, "shop", compose("base:1")["compose.yaml"], "", {"Hivemind-Limits": self.limits})
             status, problem = older.result()
         self.assertEqual((newer[0], status), (202, 409), (newer, problem))
@@ -76,7 +80,7 @@ class UploadedBuilds(BuildTest):
         self.pack("RUN sleep 9")
         with ThreadPoolExecutor() as pool:
             older = pool.submit(self.send)
-            eventually(lambda: len(self.jobs()) == 2, "the second build")
+            self.wait_for_step("sleep 9")
             self.one.api("DELETE", f"/v1/apps/shop?namespace={self.team}")
             status, problem = older.result()
         self.assertEqual((status, "was deleted" in problem["detail"]), (409, True), problem)
@@ -90,7 +94,7 @@ class UploadedBuilds(BuildTest):
         curl = ["curl", "-s", "--noproxy", "*", "--unix-socket", self.node.socket, *headers, "-T", self.tar, url]
         with subprocess.Popen(curl, stdout=subprocess.DEVNULL) as client:
             try:
-                eventually(self.jobs, "the build")
+                self.wait_for_step("sleep 3")
             finally:
                 client.kill()
         self.assertEqual(settled(self.one, "shop", self.team)["image"], plan["builds"][0])
