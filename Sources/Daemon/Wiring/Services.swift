@@ -160,7 +160,7 @@ struct Services {
         let identities = try TaskIdentities(
             dataDirectory: configuration.dataDirectory, node: identity.id, state: state)
         let jobProgress = LocalJobProgress(logs: logs, filter: { await seal.filter(for: $0) })
-        let helpers = CredentialHelpers(configuration.registries, dataDirectory: configuration.dataDirectory)
+        let helpers = CredentialPrograms(configuration.registries, dataDirectory: configuration.dataDirectory)
         let logins = RegistryLogins(seal: seal, helpers: helpers)
         let docker = DockerWiring(configuration)
         effects.runtime.useLogins { registry, refused in

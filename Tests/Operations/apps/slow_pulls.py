@@ -5,7 +5,7 @@ import json
 import subprocess
 
 from nodes import NodeTest, eventually, released
-from registries import MIB, Registry, RegistryTest, write_helper
+from apps.registries import MIB, Registry, RegistryTest, write_helper
 
 
 def containerd(node, *words):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Pulls from a registry that breaks downloads off and lets passwords expire. slow_pulls.py has the other cases."""
 
-from registries import MIB, RegistryTest
+from apps.registries import MIB, RegistryTest
 
 
 class Pulls(RegistryTest):

@@ -20,10 +20,10 @@ package final class RegistryLogins: Sendable {
 
     private let state: StateMachine
     private let seal: ClusterSeal
-    private let helpers: CredentialHelpers?
+    private let helpers: CredentialPrograms?
     private let held = Mutex<[String: Held]>([:])
 
-    package init(seal: ClusterSeal, helpers: CredentialHelpers? = nil) {
+    package init(seal: ClusterSeal, helpers: CredentialPrograms? = nil) {
         self.helpers = helpers
         state = seal.state
         self.seal = seal

@@ -7,7 +7,7 @@ internal import Programs
 internal import Synchronization
 
 /// Logins from the Docker credential programs that the node's administrator has configured. They stay in memory.
-package final class CredentialHelpers: Sendable {
+package final class CredentialPrograms: Sendable {
     private struct Answer {
         var result: Result<RegistryLogin?, LoginFault>
         var at: ContinuousClock.Instant
