@@ -43,7 +43,11 @@ def proxy_for(host: str, port: int, is_secure: bool) -> SplitResult | None:
     if own and not is_usable:
         raise OSError("the database's proxy must have the form http://HOST:PORT or socks5h://HOST:PORT")
     # A container cannot reach its node's loopback.
-    if not is_usable or not own and any(matches(str(proxy.hostname), 0, at) for at in ("localhost", "127.0.0.0/8", "::1")):
+    if (
+        not is_usable
+        or not own
+        and any(matches(str(proxy.hostname), 0, at) for at in ("localhost", "127.0.0.0/8", "::1"))
+    ):
         return None
     return proxy
 

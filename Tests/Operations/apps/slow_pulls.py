@@ -5,6 +5,7 @@ import json
 import subprocess
 
 from nodes import NodeTest, eventually, released
+
 from apps.registries import MIB, Registry, RegistryTest, write_helper
 
 
@@ -170,7 +171,7 @@ class NodeHelper(RegistryTest):
             self.one.api("POST", "/v1/images/pull", {"image": self.registry.push(day, MIB, MIB)[0]})
         self.assertEqual((self.one.directory / "node.runs").read_text().split()[-1], self.registry.host)
         self.assertEqual(self.one.json("registry", "ls")["items"], [])
-        self.assertNotIn("tuesday\"", self.one.log)
+        self.assertNotIn('tuesday"', self.one.log)
 
     def test_only_the_named_namespace_may_use_it_and_nobody_pushes_with_it(self):
         self.rotate("AWS:wednesday")

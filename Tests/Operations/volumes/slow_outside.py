@@ -46,9 +46,15 @@ class Amazon(Proxy):
             objects.pop(name, None)
             return self.reply(204, [], b"")
         if not key:
-            found = [(n.partition("/")[2], len(v)) for n, v in objects.items() if n.startswith(name + query.get("prefix", ""))]
+            found = [
+                (n.partition("/")[2], len(v))
+                for n, v in objects.items()
+                if n.startswith(name + query.get("prefix", ""))
+            ]
             items = "".join(f"<Contents><Key>{n}</Key><Size>{size}</Size></Contents>" for n, size in sorted(found))
-            return self.reply(200, [], f"<ListBucketResult><IsTruncated>false</IsTruncated>{items}</ListBucketResult>".encode())
+            return self.reply(
+                200, [], f"<ListBucketResult><IsTruncated>false</IsTruncated>{items}</ListBucketResult>".encode()
+            )
         if name not in objects:
             return self.reply(404, [], b"<Error><Code>NoSuchKey</Code></Error>")
         body = objects[name]
