@@ -39,7 +39,10 @@ class Registry:
             settings["auth"] = {"htpasswd": {"realm": "test", "path": str(users)}}
         (self.directory / "config.yml").write_text(json.dumps(settings))
         with tarfile.open(busybox_image(self.directory / "base.tar", "base:1")) as archive:
-            self.base, self.config = archive.extractfile("layer.tar").read(), json.load(archive.extractfile("config.json"))
+            self.base, self.config = (
+                archive.extractfile("layer.tar").read(),
+                json.load(archive.extractfile("config.json")),
+            )
         self.start()
 
     def start(self):

@@ -9,6 +9,7 @@ import Testing
 @testable import Backend
 @testable import DaemonSupport
 @testable import Orchestrator
+@testable import SimulatedEffects
 @testable import VolumeData
 
 /// One kind of stored work, as `StoredWorkTests` exercises it.
@@ -111,6 +112,8 @@ struct StoredWorkCase: Sendable, CustomTestStringConvertible {
             let (node, app) = (scene.server.node, WorkScene.key("web"))
             let service = try #require(try await scene.backend.state.read { try $0.services(of: app).first })
             let digest = node.publishNewDigest(of: service.spec.storedImage)
+            // Like any deploy of an admin, an update with the admin's grant pulls the image for the whole cluster.
+            node.runtime.moveTag(service.spec.image, to: digest)
             try await node.checkForUpdates(of: app)
             return try await node.services(of: app, running: digest) == ["web"]
         })

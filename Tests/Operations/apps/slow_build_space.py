@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The disk space of builds: `system df`, `system prune`, Docker's commands, and what a node deletes by itself."""
+"""The disk space of builds: `system df`, `system prune`, Docker's commands, and what a node deletes automatically."""
 
 import os
 import shutil
 import time
 
 from assembled_images import busybox_image
-from nodes import NodeTest, eventually, needs, run
+from nodes import PROGRAMS, NodeTest, eventually, needs, released, run
 
 MIB = 1 << 20
 
@@ -38,6 +38,17 @@ class Caches(NodeTest):
         self.assertEqual(nodes[0].api("POST", "/v1/system/prune", {"items": [outside]})["items"], [])
         self.assertIn("removed 2 build caches, 5", nodes[0].cli("system", "prune", "--yes").stdout)
         self.assertEqual([caches(node) for node in nodes], [[], []])
+
+    def test_a_cluster_is_pruned_during_its_upgrade(self):
+        old, new = self.cluster(2, programs=released("0.4.0"))
+        new.programs = PROGRAMS
+        new.restart().settled()
+        fill(new, "default_docker")
+        for node in (old, new):
+            node.cli("image", "pull", "nginx")
+        eventually(lambda: len(old.json("system", "prune", "--dry-run")["items"]) == 2, "both nodes to answer")
+        self.assertEqual(len(old.json("system", "df")["items"]), 2)
+        self.assertIn("removed 2 images and 1 build cache", new.cli("system", "prune", "--yes").stdout)
 
     def test_old_caches_expire_and_a_filling_disk_frees_the_others(self):
         node = self.node()
@@ -77,7 +88,9 @@ class Builds(NodeTest):
             self.build(nodes[0], f"LABEL version={version}")
             app = "gone" if version == 1 else "site"
             digests.append(nodes[0].api("GET", "/v1/images/details?name=site:1")["digest"])
-            nodes[0].cli("deploy", app, "--image", "site:1", "--stop-timeout", "0s", "--constraint", "node.hostname==node2")
+            nodes[0].cli(
+                "deploy", app, "--image", "site:1", "--stop-timeout", "0s", "--constraint", "node.hostname==node2"
+            )
         nodes[0].cli("app", "delete", "gone", "--yes")
 
         def stored(node):

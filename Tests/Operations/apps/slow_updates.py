@@ -105,7 +105,9 @@ class Updates(UpdateTest):
         env["HIVEMIND_NAMESPACE"] = "team"
         self.private.publish("own", "1")
         self.registry.publish("other", "1")
-        self.one.cli("registry", "login", self.private.address, "-u", "ada", "--password-stdin", stdin="secret", env=env)
+        self.one.cli(
+            "registry", "login", self.private.address, "-u", "ada", "--password-stdin", stdin="secret", env=env
+        )
         self.up("site", {"web": self.service("", image=self.private.image("own"))}, env=env)
         self.up("other", {"web": self.service("other", None)})
         self.registry.publish("other", "2")
@@ -118,12 +120,14 @@ class Updates(UpdateTest):
         self.assertIn("other", [item["app"] for item in report["items"]])
         self.assertIn("cannot check service `web`", self.one.cli("image", "outdated", env=env).stderr)
         query = "SELECT value FROM feature_records WHERE kind = 'auto_update' AND namespace = 'team'"
-        eventually(lambda: "failing_since" in json.dumps(self.one.api("POST", "/v1/query", {"sql": query})), "a failure")
+        eventually(
+            lambda: "failing_since" in json.dumps(self.one.api("POST", "/v1/query", {"sql": query})), "a failure"
+        )
         self.private.start()
         self.released("site", 2, namespace="team")
         self.assertEqual(self.digests("site", namespace="team")["web"], second)
 
-        self.one.cli("auth", "token", "revoke", made["id"], "--yes")
+        self.one.cli("auth", "token", "revoke", made["id"])
         self.private.publish("own", "3")
         self.assertEqual(self.outdated("site")["web"]["hold"], "grant_ended")
         eventually(lambda: "update/site" in self.alerts("grant_ended"), "the alert")

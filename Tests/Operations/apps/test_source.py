@@ -7,7 +7,7 @@ import json
 import shutil
 
 from git_servers import LFS_POINTER, Repository, SourceTest, compose
-from nodes import Node, eventually, run
+from nodes import Node, run
 
 
 class Sources(SourceTest):

@@ -22,6 +22,8 @@ class Outdated(UpdateTest):
         self.assertLessEqual((wanted | {"digest": first, "latest_digest": second}).items(), item.items())
         self.assertIn("-01-01T04:00", item["next_update_at"])
         self.assertEqual(self.registry.requests("web")[seen:], ["HEAD"])
-        self.assertIn("0 4 1 1 *", self.one.cli("app", "export", "shop").stdout)
+        exported = self.one.cli("app", "export", "shop").stdout
+        self.assertIn("0 4 1 1 *", exported)
+        self.assertEqual(exported.count(first), 1, "only the pinned service has a digest")
         self.one.cli("app", "update", "shop", "--service", "web", "--image", image)
         self.assertEqual(self.outdated("shop"), {})

@@ -17,6 +17,7 @@ EXCEPTIONS = {
     "Data/Databases/Operator/ToolsImage.swift": "it assembles an image from the node's own packages",
     "Data/Standby/Controller/Fencing/Watchdog.swift": "the watchdog must outlive the daemon",
     "Data/Volumes/Restic/ResticProcess.swift": "a backup streams for hours, and must release its lock when it is stopped",
+    "Node/Images/BuildCaches.swift": "`du` reads no content, needs root, and must work on a full disk",
     "Node/Upgrade/": "only an administrator starts an upgrade",
     "Server/Docker/Writing/Storage/ClassicBuild.swift": "it unpacks only the context of an administrator",
     "Wiring/StandInStart.swift": "the DNS server must outlive the daemon",
