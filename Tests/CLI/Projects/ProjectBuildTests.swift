@@ -44,7 +44,9 @@ struct ProjectBuildTests {
         let all = try await run("compose", "build", "--no-cache")
         #expect(all.result.status == 0 && all.asked.count == 2, "\(all)")
         #expect(all.asked.allSatisfy { $0.contains(" --no-cache ") && $0.hasSuffix(" \(directory.path)") }, "\(all)")
-        expectEqual(all.sent, ["shop:1", "shop-worker:1"].map { "POST /v1/images/import?name=\(percentEncoded($0))" })
+        expectEqual(
+            all.sent,
+            ["shop:1", "shop-worker:1"].map { "POST /v1/images/import?name=\(percentEncoded($0))&built=true" })
 
         let one = try await run("app", "build", "worker", "--build-arg", "LEVEL=2")
         #expect(one.asked.count == 1 && one.asked[0].contains("--target worker --build-arg LEVEL=2"), "\(one)")
@@ -80,7 +82,7 @@ struct ProjectBuildTests {
         expectEqual(
             unnamed.log,
             [
-                "GET /v1/images/builder", "POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))",
+                "GET /v1/images/builder", "POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))&built=true",
             ])
         let nameless = await hivemind("build", "https://example.com/shop.git", daemon: unnamed, options: options)
         #expect(nameless.status == 2 && nameless.err.contains("add -t"), "\(nameless)")
