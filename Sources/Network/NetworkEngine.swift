@@ -84,9 +84,12 @@ actor NetworkEngine {
         try handles.firewall.ensureTable(ruleset(node), attachments: attachments)
         try NodeSetup.ensureTracking()
         // Known before the overlay is tried: without it, containers of this node still reach each other.
+        let stage = self.node?.overlay?.encryptionStage
         self.node = node
         situation = nil
         _ = try ensureOverlay(handles, node)
+        // Otherwise `look` would report the old entries as damage until the next `connect`.
+        if let end = node.overlay, end.encryptionStage != stage, !remotes.isEmpty { _ = try connect(remotes) }
     }
 
     func ruleset(_ node: NodeNetwork, _ family: RuleFamily = .v4) -> Ruleset {
