@@ -5,9 +5,10 @@ import hashlib
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import databases
-from nodes import PROGRAMS, NodeTest, eventually, image_archive, released, run
+from nodes import PROGRAMS, Node, NodeTest, eventually, image_archive, released, run
 
 from clusters.providers import Internet, inside, ip, rows, token
 
@@ -243,7 +244,11 @@ class Providers(NodeTest):
         eventually(lambda: "hello" in node.get("http://127.0.0.1:8080/cgi-bin/index.cgi"), "the app")
 
     def test_route_check_names_public_addresses_of_both_families(self):
-        node = self.internet("simulated").cloud_server("vm", "172.31.0.5").start()
+        node = self.internet("simulated").cloud_server("vm", "172.31.0.5")
+        (hosts := node.directory / "hosts").write_text("2001:db8::5 six.invalid\n")
+        own_hosts = ["unshare", "--mount", "sh", "-c", f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
+        with mock.patch.object(Node, "enter", [*node.enter, *own_hosts]):
+            node.start()
         node.cli("deploy", "web", "--image", IMAGE)
         node.cli("route", "create", "shop.invalid", "--app", "web", "--port", "8080", "--https", "off")
 
@@ -255,6 +260,8 @@ class Providers(NodeTest):
         self.assertNotIn(node.address, name_step())
         inside(node.netns, "ip", "address", "add", "2001:db8::5/64", "dev", "eth0", "nodad")
         eventually(lambda: "2001:db8::5" in name_step(), "the IPv6 address")
+        check = node.api("GET", "/v1/domain-checks/six.invalid")
+        self.assertEqual((check["addresses"], check["reaches_node"]), (["2001:db8::5"], True))
         node.cli("node", "set-public-address", "vm", node.public)
         self.assertIn(node.public, name_step())
 
