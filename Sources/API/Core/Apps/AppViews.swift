@@ -49,6 +49,9 @@ public struct AppView: Hashable, Codable, Sendable {
     public var publicAddress: String?
     /// In the answer to a deploy or a rollback of an existing app: everything that it removes or ends.
     public var losses: [DeployLoss]?
+    /// The domains of its routes, and the git commit that it runs. Only in lists.
+    public var domains: [String]?
+    public var commit: String?
 
     public init(
         name: String, namespace: String, version: UInt64, release: Int, image: String, status: Status, reason: Reason?,
@@ -73,7 +76,7 @@ public struct AppView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, version, release, image, status, reason, replicas, vip, ports, services, rollout,
-            createdAt, updatedAt, warnings, stopped, asleep, formerNames, losses, publicAddress
+            createdAt, updatedAt, warnings, stopped, asleep, formerNames, losses, publicAddress, domains, commit
     }
 
     public init(from decoder: any Decoder) throws {
@@ -98,6 +101,8 @@ public struct AppView: Hashable, Codable, Sendable {
         formerNames = try container.decodeIfPresent([String].self, forKey: .formerNames)
         publicAddress = try container.decodeIfPresent(String.self, forKey: .publicAddress)
         losses = try container.decodeIfPresent([DeployLoss].self, forKey: .losses)
+        domains = try container.decodeIfPresent([String].self, forKey: .domains)
+        commit = try container.decodeIfPresent(String.self, forKey: .commit)
     }
 
     /// Absent values are written as null: every name is always there.
@@ -124,6 +129,19 @@ public struct AppView: Hashable, Codable, Sendable {
         try container.encodeIfPresent(formerNames, forKey: .formerNames)
         try container.encodeIfPresent(publicAddress, forKey: .publicAddress)
         try container.encodeIfPresent(losses, forKey: .losses)
+        try container.encodeIfPresent(domains, forKey: .domains)
+        try container.encodeIfPresent(commit, forKey: .commit)
+    }
+}
+
+extension [ServiceSpec] {
+    /// The image that stands for an app: that of its own code rather than that of its database or its migration.
+    public func mainImage(ofApp name: String) -> String? {
+        let staying = filter { $0.restart != .no }
+        let main =
+            first { $0.name == name } ?? first { ["web", "app"].contains($0.name) }
+            ?? staying.first { !$0.ports.isEmpty && $0.mounts.isEmpty } ?? staying.first { $0.mounts.isEmpty }
+        return (main ?? first)?.image
     }
 }
 

@@ -51,6 +51,9 @@ package struct SourceView: Hashable, Codable, Sendable {
     /// The last commit that was deployed successfully.
     package var commit: String?
     package var subject: String?
+    /// The commit that the app runs, which differs from `commit` after a rollback. Only in a list.
+    package var runningCommit: String?
+    package var runningSubject: String?
     package var release: Int?
     package var deployedAt: Timestamp?
     package var deployingCommit: String?

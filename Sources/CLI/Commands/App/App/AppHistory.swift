@@ -64,14 +64,18 @@ struct AppHistory: WatchableVerb {
                 }
                 let state = release.state?.rawValue
                 return [
-                    Cell(release.release), Cell(Format.age(release.createdAt, now: now)), Cell(release.image),
+                    Cell(release.release), Cell(Format.age(release.createdAt, now: now)),
+                    Cell(release.mainImage ?? release.image),
                     state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
                 ]
             })
         guard releases.contains(where: { $0.commit != nil }) else { return table }
+        // The commit names the release. The image stays in view if a release came from elsewhere.
+        table.columns[2].isWide = releases.allSatisfy { $0.commit != nil }
         table.columns.insert("COMMIT", at: 2)
         for (index, release) in releases.enumerated() {
-            table.rows[index].insert(Cell(release.commit.map { String($0.prefix(12)) }), at: 2)
+            let words = [release.commit?.prefix(12), release.subject?.prefix(40)].compactMap(\.self)
+            table.rows[index].insert(Cell(words.isEmpty ? nil : words.joined(separator: " ").printable), at: 2)
         }
         return table
     }

@@ -38,7 +38,14 @@ package enum AppText {
     /// `nginx:1.27`, `nginx:1.27 (+4 more)`
     private static func imageCell(of app: AppView) -> Cell {
         let others = images(of: app).count - 1
-        return Cell(others > 0 ? "\(app.image) (+\(others) more)" : app.image)
+        guard others > 0 else { return Cell(app.image) }
+        return Cell("\(app.services.map(\.spec).mainImage(ofApp: app.name) ?? app.image) (+\(others) more)")
+    }
+
+    /// `shop.example.com`, `shop.example.com (+1 more)`
+    private static func domainCell(of app: AppView) -> Cell {
+        guard let domains = app.domains, let first = domains.min(by: { $0.count < $1.count }) else { return Cell(nil) }
+        return Cell(domains.count > 1 ? "\(first) (+\(domains.count - 1) more)" : first)
     }
 
     private static func replicas(of app: AppView) -> ReplicaCounts {
@@ -76,8 +83,9 @@ package enum AppText {
 
     package static func apps(_ apps: [AppView], now: Timestamp) -> Table {
         var table = Table([
-            "NAME", .namespace(apps.map(\.namespace)), "STATUS", "REPLICAS", .wide("RELEASE"), "IMAGE",
-            .wide("ADDRESS"), "PORTS", "AGE", .wide("REASON"),
+            "NAME", .namespace(apps.map(\.namespace)), "STATUS", "REPLICAS", .wide("RELEASE"),
+            Table.Column("IMAGE", wide: !apps.isEmpty && apps.allSatisfy { $0.commit != nil }), .wide("ADDRESS"),
+            "PORTS", "AGE", .wide("REASON"),
         ])
         table.rows = apps.map { app in
             [
@@ -86,6 +94,14 @@ package enum AppText {
                 Cell(Format.age(app.createdAt, now: now)), Cell(Format.reason(app.reason)),
             ]
         }
+        func insert(_ title: String, _ cells: [Cell]) {
+            table.columns.insert(Table.Column(title), at: 5)
+            for (index, cell) in cells.enumerated() { table.rows[index].insert(cell, at: 5) }
+        }
+        if apps.contains(where: { $0.commit != nil }) {
+            insert("COMMIT", apps.map { Cell($0.commit.map { String($0.prefix(12)) }) })
+        }
+        if apps.contains(where: { $0.domains != nil }) { insert("DOMAIN", apps.map(domainCell)) }
         return table
     }
 

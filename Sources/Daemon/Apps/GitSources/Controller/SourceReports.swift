@@ -13,8 +13,22 @@ package enum SourceReports {
     package static func extending(_ routes: [Route], _ backend: NodeBackend) -> [Route] {
         let store = SourceStore(backend: backend)
         var routes: [Route] = routes.wrapping(AppAPI.releases.description) { request, next in
-            let last: Deployment.Success? = try await store.source(try request.key("app"))?.production.success
-            return try await next().changing(ItemList<ReleaseView>.self) { addCommits(to: &$0.items, last: last) }
+            let deployment = try await store.source(try request.key("app"))?.production
+            return try await next().changing(ItemList<ReleaseView>.self) {
+                ReleaseCommits.add(to: &$0.items, from: deployment)
+            }
+        }
+        routes = routes.wrapping(AppAPI.list.description) { request, next in
+            let reply = try await next()
+            let namespace = try request.namespaceFilter()
+            let (domains, commits) = try await backend.state.read { try $0.domainsAndCommits(namespace: namespace) }
+            guard !domains.isEmpty || !commits.isEmpty else { return reply }
+            return try reply.changing(ItemList<AppView>.self) { list in
+                for (index, app) in list.items.enumerated() {
+                    let key = ObjectKey(namespace: app.namespace, name: app.name)
+                    (list.items[index].domains, list.items[index].commit) = (domains[key], commits[key])
+                }
+            }
         }
         for endpoint in [AppAPI.delete.description, AppAPI.rename.description] {
             routes = routes.wrapping(endpoint) { request, next in
@@ -47,22 +61,6 @@ package enum SourceReports {
                 if view.state != .paused, let drift: Reason = drift(view) { add(.sourceDrift, drift) }
             }
             return alerts
-        }
-    }
-
-    private static func addCommits(to releases: inout [ReleaseView], last: Deployment.Success?) {
-        var commits: [Int: String] = [:]
-        for index in releases.indices.reversed() {
-            let release: ReleaseView = releases[index]
-            if let (commit, author) = release.author.flatMap(CommitAuthor.parse) {
-                (releases[index].commit, releases[index].author) = (commit, author)
-            } else if let last, last.release == release.release, release.createdAt <= last.at {
-                // The commit matched a release that was deployed by hand.
-                releases[index].commit = last.commit
-            } else {
-                releases[index].commit = release.rollbackTo.flatMap { commits[$0] }
-            }
-            commits[release.release] = releases[index].commit
         }
     }
 

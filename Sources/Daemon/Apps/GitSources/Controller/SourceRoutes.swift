@@ -19,7 +19,7 @@ package enum SourceRoutes {
             .list(SourceAPI.list) { request in
                 let namespace: String? = try request.namespaceFilter()
                 return try await backend.list {
-                    try $0.sources(namespace: namespace).map($0.view)
+                    try $0.sources(namespace: namespace).map($0.listedView)
                 }
             },
             Route(SourceAPI.get, reads: .linearizable) { request in try await reply(request, store, .ok) },

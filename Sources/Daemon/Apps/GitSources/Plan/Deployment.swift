@@ -21,7 +21,14 @@ package struct Deployment: Hashable, Codable, Sendable {
         }
     }
 
+    struct Commit: Hashable, Codable, Sendable {
+        var id: String
+        var subject: String
+    }
+
     static let retriesMax: Int = 6
+    /// As many as an app has releases.
+    static let commitsMax: Int = 10
 
     package var app: ObjectKey
     package var branch: String?
@@ -39,6 +46,19 @@ package struct Deployment: Hashable, Codable, Sendable {
     package var success: Success?
     package var failure: SourceFailure?
     var failures: Int = 0
+    /// The commits that the releases come from, the oldest first. Nil for a preview.
+    var released: [Commit]?
+
+    package func subject(of commit: String) -> String? {
+        success?.commit == commit ? success?.subject : released?.last { $0.id == commit }?.subject
+    }
+
+    /// Of the commits that share a release, only the first is its author.
+    private mutating func remember(_ new: Success) {
+        guard domain == nil, new.release != success?.release else { return }
+        let commit = Commit(id: new.commit, subject: String(new.subject.prefix(100)))
+        released = Array(((released ?? []) + [commit]).suffix(Self.commitsMax))
+    }
 
     /// The milliseconds between the end of this leader's last attempt and the next one; nil if none is needed.
     /// - Parameter isPaused: a user has stopped or deleted the app.
@@ -62,7 +82,9 @@ package struct Deployment: Hashable, Codable, Sendable {
         run = nil
         let fetched: String?
         switch result {
-        case .success(let value): (success, failure, failures, fetched) = (value, nil, 0, value.commit)
+        case .success(let value):
+            remember(value)
+            (success, failure, failures, fetched) = (value, nil, 0, value.commit)
         case .failure(let error): (failure, failures, fetched) = (error, failures + 1, error.commit)
         }
         // The branch may have moved between the check and the fetch.
