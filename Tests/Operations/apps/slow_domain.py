@@ -70,12 +70,16 @@ class Names(NodeTest):
         self.assertEqual(self.hosts(), {"shop.*": "default", "store.*": "default"})
         self.up(routes=["www", {"domain": "www/api", "strip_path": True}])
         self.assertEqual(self.hosts(), {"www.*": "default"})
-        self.assertIn("up to date", self.up("--dry-run", routes=["www", {"domain": "www/api", "strip_path": True}]).stdout)
+        self.assertIn(
+            "up to date", self.up("--dry-run", routes=["www", {"domain": "www/api", "strip_path": True}]).stdout
+        )
         self.assertIn("listed twice", self.up(routes=["www", f"www.{DOMAIN}"], code=2).stderr)
         self.assertIn("reserved", self.up(routes=["hivemind/admin"], code=7).stderr)
         status, reply = upload(self.one, "blog", archive(compose(expose=[8080])), "domain=news")
         self.assertEqual(status, 202, reply)
-        self.assertEqual(self.one.api("PUT", "/v1/routes/docs", {"app": "shop", "port": 80})["domain"], f"docs.{DOMAIN}")
+        self.assertEqual(
+            self.one.api("PUT", "/v1/routes/docs", {"app": "shop", "port": 80})["domain"], f"docs.{DOMAIN}"
+        )
         self.assertEqual(self.one.api("PUT", "/v1/routes/exact.", {"app": "shop", "port": 80})["domain"], "exact")
         eventually(lambda: self.hosts().keys() == {"www.*", "news.*", "docs.*", "exact"}, "the routes")
 

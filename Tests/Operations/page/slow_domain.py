@@ -151,7 +151,9 @@ class WebUI(NodeTest):
         with subprocess.Popen(reading, stdout=subprocess.PIPE) as reader:
             stranger = ["-H", f"Authorization: Bearer {other}"]
             self.assertEqual(self.site.curl(self.nodes[2], f"{path}/input", "--data-binary", "no\n", *stranger)[0], 404)
-            self.assertEqual(self.site.curl(self.nodes[2], f"{path}/input", "--data-binary", "it\n", *self.bearer)[0], 200)
+            self.assertEqual(
+                self.site.curl(self.nodes[2], f"{path}/input", "--data-binary", "it\n", *self.bearer)[0], 200
+            )
             self.assertIn(b"got it", reader.stdout.read())
         eventually(lambda: self.site.curl(self.one, f"{path}/input", "-d", "", *self.bearer)[0] == 404, "the end")
 
@@ -161,7 +163,9 @@ class WebUI(NodeTest):
         big = self.one.directory / "big"
         big.write_bytes(bytes(range(256)) * (80 << 10))
         self.one.cli(*server, "cp", big, "evil:/tmp/big", env=remote)
-        self.assertIn("20971520", self.one.cli(*server, "exec", "evil", "--", "wc", "-c", "/tmp/big", env=remote).stdout)
+        self.assertIn(
+            "20971520", self.one.cli(*server, "exec", "evil", "--", "wc", "-c", "/tmp/big", env=remote).stdout
+        )
         project = self.one.directory / "project.tar"
         project.write_bytes(archive(compose("site:1") | {"filler": "x" * (5 << 20)}))
         self.addCleanup(self.one.discard, "app", "delete", "sent", "--yes")
@@ -174,7 +178,9 @@ class WebUI(NodeTest):
         self.one.cli("secret", "set", "hook", stdin="open sesame")
         self.addCleanup(self.one.discard, "app", "delete", "shop", "--yes")
         self.addCleanup(self.one.discard, "app", "source", "rm", "shop", "--yes")
-        self.one.cli("app", "source", "set", "shop", "--git", repository.url, "--every", "1h", "--webhook-secret", "hook")
+        self.one.cli(
+            "app", "source", "set", "shop", "--git", repository.url, "--every", "1h", "--webhook-secret", "hook"
+        )
         commit = repository.push({"README": "new"})
         path = self.one.json("app", "source", "info", "shop")["webhook_url"].removeprefix(UI)
         signature = f"X-Hub-Signature-256: sha256={hmac.new(b'open sesame', b'{}', 'sha256').hexdigest()}"
@@ -210,7 +216,9 @@ class WebUI(NodeTest):
         page.key("Enter")
         page.shows("terminal", "42")
         opened = f"new WebSocket('wss://{HOST}/ws?token={self.token}')"
-        self.assertTrue(page.run(f"new Promise(done => Object.assign({opened}, {{onopen: () => done(true), onerror: done}}))"))
+        self.assertTrue(
+            page.run(f"new Promise(done => Object.assign({opened}, {{onopen: () => done(true), onerror: done}}))")
+        )
         self.assertEqual(page.problems, [])
 
     def test_an_app_on_a_sibling_name_can_neither_read_nor_use_the_login(self):
@@ -234,13 +242,16 @@ class WebUI(NodeTest):
         self.assertEqual(page.run("[document.cookie, localStorage.length]"), ["", 0])
 
         # The browser sends the cookie with these, because the app is on the same site.
-        forced = f"method: 'POST', credentials: 'include', body: '{{\"role\": \"admin\", \"name\": \"evil\"}}'"
+        forced = f'method: \'POST\', credentials: \'include\', body: \'{"role": "admin", "name": "evil"}\''
         for options in ("mode: 'no-cors'", "mode: 'cors'", f"headers: {{'X-Hivemind-Page': '{proof}'}}"):
             for path in ("/v1/tokens", "/page/logout"):
                 script = f"fetch('{UI}{path}', {{{forced}, {options}}}).then(r => r.type, () => 'blocked')"
                 self.assertEqual(page.run(script), "blocked", options)
         self.assertNotIn("evil", [token["name"] for token in self.one.api("GET", "/v1/tokens")["items"]])
-        for source in (f"new WebSocket('wss://{HOST}/ws')", f"new EventSource('{UI}/v1/events', {{withCredentials: true}})"):
+        for source in (
+            f"new WebSocket('wss://{HOST}/ws')",
+            f"new EventSource('{UI}/v1/events', {{withCredentials: true}})",
+        ):
             handlers = "{onopen: () => done('open'), onerror: () => done('blocked')}"
             self.assertEqual(page.run(f"new Promise(done => Object.assign({source}, {handlers}))"), "blocked")
 
