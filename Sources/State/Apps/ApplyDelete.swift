@@ -33,6 +33,11 @@ extension Applier {
     func removeApp(_ change: AppChange) throws -> Applied.Outcome {
         guard let app = try appRow(change.app), app.deleting else { return .done(.unchanged) }
         let key = change.app
+        if try StateMachine.level(db) >= .level8 {
+            try loseTasksOnDownNodes(of: key)
+            // A standalone container takes its app with it.
+            guard try appRow(key) != nil else { return .done(.changed) }
+        }
         let alive = try db.row(
             """
             SELECT count(*) AS n FROM tasks
@@ -68,5 +73,15 @@ extension Applier {
         note(.app, key, .deleted)
         touched.apps.insert(key)
         return .done(.changed)
+    }
+
+    /// A deletion does not wait for a node that is down. When the node returns, it removes the containers that have no task.
+    private func loseTasksOnDownNodes(of app: ObjectKey) throws {
+        let rows = try db.rows(
+            """
+            SELECT id FROM tasks WHERE namespace = ? AND app = ? AND state NOT IN ('stopped', 'failed')
+                AND node IN (SELECT id FROM nodes WHERE liveness = 'down') ORDER BY id
+            """, [app.namespace, app.name])
+        for row in rows { try lose(TaskID(row.text("id")), Reason(.nodeDown, "its node is not responding")) }
     }
 }

@@ -23,6 +23,14 @@ public struct AlertView: Hashable, Codable, Sendable {
     @OrNull public var ackedBy: String?
     /// Nobody is told of it before.
     @OrNull public var silencedUntil: Timestamp?
+    /// The commands in `hint`, as data. Nil if there is none, or if the alert is over.
+    public var actions: [FixAction]?
+    /// The ID of the alert that causes this one. That alert has no cause itself.
+    public var causedBy: String?
+    /// Of a cause: what is down or suffers because of it.
+    public var affects: [Finding.Object]?
+    /// Only in a notification: the alerts that this one causes, which are not sent on their own.
+    public var consequences: [AlertView]?
 
     public init(
         id: String, rule: String, kind: String, namespace: String?, name: String, message: String, hint: String?,
@@ -39,6 +47,7 @@ public struct AlertView: Hashable, Codable, Sendable {
         self.endedAt = endedAt
         self.ackedBy = ackedBy
         self.silencedUntil = silencedUntil
+        actions = endedAt == nil ? FixAction.all(in: hint) : nil
     }
 }
 

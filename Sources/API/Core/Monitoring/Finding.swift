@@ -66,6 +66,10 @@ public struct Finding: Hashable, Codable, Sendable {
     public var fix: String?
     /// The command that applies the fix, complete with its namespace. Nil if there is none.
     public var command: String?
+    /// The commands in `fix` and `command`, as data. Nil if there is none.
+    public var actions: [FixAction]?
+    /// In a check of the whole cluster: the findings that this one causes. Nil if there is none.
+    public var consequences: [Finding]?
     /// True if the evidence suggests the cause but does not prove it.
     public var guess: Bool
     /// Other objects that suffer from it. `why` shows the finding for them too.
@@ -107,7 +111,7 @@ public struct Finding: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case code, object, severity, message, evidence, fix, command, guess, affects, causedBy, about, replicas, at
-        case failedRelease, task, taskName, log
+        case failedRelease, task, taskName, log, actions, consequences
     }
 
     public init(
@@ -163,11 +167,43 @@ public struct Finding: Hashable, Codable, Sendable {
         return "\(fix): \(command)"
     }
 
+    /// The lines of the fix. Each command has one of its own.
+    public var fixLines: [String] {
+        let lines: [String] = FixStep.steps(of: fix ?? "").map(\.line)
+        guard let command else { return lines }
+        guard case .words(let last)? = FixStep.steps(of: fix ?? "").last else { return lines + [command] }
+        return lines.dropLast() + ["\(last):", command]
+    }
+
+    /// Rules and merges edit the fix, so the actions are added last.
+    public var withActions: Finding {
+        var finding: Finding = self
+        finding.actions = FixAction.all(in: advice)
+        finding.consequences = consequences?.map(\.withActions)
+        return finding
+    }
+
     public var reason: Reason {
         Reason(reasonCode, message, hint: advice, cause: source?.cause, subject: source?.subject)
     }
 
     public func concerns(_ other: Object) -> Bool { object.overlaps(other) || affects.contains { $0.overlaps(other) } }
+}
+
+extension [Finding.Object] {
+    /// Such as "app `shop` (db, web), volume `files`": apps first, and at most `limit` objects.
+    public func summary(limit: Int = 5) -> String {
+        var wholes: [Finding.Object] = []
+        for object in filter({ $0.kind == "app" }) + filter({ $0.kind != "app" }) {
+            let whole = Finding.Object(object.kind, namespace: object.namespace, name: object.name)
+            if !wholes.contains(whole) { wholes.append(whole) }
+        }
+        let names: [String] = wholes.prefix(limit).map { whole in
+            let services = Set(filter(whole.overlaps).compactMap(\.service)).subtracting([whole.name]).sorted()
+            return "\(whole.kind) `\(whole.name)`" + (services.isEmpty ? "" : " (\(services.joined(separator: ", ")))")
+        }
+        return names.joined(separator: ", ") + (wholes.count > limit ? " and \(wholes.count - limit) more" : "")
+    }
 }
 
 /// The findings of one check, the most important first.
