@@ -16,7 +16,19 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from measuring import BINARIES, DIRECTORY, IMAGE, Node, begin_table, cluster, eventually, in_turns, row, run, single_node
+from measuring import (
+    BINARIES,
+    DIRECTORY,
+    IMAGE,
+    Node,
+    begin_table,
+    cluster,
+    eventually,
+    in_turns,
+    row,
+    run,
+    single_node,
+)
 from peers import IN_NETNS, Docker, docker
 
 CACHE: Path = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind"
@@ -128,7 +140,9 @@ def main() -> None:
             node.import_image()
 
             def edits(what: str, project: Project) -> None:
-                compare(f"one changed line, {what}", lambda: ours(node, project), lambda: theirs(peer, project), "1.0 x")
+                compare(
+                    f"one changed line, {what}", lambda: ours(node, project), lambda: theirs(peer, project), "1.0 x"
+                )
 
             edits("60 MB of context", small)
             node.run("up", "--build", str(small.folder))

@@ -44,7 +44,8 @@ struct HabitTests {
     ]
     /// Nouns are singular: a plural is a list that should be `NOUN ls`.
     private static let pluralExceptions: Set<String> = [
-        "ls", "ps", "logs", "stats", "metrics", "events", "status", "set-status", "set-address", "ls-files", "certs",
+        "ls", "ps", "logs", "stats", "metrics", "events", "status", "set-status", "set-address", "set-public-address",
+        "ls-files", "certs",
         "risks",
         "stop-containers", "trusted-proxies",
     ]

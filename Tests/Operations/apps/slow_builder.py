@@ -62,7 +62,9 @@ class OneBuilder(DockerfileTest):
 
     def test_a_step_reaches_neither_the_builder_nor_its_mirror(self):
         ports = "$(netstat -ltn | sed -n 's/.*127.0.0.1:\\([0-9]*\\).*/\\1/p')"
-        step = f"RUN wget -O - http://127.0.0.1:{ports}/v2/library/base/manifests/1?ns=docker.io >/note 2>&1; ls / >>/note"
+        step = (
+            f"RUN wget -O - http://127.0.0.1:{ports}/v2/library/base/manifests/1?ns=docker.io >/note 2>&1; ls / >>/note"
+        )
         self.build(self.context({"Dockerfile": f"FROM base:1\n{step}"}))
         note = self.read("app:1", "/note")
         self.assertIn("403 Forbidden", note)
@@ -100,7 +102,9 @@ class OneBuilder(DockerfileTest):
         eventually(lambda: len(builders(self.one)) == 1, "the end of the first builder")
 
     def test_a_client_without_buildx_uploads_its_context(self):
-        context = self.context({"Dockerfile": "FROM base:1\nCOPY . /a\nRUN ls /a >/note", ".dockerignore": "D*", "b": ""})
+        context = self.context(
+            {"Dockerfile": "FROM base:1\nCOPY . /a\nRUN ls /a >/note", ".dockerignore": "D*", "b": ""}
+        )
         hide = f'mount -t tmpfs none {Path.home()}/.cache/hivemind && exec "$@"'
         words = [self.one.programs / "hivemind", "build", "-t", "app:1", context]
         done = self.one.run("unshare", "--mount", "sh", "-c", hide, "sh", *words)

@@ -47,7 +47,11 @@ class Dockerfiles(DockerfileTest):
             "cache": "RUN --mount=type=cache,from=build,target=/in cp /in/code /cache",
         }
         # Each step has its own stage, because a step that runs again makes all later ones run.
-        lines = ["FROM base:1 AS build", "COPY code /", *(f"FROM base:1 AS {name}-step\n{steps[name]}" for name in steps)]
+        lines = [
+            "FROM base:1 AS build",
+            "COPY code /",
+            *(f"FROM base:1 AS {name}-step\n{steps[name]}" for name in steps),
+        ]
         lines += ["FROM base:1", "RUN --mount=type=cache,target=/c cat /proc/sys/kernel/random/uuid >/id"]
         lines += [*(f"COPY --from={name}-step /{name} /out/" for name in steps), "RUN cat /id /out/* >/result"]
         ids = set()

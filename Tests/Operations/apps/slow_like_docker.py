@@ -83,12 +83,16 @@ class LikeDocker(DockerfileTest):
         flags += " --iptables=false --ip6tables=false --bridge=none --cgroup-parent=/hmt-like-docker"
         script = f"mount -t tmpfs none /run && PATH={place}:$PATH exec {CACHE}/builder-dockerd {flags}"
         words = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", script]
-        self.addCleanup(run, "sh", "-c", "find /sys/fs/cgroup/ -depth -type d -path '*/hmt-like-docker*' -delete", code=None)
+        self.addCleanup(
+            run, "sh", "-c", "find /sys/fs/cgroup/ -depth -type d -path '*/hmt-like-docker*' -delete", code=None
+        )
         daemon = self.enterContext(subprocess.Popen(words, stderr=subprocess.DEVNULL))
         self.addCleanup(daemon.kill)
 
         def docker(*words, **options):
-            return self.one.run(CACHE / "docker-cli", "-H", f"unix://{place}/s", *words, env={"DOCKER_BUILDKIT": "1"}, **options)
+            return self.one.run(
+                CACHE / "docker-cli", "-H", f"unix://{place}/s", *words, env={"DOCKER_BUILDKIT": "1"}, **options
+            )
 
         eventually(lambda: docker("version", code=None).returncode == 0, "dockerd")
         docker("load", "-i", self.one.directory / "base.tar")
@@ -99,8 +103,12 @@ class LikeDocker(DockerfileTest):
         return contents(archive)
 
     def digests(self, app):
-        return {name: image["digest"] for image in self.one.api("GET", "/v1/images")["items"] for name in DOCKERFILES
-                if image["name"] == f"docker.io/library/{app}-{name}:latest"}
+        return {
+            name: image["digest"]
+            for image in self.one.api("GET", "/v1/images")["items"]
+            for name in DOCKERFILES
+            if image["name"] == f"docker.io/library/{app}-{name}:latest"
+        }
 
     def test_each_front_end_builds_what_docker_builds(self):
         docker = self.start_docker()

@@ -5,7 +5,7 @@ import json
 
 from assembled_images import busybox_image
 from git_servers import Repository
-from image_updates import UpdateTest
+from apps.image_updates import UpdateTest
 from nodes import Cluster, eventually
 
 

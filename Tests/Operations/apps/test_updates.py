@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`image outdated` with a real registry. slow_updates.py waits for the schedules of `auto_update`."""
 
-from image_updates import UpdateTest
+from apps.image_updates import UpdateTest
 from nodes import Cluster
 
 

@@ -30,6 +30,7 @@ FILES = compose(
 def specs(view):
     return {service["name"]: service["spec"] for service in view["services"]}
 
+
 APPLE_DOUBLE = "\0\5\26\7\0\2\0\0"
 
 

@@ -90,7 +90,10 @@ class Internet:
 
     def plug(self, node, network, link, address, mtu=1500):
         switch = self.switch(network)
-        ip(switch, f"link add {node.name} up mtu {mtu} master lan type veth peer name {link} mtu {mtu} netns {node.netns}")
+        ip(
+            switch,
+            f"link add {node.name} up mtu {mtu} master lan type veth peer name {link} mtu {mtu} netns {node.netns}",
+        )
         ip(node.netns, f"link set {link} up", f"address add {address} dev {link}")
 
     def gateway(self, network, private, mtu):

@@ -163,7 +163,9 @@ class Delegated(NodeTest):
 
     def test_the_rate_over_udp_is_limited_and_the_zone_cannot_be_copied(self):
         start = time.monotonic()
-        answered, truncated = map(int, self.visitor.run("/usr/bin/python3", "-c", BURST, PUBLIC[1], DOMAIN).stdout.split())
+        answered, truncated = map(
+            int, self.visitor.run("/usr/bin/python3", "-c", BURST, PUBLIC[1], DOMAIN).stdout.split()
+        )
         self.assertLess(answered, 201 + 100 * (time.monotonic() - start))
         self.assertGreater(min(answered, truncated), 100)
         self.assertEqual(values(self.visitor, PUBLIC[1], DOMAIN, "A", "+tcp"), PUBLIC)
@@ -177,7 +179,9 @@ class Port53(NodeTest):
         first, second = cluster.nodes
         with Internet(cluster) as machines:
             holder = "import socket, sys, time; s = socket.create_server((sys.argv[1], 53)); time.sleep(600)"
-            programs = [machines.start(second, "python3", "-c", holder, host) for host in (second.address, "127.0.0.53")]
+            programs = [
+                machines.start(second, "python3", "-c", holder, host) for host in (second.address, "127.0.0.53")
+            ]
             eventually(lambda: second.run("ss", "-Htln", "sport = 53").stdout.count("\n") == 2, "the programs")
             failed = first.cli("cluster", "set", "--domain", DOMAIN, "--serve-dns", code=None)
             self.assertIn(f"node `node2` cannot listen on port 53 of {second.address}", failed.stderr)

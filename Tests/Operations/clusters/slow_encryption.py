@@ -29,7 +29,10 @@ class Encryption(NodeTest):
         leader, paused = cluster[0], cluster[2]
         self.assertEqual(leader.api("PATCH", "/v1/cluster", {"encrypt": True})["encryption_stage"], "testing")
         paused.process.send_signal(signal.SIGSTOP)
-        for words in (["cluster", "join", token, *cluster.address_flags(late)], ["cluster", "set", "--overlay-port", "4790"]):
+        for words in (
+            ["cluster", "join", token, *cluster.address_flags(late)],
+            ["cluster", "set", "--overlay-port", "4790"],
+        ):
             refused = (late if "join" in words else leader).cli(*words, code=None)
             self.assertIn("the cluster is turning on encryption", refused.stderr)
 

@@ -102,7 +102,9 @@ class FirstHour(NodeTest):
         words = [f"root@{one.address}", "inner", f"ubuntu@{three.address}", *self.flags(ca)]
 
         known = (self.home / "known_hosts").read_text()
-        (self.home / "known_hosts").write_text(f"{three.address} {(DISKS / 'key.pub').read_text()}" + known.replace(three.address, "x"))
+        (self.home / "known_hosts").write_text(
+            f"{three.address} {(DISKS / 'key.pub').read_text()}" + known.replace(three.address, "x")
+        )
         self.assertIn(f"host key of {three.address} has changed", self.create(*words, code=3).stderr)
         (self.home / "known_hosts").write_text(known)
         three.sh("mv /usr/bin/sudo /root")
@@ -136,7 +138,9 @@ class FirstHour(NodeTest):
         shutil.copy("/bin/busybox", shutil.copytree(CHECKOUT / "examples/shop", self.home / "shop"))
         compose = self.home / "shop/compose.yaml"
         compose.write_text(compose.read_text().replace("shop.example.com", "shop"))
-        self.assertIn(f"https://shop.{DOMAIN}", "".join((done := self.user.cli("up", "shop", timeout=900)).stdout + done.stderr))
+        self.assertIn(
+            f"https://shop.{DOMAIN}", "".join((done := self.user.cli("up", "shop", timeout=900)).stdout + done.stderr)
+        )
         self.assertIn("Hello", eventually(lambda: self.user.run(*curl, f"https://shop.{DOMAIN}/").stdout, "the site"))
         browser.open(f"https://shop.{DOMAIN}/")
         eventually(lambda: browser.texts("body") == ["Hello from Hivemind\n"], "the site in the browser")
@@ -145,7 +149,9 @@ class FirstHour(NodeTest):
 
     def interrupt(self, words, at):
         """Presses Ctrl-C when the progress shows this text."""
-        command = [str(word) for word in (*self.user.enter, self.user.programs / "hivemind", "cluster", "create", *words)]
+        command = [
+            str(word) for word in (*self.user.enter, self.user.programs / "hivemind", "cluster", "create", *words)
+        ]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
         with subprocess.Popen(command, env=self.user.env, start_new_session=True, **streams) as process:
             self.addCleanup(process.kill)

@@ -220,7 +220,9 @@ class Providers(NodeTest):
         a1.cli("cluster", "init", "--advertise", a1.public)
         a2.cli("cluster", "join", token(a1))
         self.assertEqual(rows(a1)["a2"]["address"], a2.address)
-        self.assertIn("set-address PUBLIC_ADDRESS", " ".join(other.cli("cluster", "join", token(a1), code=7).stderr.split()))
+        self.assertIn(
+            "set-address PUBLIC_ADDRESS", " ".join(other.cli("cluster", "join", token(a1), code=7).stderr.split())
+        )
         a2.cli("node", "set-address", a2.public)
         eventually(lambda: rows(a1)["a1"].get("private_peers") == ["a2"], "the private network")
         other.cli("cluster", "join", token(a1))

@@ -41,7 +41,8 @@ class RealRelease(ReleaseTest):
         sbom = json.loads((self.folder / f"hivemind-{VERSION}-sbom-{ARCHITECTURE}.cdx.json").read_text())
         contents = {entry["ref"]: [each.split("@")[0] for each in entry["dependsOn"]] for entry in sbom["dependencies"]}
         self.assertLessEqual(
-            {"swift-nio", "docker.io", "docker-buildx", "patroni", "pgbackrest", "restic", "libjs-xterm"}, set(contents["hivemind"])
+            {"swift-nio", "docker.io", "docker-buildx", "patroni", "pgbackrest", "restic", "libjs-xterm"},
+            set(contents["hivemind"]),
         )
         self.assertIn("duckdb", contents["hivemind-hops"])
         self.assertNotIn("swift-nio", contents["hivemind-client"])

@@ -24,7 +24,9 @@ class NAT(NodeTest):
         first.cli("node", "set-public-address", "second", "2001:db8::5", "203.0.113.5")
         self.assertEqual(rows(first)["second"]["public_addresses"], ["203.0.113.5", "2001:db8::5"])
         for bad in ("example.com", "127.0.0.1", "203.0.113.5:80"):
-            self.assertIn("invalid public address", first.cli("node", "set-public-address", "second", bad, code=2).stderr)
+            self.assertIn(
+                "invalid public address", first.cli("node", "set-public-address", "second", bad, code=2).stderr
+            )
         check = first.api("GET", "/v1/domain-checks/" + second.public)
         self.assertEqual(check["node_addresses"], [first.public, "203.0.113.5", "2001:db8::5"])
         first.cli("node", "set-public-address", "second", "--auto")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The web UI shows outdated images and updates them, and it prunes the build cache."""
 
-from image_updates import Registry
+from apps.image_updates import Registry
 from nodes import Cluster, eventually
 
 from page.support import PageTest

@@ -12,7 +12,7 @@ RUNNER = "Core/Support/Runner/"
 # The files and folders that are exempt, by their path below Sources/Daemon.
 EXCEPTIONS = {
     "Apps/Builds/BuildDirectory.swift": "only an administrator chooses a builder of the node, or imports through Docker",
-    "Apps/Builds/BuilderImage.swift": "it assembles an image from the node's own packages",
+    "Apps/Builds/Node/BuilderImage.swift": "it assembles an image from the node's own packages",
     "Apps/Projects/ScratchDirectories.swift": "`rm` deletes what a run has left",
     "Data/Databases/Operator/ToolsImage.swift": "it assembles an image from the node's own packages",
     "Data/Standby/Controller/Fencing/Watchdog.swift": "the watchdog must outlive the daemon",

@@ -44,7 +44,7 @@ package enum BuildRoutes {
         var draft: BuildTerms = BuildTerms(names: names, caller: caller, namespace: namespace)
         draft.owner = owner
         let terms: BuildTerms = draft
-        try await builder.backend.checkNames(names, for: terms)
+        try await terms.checkNames(names, builder.backend)
         request.audit(name: names.joined(separator: ", "), namespace: owner ?? "")
         let accepted: CallerPool.Slot = try await builder.accept(caller)
         return BuildSession { client in
@@ -93,7 +93,7 @@ package enum BuildRoutes {
             deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
         build.owner = owner
         request.audit(name: described.names.joined(separator: ", "), namespace: owner ?? "")
-        try await builder.backend.checkNames(described.names, for: build.terms)
+        try await build.terms.checkNames(described.names, builder.backend)
         return BuildStream(builder: builder, request: build, directory: directory, slot: slot)
     }
 

@@ -93,7 +93,7 @@ package struct Builder: Sendable {
     /// - Throws: `timeout` at the request's deadline.
     @discardableResult
     package func build(_ request: BuildRequest, log: @escaping BuildLog) async throws -> [ImageSummary] {
-        try await backend.checkNames(request.build.names, for: request.terms)
+        try await request.terms.checkNames(request.build.names, backend)
         let directory: BuildDirectory = try BuildDirectory(configuration)
         return try await Self.limited(to: request.deadline - Clock.monotonic()) {
             // That program has the rights of the node's root, which a restricted caller must not get.

@@ -72,7 +72,7 @@ public enum BuildCache {
         guard folder >= 0 else { return true }
         defer { close(folder) }
         for _ in 0..<500 {
-            if flock(folder, LOCK_EX | LOCK_NB) == 0 { return true }
+            if FileLock.acquire(folder, within: .zero) { return true }
             write("", to: stopFile, in: path)
             usleep(20_000)
         }

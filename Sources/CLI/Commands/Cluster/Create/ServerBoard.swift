@@ -78,7 +78,7 @@ final class ServerBoard: Sendable {
     {
         do { return .success(try await work()) } catch {
             var failure: CLIError = error as? CLIError ?? CLIError(.general, "\(error)")
-            // The errors of a daemon speak of "this machine".
+            // Display only: the errors of a daemon speak of "this machine".
             if !failure.message.contains(server.host) { failure.message = "\(server): \(failure.message)" }
             if !Task.isCancelled { show(server, "failed") }
             return .failure(failure)

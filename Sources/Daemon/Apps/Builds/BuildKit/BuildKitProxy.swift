@@ -135,6 +135,7 @@ struct BuildKitProxy: Sendable {
         async throws
         -> ProtoMessage
     {
+        // Foreign text: BuildKit gives these errors no code.
         do { return try await call(SolveSettings.ignoringSyntax(request)) } catch let first as RPCError
             where first.message.containsBytes("parse error")
         {
@@ -152,7 +153,7 @@ struct BuildKitProxy: Sendable {
         let (request, wanted) = try SolveSettings.withExporters(given)
         guard let wanted else { return try await call(request) }
         var names = terms.untaggedRepository == nil ? terms.names : wanted
-        try await backend.checkNames(names, for: terms)
+        try await terms.checkNames(names, backend)
         try await client.report(BuildEvent(started: names))
         let reply = try await call(request)
         let digest = try reply.map(1)["containerimage.digest"] ?? ""
@@ -206,10 +207,10 @@ struct BuildKitProxy: Sendable {
     }
 }
 
-extension NodeBackend {
-    func checkNames(_ names: [String], for terms: BuildTerms) async throws {
+extension BuildTerms {
+    func checkNames(_ names: [String], _ backend: NodeBackend) async throws {
         guard names.count <= 65 else { throw Problem(.badRequest, "a build can have at most 64 tags") }
-        let check = try await imageNameCheck(for: terms.caller, projectPrefix: terms.projectPrefix)
+        let check = try await backend.imageNameCheck(for: caller, projectPrefix: projectPrefix)
         for name in names {
             try Validation.image(name)
             try check(name)
