@@ -242,7 +242,7 @@ class WebUI(NodeTest):
         self.assertEqual(page.run("[document.cookie, localStorage.length]"), ["", 0])
 
         # The browser sends the cookie with these, because the app is on the same site.
-        forced = f"method: 'POST', credentials: 'include', body: '{'role': \"admin\", \"name\": \"evil\"}'"
+        forced = "method: 'POST', credentials: 'include', body: JSON.stringify({role: 'admin', name: 'evil'})"
         for options in ("mode: 'no-cors'", "mode: 'cors'", f"headers: {{'X-Hivemind-Page': '{proof}'}}"):
             for path in ("/v1/tokens", "/page/logout"):
                 script = f"fetch('{UI}{path}', {{{forced}, {options}}}).then(r => r.type, () => 'blocked')"
