@@ -80,7 +80,8 @@ final class ServerBoard: Sendable {
             var failure: CLIError = error as? CLIError ?? CLIError(.general, "\(error)")
             // Display only: the errors of a daemon speak of "this machine".
             if !failure.message.contains(server.host) { failure.message = "\(server): \(failure.message)" }
-            if !Task.isCancelled { show(server, "failed") }
+            let isNew: Bool = failure.code == SSHSettings.unknownHostKey
+            if !Task.isCancelled { show(server, isNew ? "has an unknown host key" : "failed") }
             return .failure(failure)
         }
     }
