@@ -12,13 +12,17 @@ package enum LoneDockerfile {
     private static let portsMax: Int = 8
 
     /// Nil if the directory has no Dockerfile.
-    static func composeText(in directory: String, _ access: FileAccess) -> String? {
+    /// - Parameter variables: the `.env` text of a git source or an upload. The container gets all of them, because no
+    ///   file could pass them on.
+    static func composeText(in directory: String, _ access: FileAccess, variables: String = "") -> String? {
         guard let name = Dockerfile.defaultNames.first(where: { access.kind("\(directory)/\($0)") == .file }) else {
             return nil
         }
         // The build reports a Dockerfile that cannot be read.
         let text = String(decoding: (try? access.read("\(directory)/\(name)")) ?? [], as: UTF8.self)
         let ports = ownPorts(in: text).map { "\"127.0.0.1::\($0)\"" }.joined(separator: ", ")
+        let names = Set(VariableFile.split(variables).definitions.map(\.name).filter(canSubstitute)).sorted()
+        let environment = names.map { "\"\($0)\": \"${\($0)}\"" }.joined(separator: ", ")
         return """
             \(key): true
             services:
@@ -29,7 +33,11 @@ package enum LoneDockerfile {
                 ports: [\(ports)]
                 labels: {\(ServiceSpec.publishExposedLabel): "true"}
 
-            """
+            """ + (names.isEmpty ? "" : "    environment: {\(environment)}\n")
+    }
+
+    private static func canSubstitute(_ name: String) -> Bool {
+        name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
     }
 
     /// The TCP ports that the last stage exposes itself. They replace those of its base image, which it may not serve.

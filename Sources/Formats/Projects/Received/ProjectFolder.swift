@@ -34,7 +34,7 @@ struct ProjectFolder: Sendable {
             let hasFile: Bool = paths.count == 1 && names.contains { plain.kind("\(path)/\($0)") == .file }
             guard confined.real(path) == nil || plain.kind(path) != .file && !hasFile else { continue }
             if paths.count == 1, confined.real(path) != nil,
-                let text = LoneDockerfile.composeText(in: path, plain.access)
+                let text = LoneDockerfile.composeText(in: path, plain.access, variables: job.env?.text ?? "")
             {
                 appended["\(path)/compose.yaml"] = text
                 continue
