@@ -102,7 +102,7 @@ public struct WhyView: Hashable, Codable, Sendable {
             return cause
         }
         self.init(kind: kind, name: name, answer: answer, items: items, summary: summary, causes: causes)
-        (findings, checked, unchecked) = (report.findings, report.checked, report.unchecked)
+        (findings, checked, unchecked) = (report.findings.map(\.withActions), report.checked, report.unchecked)
     }
 
     public init(

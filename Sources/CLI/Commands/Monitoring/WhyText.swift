@@ -58,10 +58,9 @@ enum WhyText {
             evidence += title.wrapped(to: width - 2).map { "  \($0)" }
             evidence += finding.log.flatMap { withoutColors($0).broken(to: width - 4) }.map { "    \($0)" }
         }
-        var advice: [String] =
-            finding.fix.map { "\($0)\(finding.command == nil ? "" : ":")" }?
-            .wrapped(to: width - 7, hasCommands: true) ?? []
-        if let command: String = finding.command { advice.append(command.printable) }
+        let advice: [String] = finding.fixLines.flatMap { line in
+            line == finding.command ? [line.printable] : line.wrapped(to: width - 7, hasCommands: true)
+        }
         let fix: [String] = advice.enumerated().map { $0 == 0 ? "  Fix: \($1)" : "       \($1)" }
         let isShort: Bool = statement.count + evidence.count + fix.count <= shortLines
         // Without a command, the log may be all that names the cause.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Findings
 internal import Logging
 internal import Model
 internal import Store
@@ -85,17 +86,19 @@ final class Deliveries: Sendable {
     }
 
     /// Each target hears of a beginning once, and of an end only when it took the beginning.
+    /// - Parameter incidents: a cause is sent with its consequences, which wait while it lasts.
     /// - Parameter told: what the state knows of that.
     /// - Returns: what the state is to note; nil when nothing is new.
     func tell(
-        _ alerts: [AlertRow], told: [ToldAlert], to targets: [NotifyTargetRow], now: Timestamp, by send: @escaping Send
+        _ alerts: [AlertRow], _ incidents: Incidents = Incidents(), told: [ToldAlert], to targets: [NotifyTargetRow],
+        now: Timestamp, by send: @escaping Send
     ) async -> ChangeAlerts? {
-        let due = alerts.filter { Self.isDue($0, now: now) }
+        let due = alerts.filter { Self.isDue($0, now: now) && !incidents.holdsBack($0, now: now) }
         guard !due.isEmpty else { return nil }
         let rounds = await withTaskGroup(of: Round.self) { group -> [Round] in
             for target in targets where target.topics.contains(.alerts) {
                 let own = told.filter { $0.target == target.name }
-                group.addTask { await self.tellOne(due, told: own, to: target, now: now, by: send) }
+                group.addTask { await self.tellOne(due, incidents, told: own, to: target, now: now, by: send) }
             }
             var rounds: [Round] = []
             for await round in group { rounds.append(round) }
@@ -112,7 +115,8 @@ final class Deliveries: Sendable {
     }
 
     private func tellOne(
-        _ due: [AlertRow], told: [ToldAlert], to target: NotifyTargetRow, now: Timestamp, by send: Send
+        _ due: [AlertRow], _ incidents: Incidents, told: [ToldAlert], to target: NotifyTargetRow, now: Timestamp,
+        by send: Send
     ) async -> Round {
         var result = Round()
         for row in due {
@@ -120,7 +124,8 @@ final class Deliveries: Sendable {
             let known = told.first { $0.alert == id }
             let isNews: Bool = isOver ? known?.awaitsEnd == true : known?.since != row.since
             guard isNews else { continue }
-            let message = Notifier.Message(event: isOver ? "alert.ended" : "alert.began", alert: AlertView(row))
+            let message = Notifier.Message(
+                event: isOver ? "alert.ended" : "alert.began", alert: incidents.message(about: row))
             let outcome = await deliver(
                 message, to: target, topic: .alerts, key: "\(target.name) \(id) \(row.since) \(isOver)", about: id,
                 now: now, by: send)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import BaseText
 internal import FoundationEssentials
 package import Model
@@ -20,10 +21,14 @@ package struct MailMessage: Hashable, Sendable {
             let isOver = message.event == "alert.ended"
             subject = "[hivemind] \(isOver ? "resolved: " : "")\(alert.message)"
             body = "\(alert.message)\n\n"
+            if !isOver, let affects = alert.affects { body += "Affects:    \(affects.summary())\n" }
             if !isOver, let hint = alert.hint { body += "Hint:       \(hint)\n" }
             body += "Started:    \(Self.readable(alert.since))\n"
             if isOver, let end = alert.endedAt { body += "Resolved:   \(Self.readable(end))\n" }
             body += "Alert:      \(alert.id)\n"
+            if alert.consequences != nil {
+                body += "\nConsequences:\n" + alert.consequenceLines.map { "\($0)\n" }.joined()
+            }
             func id(_ event: String) -> UInt64 { StableHash.of("\(event) \(alert.id) \(alert.since)".utf8) }
             self.id = id(message.event)
             if isOver { answered = id("alert.began") }

@@ -84,10 +84,13 @@ package final class Notifier: Sendable {
 
     /// - Returns: what the state is to note; nil when nothing is new.
     func tellOfAlerts(now: Timestamp) async throws -> ChangeAlerts? {
-        let (alerts, told, targets) = try await state.read { view in
-            (try view.alerts(), try view.toldAlerts(), try view.notifyTargets())
+        let (alerts, told, targets, incidents) = try await state.read { view in
+            let alerts: [AlertRow] = try view.alerts()
+            let hasNews: Bool = alerts.contains { $0.endedAt == nil && !$0.isTold }
+            let incidents: Incidents = hasNews ? try Incidents(alerts, view) : Incidents()
+            return (alerts, try view.toldAlerts(), try view.notifyTargets(), incidents)
         }
-        return await deliveries.tell(alerts, told: told, to: targets, now: now) { message, target in
+        return await deliveries.tell(alerts, incidents, told: told, to: targets, now: now) { message, target in
             _ = try await self.send(message, to: target)
         }
     }
@@ -201,7 +204,9 @@ extension Notifier.Message {
         switch subject {
         case .alert(let alert):
             guard event != "alert.ended" else { return "✅ resolved: \(alert.message)" }
-            return "⚠️ \(alert.message)" + (alert.hint.map { "\n\($0)" } ?? "")
+            let affects: String? = alert.affects.map { "Affects \($0.summary())" }
+            return (["⚠️ \(alert.message)", affects, alert.hint].compactMap(\.self) + alert.consequenceLines)
+                .joined(separator: "\n")
         case .job(let job):
             guard job.state != .completed else { return "✅ \(job.sentence)" }
             return "⚠️ \(job.sentence)" + (job.hint.map { "\n\($0)" } ?? "")
@@ -242,11 +247,15 @@ extension JobEndView {
 }
 
 extension AlertView {
-    package init(_ row: AlertRow) {
-        self.init(
-            id: row.alert.id, rule: row.alert.rule, kind: row.alert.kind,
-            namespace: row.alert.namespace.isEmpty ? nil : row.alert.namespace, name: row.alert.name,
-            message: row.alert.message, hint: row.alert.hint, since: row.since, endedAt: row.endedAt,
-            ackedBy: row.ackedBy, silencedUntil: row.silencedUntil)
+    private static let shownConsequencesMax: Int = 10
+
+    /// Each consequence with the commands that fix it.
+    var consequenceLines: [String] {
+        let all: [AlertView] = consequences ?? []
+        let lines: [String] = all.prefix(Self.shownConsequencesMax).flatMap { alert in
+            ["- \(alert.message)"] + (alert.actions ?? []).map { "    \($0.command)" }
+        }
+        let more: Int = all.count - Self.shownConsequencesMax
+        return more > 0 ? lines + ["- and \(more) more; see `hivemind alert ls`"] : lines
     }
 }

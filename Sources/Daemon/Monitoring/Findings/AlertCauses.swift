@@ -59,10 +59,11 @@ package struct AlertCauses: Sendable {
         return Array(questions.prefix(Self.questionsMax))
     }
 
-    /// An alert keeps its earlier cause when no finding explains it now.
+    /// An alert keeps its earlier cause when no finding explains it now, unless that was a node, which may be back or removed.
     package mutating func record(_ findings: [Finding], for questions: [Question], now: Timestamp) {
         for question in questions {
             askedAt[question.alert.id] = now
+            if causes[question.alert.id]?.code == NodeDown.code { causes[question.alert.id] = nil }
             if let cause: Finding = question.cause(among: findings) { causes[question.alert.id] = cause }
         }
     }
@@ -78,7 +79,8 @@ package struct AlertCauses: Sendable {
     /// Alerts are stored and sent out, so they get neither evidence nor log lines.
     package static func explain(_ alert: Alert, by cause: Finding) -> Alert {
         var explained: Alert = alert
-        explained.hint = cause.advice ?? alert.hint
+        // Admins read the alert too, so it must not get the advice to ask one. The node's own alert has the fix.
+        if alert.kind == "node" || cause.code != NodeDown.code { explained.hint = cause.advice ?? alert.hint }
         guard alert.kind != "node" else { return explained }
         // Display only: the message of such an alert is its symptom, then the reason that the state records.
         let symptom: Substring = alert.message.split(separator: ": ", maxSplits: 1).first ?? ""

@@ -7,6 +7,7 @@ internal import Store
 /// Decides what a check of the whole cluster examines first, and what it lists.
 package enum CheckupPlan {
     private static let evidenceMax: Int = 8
+    private static let chainMax: Int = 5
 
     /// Only a limited number of containers is inspected, so the apps that are likely to have a fault come first.
     /// - Parameter alerted: apps with an open alert.
@@ -30,10 +31,17 @@ package enum CheckupPlan {
         let roots: [Finding.Reference: Int] = Dictionary(
             listed.indices.filter { listed[$0].causedBy == nil }.map { (listed[$0].reference, $0) }
         ) { first, _ in first }
+        let causes: [Finding.Reference: Finding.Reference] = Dictionary(
+            listed.compactMap { finding in finding.causedBy.map { (finding.reference, $0) } }
+        ) { first, _ in first }
         var consequences: Set<Int> = []
         for (place, finding) in listed.enumerated() {
-            guard let root: Int = finding.causedBy.flatMap({ roots[$0] }) else { continue }
+            // A cause may have a cause itself. The limit ends a circle.
+            guard let cause: Finding.Reference = finding.causedBy else { continue }
+            let chain = sequence(first: cause) { causes[$0] }.prefix(chainMax)
+            guard let root: Int = chain.compactMap({ roots[$0] }).first else { continue }
             consequences.insert(place)
+            listed[root].consequences = (listed[root].consequences ?? []) + [finding]
             if finding.object != .cluster, !listed[root].concerns(finding.object) {
                 listed[root].affects.append(finding.object)
             }

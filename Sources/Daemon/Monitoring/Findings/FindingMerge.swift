@@ -154,8 +154,29 @@ package enum FindingMerge {
                 findings[place].causedBy = findings[place].causedBy ?? node.reference
             }
         }
+        blameOutages(&findings)
         let rest: [Int] = all.indices.filter { !first.contains($0) && all[$0].code != DependencyDown.code }
         return (first + rest).map { findings[$0] }
+    }
+
+    /// While a service waits for its node or its volume, the errors of the services before it are no faults of their own.
+    private static func blameOutages(_ findings: inout [Finding]) {
+        let outages: [Finding] = findings.filter { finding in
+            finding.severity == .error
+                && (finding.code == AlertRule.volumeLost.rawValue || finding.causedBy?.code == NodeDown.code)
+        }
+        for (place, finding) in findings.enumerated() where symptoms.contains(finding.code) {
+            var app: Finding.Object = finding.object
+            app.service = nil
+            // A proxy returns the errors of the services behind it, which its settings need not name.
+            let own: Finding? = finding.code == "route_errors" ? outages.first { $0.concerns(app) } : nil
+            guard let cause: Finding.Reference = finding.causedBy ?? own?.reference,
+                cause.code == NodeDown.code || outages.contains(where: { $0.reference == cause })
+            else { continue }
+            findings[place].causedBy = cause
+            guard finding.code == "route_errors" || !finding.log.isEmpty else { continue }
+            (findings[place].fix, findings[place].command) = ("fix \(cause.object) first", nil)
+        }
     }
 
     /// Many hints were written without a namespace, and would act on another object when pasted.

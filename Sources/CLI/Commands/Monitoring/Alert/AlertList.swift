@@ -13,6 +13,7 @@ struct AlertList: WatchableVerb {
             memory, and for unreachable nodes, disks that are filling up, expiring
             certificates, schedules whose last job failed, and a cluster that would lose
             quorum if one more voter failed. `hivemind alert rule ls` lists all rules.
+            An alert that another one causes is indented below it.
             With --namespace, alerts about nodes and the cluster are still listed.
 
             Example:
@@ -35,15 +36,21 @@ struct AlertList: WatchableVerb {
             guard !shown.isEmpty else { return "no active alerts\n" }
             let rows = shown.map { alert in
                 [
-                    Cell(alert.id, alert.endedAt == nil ? .bad : .dim), Cell(Format.age(alert.since, now: now)),
+                    Cell((alert.causedBy == nil ? "" : "  ") + alert.id, alert.endedAt == nil ? .bad : .dim),
+                    Cell(Format.age(alert.since, now: now)),
                     Cell(Self.state(alert, now: now)), Cell(alert.message),
                 ]
             }
             return Table(["ID", "SINCE", "STATE", "WHAT"], rows).rendered(style)
         }
         var seen: Set<String> = []
-        let hints = shown.filter { $0.endedAt == nil }.compactMap(\.hint).filter { seen.insert($0).inserted }
-        for hint in hints.prefix(10) { output.note("hint: \(hint)") }
+        // The fix of its cause also ends a consequence, so only its own actions are worth a line.
+        let advised = shown.filter { $0.endedAt == nil && ($0.causedBy == nil || $0.actions != nil) }
+        let hints = advised.compactMap(\.hint).filter { seen.insert($0).inserted }
+        for hint in hints.prefix(10) {
+            let lines = FixStep.steps(of: hint).map(\.line.printable)
+            output.note("hint: " + lines.joined(separator: "\n      "))
+        }
         if hints.count > 10 { output.note("hint: add `-o yaml` to see the hints of all alerts") }
     }
 

@@ -47,7 +47,10 @@ package struct Checkup: Codable, Sendable {
     /// For a support bundle, which holds no output of apps and no values of their settings.
     package var withoutLogs: Checkup {
         var checkup: Checkup = self
-        for place in findings.indices { (checkup.findings[place].log, checkup.findings[place].evidence) = ([], []) }
+        for place in findings.indices {
+            (checkup.findings[place].log, checkup.findings[place].evidence) = ([], [])
+            checkup.findings[place].consequences = nil
+        }
         return checkup
     }
 

@@ -31,40 +31,43 @@ package struct DoctorCommand: AsyncParsableCommand {
         let suffix = warnings.isEmpty ? "" : ", but \(plural(warnings.count, "warning"))"
         try output.show(json: Array(try JSON.encode(report)), names: report.items.map(\.about)) { (style: Style) in
             if rows.isEmpty { return "no problems found\(suffix)\n" + notes }
-            guard style.width != nil, !style.isWide else {
-                let cells: [[Cell]] = rows.map { item, finding in
-                    let details: [String] = Self.details(of: finding).map { "; \($0.label): \($0.text)" }
-                    let problem: String = item.problem + details.joined()
-                    return [Cell(item.about), Cell(problem.printable, .bad), Cell(item.remedy?.printable)]
-                }
-                return Table(["WHERE", "WHAT IS WRONG", "WHAT HELPS"], cells).rendered(style) + notes
-            }
-            // Two columns of sentences do not fit a terminal.
-            return rows.map { item, finding in
-                var block = Block()
-                block.add("problem", "\(item.about): \(item.problem)".printable, .bad)
-                for (label, text) in Self.details(of: finding) { block.add(label, text.printable) }
-                block.add("fix", item.remedy?.printable)
-                return block.rendered(style)
-            }.joined(separator: "\n") + notes
+            return rows.map { Self.block($0, $1).rendered(style) }.joined(separator: "\n") + notes
         }
         for limit in report.limits { output.note("limitation of this machine: \(limit.printable)") }
         for part in report.unchecked { output.note("not checked: \(part.printable)") }
         if !rows.isEmpty { throw ExitCode(1) }
     }
 
-    private static func details(of finding: Finding) -> [(label: String, text: String)] {
-        var seen: Set<String> = ["\(finding.object.kind) `\(finding.object.name)`"]
-        let others: [String] = finding.affects.map { "\($0.kind) `\($0.name)`" }.filter { seen.insert($0).inserted }
-        let names: String = others.prefix(5).joined(separator: ", ")
-        let all: [(label: String, text: String)] = [
-            ("evidence", finding.evidence.joined(separator: ", ")), ("log", finding.log.last ?? ""),
-            ("affects", others.count > 5 ? "\(names) and \(others.count - 5) more" : names),
-        ]
-        return all.filter { !$0.text.isEmpty }
+    /// The cause, what it affects and its fix come first, so that they fit into five lines.
+    private static func block(_ item: Checkup.Item, _ finding: Finding) -> Block {
+        var block = Block()
+        let isNamed: Bool = finding.object.kind == "node" && item.problem.hasPrefix("\(finding.object) ")
+        block.add("problem", (isNamed ? item.problem : "\(item.about): \(item.problem)").printable, .bad)
+        block.add("affects", finding.affects.filter { !$0.overlaps(finding.object) }.summary().printable)
+        let consequences: [Finding] = finding.consequences ?? []
+        // Display only: the evidence repeats the consequences for older clients.
+        let evidence: [String] = finding.evidence.filter { line in
+            !consequences.contains { line.hasPrefix($0.message) }
+        }
+
+        // The evidence of a lost quorum names the nodes that are down.
+        if finding.object == .cluster { block.add("evidence", lines: evidence) }
+        block.add("fix", lines: finding.fixLines)
+        if finding.object != .cluster { block.add("evidence", lines: evidence) }
+        block.add("log", finding.log.last?.printable)
+        // A volume or a database has a fix of its own, in case the cause lasts.
+        for other in consequences where other.object.kind != "app" {
+            block.add("also", lines: [other.message] + (other.object == .cluster ? [] : other.fixLines))
+        }
+        return block
     }
 
     private static func lines(_ label: String, _ findings: [Checkup.Item]) -> String {
-        findings.map { "\(label): \($0.problem); \($0.remedy ?? "")".printable + "\n" }.joined()
+        findings.map { item in
+            let steps: [FixStep] = FixStep.steps(of: item.remedy ?? "")
+            let separator: String = if case .action? = steps.first { "\n  " } else { "; " }
+            let fix: String = steps.map(\.line.printable).joined(separator: "\n  ")
+            return "\(label): \(item.problem.printable)\(separator)\(fix)\n"
+        }.joined()
     }
 }

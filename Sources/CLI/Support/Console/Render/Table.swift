@@ -160,6 +160,11 @@ package struct Block: Sendable {
         fields.append((label, Cell(text, paint)))
     }
 
+    /// Several lines under one label.
+    package mutating func add(_ label: String, lines: [String]) {
+        for (place, line) in lines.enumerated() { add(place == 0 ? label : "", line.printable) }
+    }
+
     package mutating func add(_ label: String, _ number: some BinaryInteger) { add(label, String(number)) }
 
     package mutating func add(_ title: String, _ table: Table) {
@@ -170,7 +175,7 @@ package struct Block: Sendable {
         let width = fields.map { $0.0.displayWidth + 1 }.max() ?? 0
         var text = ""
         for (label, cell) in fields {
-            let name = Paint.dim.applied(to: "\(label):".padded(to: width), style.usesColor)
+            let name = Paint.dim.applied(to: (label.isEmpty ? "" : "\(label):").padded(to: width), style.usesColor)
             var lines = [cell.text]
             if let room = style.width.map({ $0 - width - 2 }), !style.isWide, cell.text.displayWidth > room {
                 lines = cell.text.wrapped(to: max(20, room), hasCommands: true, breaksWords: false)

@@ -38,6 +38,11 @@ package final class NodeCalls: Sendable {
         handlers.withLock { $0 = [] }
     }
 
+    /// Nothing waits for a node that is known to be down. It still gets a moment, because it may just have returned.
+    private static func limited(_ deadline: Duration, for node: NodeRow) -> Duration {
+        node.liveness == .down ? min(deadline, .milliseconds(500)) : deadline
+    }
+
     /// - Parameter isLong: it goes where nothing else waits behind it.
     /// - Returns: an answer without a problem.
     /// - Throws: `PeerError` when it does not come, `Problem` of the other node.
@@ -48,6 +53,7 @@ package final class NodeCalls: Sendable {
         guard let link = link.withLock({ $0 }) else {
             throw PeerError(.unknownPeer, "this node is not connected to any other node")
         }
+        let deadline: Duration = Self.limited(deadline, for: node)
         let request = PeerRequest.node(Array(try JSON.encode(call))).encoded()
         let bytes =
             isLong
@@ -68,6 +74,7 @@ package final class NodeCalls: Sendable {
         guard let link = link.withLock({ $0 }) else {
             throw PeerError(.unknownPeer, "this node is not connected to any other node")
         }
+        let deadline: Duration = Self.limited(deadline, for: node)
         let answer = try await link.fetch(PeerRequest.blob(request).encoded(), from: node.member, deadline: deadline)
         switch PeerReply.piece(answer) {
         case .bytes(let bytes): return bytes

@@ -181,7 +181,8 @@ private final class SchemaPage: Decoder {
                 page.add(key, schema, isRequired: false)
                 return value
             } catch is SchemaBook.Circle {
-                page.add(key, .object(["type": "object"]), isRequired: false)
+                let kind: String = type is any RandomAccessCollection.Type ? "array" : "object"
+                page.add(key, .object(["type": .text(kind)]), isRequired: false)
                 return nil
             }
         }

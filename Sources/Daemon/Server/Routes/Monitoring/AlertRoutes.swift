@@ -3,6 +3,7 @@ internal import APIModel
 package import Alerts
 package import Backend
 internal import DaemonSupport
+internal import Findings
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -78,7 +79,10 @@ extension StateView {
     ///   - all: includes the alerts that have ended.
     ///   - namespace: nil for all.
     func alertViews(all: Bool, in namespace: String?, isBound: Bool) throws -> [AlertView] {
-        let views = try alerts().filter { all || $0.endedAt == nil }.map { AlertView($0) }
-        return views.filter { namespace == nil || $0.namespace == namespace || ($0.namespace == nil && !isBound) }
+        let rows = try alerts().filter { row in
+            let own = row.alert.namespace
+            return (all || row.endedAt == nil) && (namespace == nil || own == namespace || (own.isEmpty && !isBound))
+        }
+        return try Incidents(rows, self).views
     }
 }

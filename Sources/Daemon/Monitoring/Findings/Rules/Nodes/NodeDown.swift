@@ -13,7 +13,10 @@ enum NodeDown {
             let volumes: [VolumeRow] = try facts.state.volumes(on: node.id).filter { facts.isVisible($0.key.namespace) }
             var affected: [Finding.Object] = volumes.map { Finding.Object("volume", $0.key) }
             for app in facts.apps {
-                let tasks: [TaskRow] = app.tasks.filter { $0.node == node.id && $0.endedAt == nil }
+                let tasks: [TaskRow] = app.tasks.filter { task in
+                    // A service that runs on other nodes by now does not suffer.
+                    task.node == node.id && task.endedAt == nil && (task.goal == .run || app.isDown(task.service))
+                }
                 affected += Set(tasks.map(\.service)).sorted().map { app.object(service: $0) }
                 affected += app.services.filter { service in
                     !tasks.contains { $0.service == service.name }
@@ -23,10 +26,7 @@ enum NodeDown {
             let isDown: Bool = node.liveness == .down
             let reason = Reason(
                 .nodeDown,
-                "the node is not responding"
-                    + (isDown
-                        ? "; its tasks are rescheduled to other nodes, except tasks that write to one of its volumes"
-                        : ", so the state of its tasks is unknown"),
+                "the node is not responding" + (isDown ? "" : ", so the state of its tasks is unknown"),
                 hint: facts.visibleNamespace != nil
                     ? "ask an admin to start that node"
                     : "start the daemon on that node; if the node is permanently lost, run `hivemind node rm "
@@ -36,6 +36,7 @@ enum NodeDown {
                 affects: affected)
             let used: [String] = volumes.filter { !$0.users.isEmpty }.map { "`\($0.key)`" }
             if !used.isEmpty { finding.evidence = ["volumes on that node: \(used.prefix(8).joined(separator: ", "))"] }
+            if isDown { finding.evidence.append("its tasks move to other nodes, unless they write to its volumes") }
             return finding
         }
     }
