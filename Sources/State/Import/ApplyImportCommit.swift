@@ -26,13 +26,12 @@ extension Applier {
         try keepOwnSecrets(arrivals)
         for app in arrivals.apps { if let problem = try finishImport(of: app) { return problem } }
         for model in arrivals.models { try settleWeights(model) }
-        if commit.namespace == nil {
+        if commit.namespace == nil || commit.isUndelete == true {
             for namespace in arrivals.namespaces.sorted() {
                 try db.run("INSERT OR IGNORE INTO import_holds VALUES (?, ?)", [namespace, id])
             }
-        } else if let problem = try excessOfSecrets() {
-            return problem
         }
+        if commit.namespace != nil, let problem = try excessOfSecrets() { return problem }
         if let time = commit.downAfterMilliseconds {
             try db.run("UPDATE meta SET down_after_ms = ? WHERE down_after_ms = ?", [time, MetaRow.downAfterStandard])
         }
@@ -55,7 +54,7 @@ extension Applier {
                     guard let row = try? JSON.decodeExact(ImportedRow.self, from: line) else {
                         return Self.invalidImport("a row cannot be read")
                     }
-                    if let problem = try insert(row, into: commit.namespace, &arrivals) { return problem }
+                    if let problem = try insert(row, of: commit, &arrivals) { return problem }
                     line = Data()
                 }
                 line.append(piece)
@@ -64,13 +63,15 @@ extension Applier {
         return line.isEmpty ? nil : Self.invalidImport("the last row is incomplete")
     }
 
-    /// - Parameter namespace: that of a copy, which may neither leave it nor meet an existing row.
-    private func insert(_ row: ImportedRow, into namespace: String?, _ arrivals: inout Arrivals) throws -> Problem? {
+    /// A copy may neither leave its namespace nor meet an existing row.
+    private func insert(_ row: ImportedRow, of commit: ImportState.Commit, _ arrivals: inout Arrivals) throws -> Problem? {
+        let (namespace, isUndelete): (String?, Bool) = (commit.namespace, commit.isUndelete == true)
         guard let table = ImportTable.byName[row.table], row.values.keys.allSatisfy(table.columns.contains),
             Self.isReadable(row)
         else { return Self.invalidImport("a row of the table \(Validation.shown(row.table)) is not accepted") }
         if let namespace {
-            if case .none = table.copy { return Self.invalidImport("a copy cannot have rows of `\(table.name)`") }
+            let copy: ImportTable.Copy = (isUndelete ? ImportTable.ofUndeletedApps[table.name] : nil) ?? table.copy
+            if case .none = copy { return Self.invalidImport("a copy cannot have rows of `\(table.name)`") }
             guard row.text("namespace") == namespace else { return Self.invalidImport("a row is of another namespace") }
         }
         if ["apps", "crons", "volumes", "feature_records"].contains(table.name), !row.text("namespace").isEmpty {
@@ -94,13 +95,19 @@ extension Applier {
             arrivals.sharedSecrets.insert(row.key)
         }
         // The grants of a deleted app stay for a while.
-        let replaces: Bool = table.replaces || namespace != nil && row.text("kind") == StoredGrant.records.kind
+        let replaces: Bool =
+            table.replaces || namespace != nil && row.text("kind") == StoredGrant.records.kind
+            || isUndelete && table.name == "feature_records"
         try db.run(
             """
             INSERT \(replaces ? "OR REPLACE" : "") INTO \(table.name) ("\(table.columns.joined(separator: "\", \""))")
             VALUES (\(table.columns.map { _ in "?" }.joined(separator: ", "))) \(replaces ? "" : "ON CONFLICT DO NOTHING")
             """, StatementArguments(arguments))
-        guard db.changesCount > 0 else { return namespace == nil ? nil : Self.taken(row) }
+        guard db.changesCount > 0 else {
+            // A deleted app leaves rows behind, such as the backup settings of its volumes.
+            let isLeftover: Bool = isUndelete && !["apps", "configs", "published_ports"].contains(table.name)
+            return namespace == nil || isLeftover ? nil : Self.taken(row)
+        }
         switch table.name {
         case "apps": arrivals.apps.append(row.key)
         case "weights": arrivals.models.append(row.key)

@@ -5,13 +5,14 @@ internal import Model
 
 // Reduces a draft to some apps, and cuts their ties to the originals, which may still run in the same cluster.
 extension ImportEditor {
-    func selectCopy(_ apps: Set<String>, _ secrets: Set<String>, of namespace: String) throws {
+    /// - Parameter isUndelete: the apps keep their namespace, and with it their routes, schedules and backups.
+    func selectCopy(_ apps: Set<String>, _ secrets: Set<String>, of namespace: String, isUndelete: Bool = false) throws {
         let view: StateView = StateView(db: db)
         for name in apps.sorted() {
             let key: ObjectKey = ObjectKey(namespace: namespace, name: name)
             let services: [ServiceRow] = try view.services(of: key)
             guard !services.isEmpty else { throw Problem(.notFound, "the backup has no app `\(key)`") }
-            guard services.allSatisfy({ $0.spec.standalone == nil }) else {
+            guard isUndelete || services.allSatisfy({ $0.spec.standalone == nil }) else {
                 throw Problem(
                     .conflict, "cannot copy `\(key)` into another namespace: it is a standalone container",
                     hint: "restore the whole cluster, or only its volumes")
@@ -19,10 +20,15 @@ extension ImportEditor {
         }
         var files: Set<FileKey> = Set(secrets.map { FileKey(.secret, $0) })
         var mounts: Set<String> = []
-        try db.run("DELETE FROM crons")
+        let crons: [String] = try view.crons(namespace: namespace).filter { cron in
+            isUndelete && RunOf(cron.spec.service).map { apps.contains($0.app) } == true
+        }.map(\.key.name)
+        try db.run(
+            "DELETE FROM crons WHERE namespace != ? OR name NOT IN (SELECT value FROM json_each(?))",
+            [namespace, try encodeText(crons)])
         // Earlier releases count too, so that a rollback of the copy works.
         try db.rewriteSpecs { app, spec in
-            guard app.namespace == namespace, apps.contains(app.name) else { return }
+            guard app.namespace == namespace, apps.contains(app.name) || crons.contains(app.name) else { return }
             files.formUnion(spec.fileKeys)
             for case .volume(let name) in spec.mounts.map(\.source) { mounts.insert(name) }
         }
@@ -33,8 +39,8 @@ extension ImportEditor {
             .filter { $0.key.namespace == namespace && volumes.contains($0.key.name) }.map(\.weights)
         for table in ImportTable.all {
             let (column, names): (String, [String])
-            switch table.copy {
-            case .records: continue
+            switch (isUndelete ? ImportTable.ofUndeletedApps[table.name] : nil) ?? table.copy {
+            case .records, .cron: continue
             case .none:
                 try db.run("DELETE FROM \(table.name)")
                 continue
@@ -93,7 +99,7 @@ extension ImportEditor {
         }
         for table in ImportTable.all {
             switch table.copy {
-            case .none, .records: break
+            case .none, .records, .cron: break
             case .app, .volume, .secret, .config, .model: try db.run("UPDATE \(table.name) SET namespace = ?", [new])
             }
         }

@@ -12,6 +12,8 @@ public final class ImportDraft: Sendable {
         case everything
         /// Apps of one namespace with their volumes, secrets and configs, and with further secrets of that namespace.
         case copy(apps: Set<String>, secrets: Set<String>, from: String, into: String)
+        /// Deleted apps that return to their namespace in the cluster that made the backup. Level 8.
+        case undelete(apps: Set<String>, secrets: Set<String>, namespace: String)
     }
 
     /// What the rows no longer tell once they are edited. Keys are those of the old cluster.
@@ -78,6 +80,9 @@ public final class ImportDraft: Sendable {
                 if try isKept(id, row.flag("is_sealed")) { continue }
                 try db.run("DELETE FROM feature_records WHERE kind = ? AND name = ?", [id.kind, id.name])
             }
+            if case .undelete(_, _, let namespace) = scope {
+                try db.run("DELETE FROM feature_records WHERE namespace IS NOT ?", [namespace])
+            }
             guard case .copy(_, _, let from, let into) = scope else { return }
             try db.run("DELETE FROM feature_records WHERE namespace IS NOT ?", [from])
             try db.run(
@@ -114,6 +119,9 @@ public final class ImportDraft: Sendable {
     /// Gives way to the objects that the new cluster already has.
     /// - Returns: notes about them, and about its other differences from the old cluster.
     public func yield(to live: StateView) throws -> [String] {
+        if case .undelete(_, _, let namespace) = scope {
+            return try state.database.write { try ImportLeftovers(db: $0, live: live, namespace: namespace).yield() }
+        }
         guard scope == .everything else { return [] }
         return try state.database.write { db in
             var notes: [String] = []
@@ -171,7 +179,9 @@ public final class ImportDraft: Sendable {
         reseal: (_ table: String, _ sealed: String) throws -> String
     ) throws -> ImportState.Commit {
         try state.database.write { db in
-            try ImportIndexes(db: db, indexes: indexes).renumber(attempt: attempt, olderKind: olderKind)
+            var numbering: ImportIndexes = ImportIndexes(db: db, indexes: indexes)
+            if case .undelete = scope { numbering.usesLiveFiles = true }
+            try numbering.renumber(attempt: attempt, olderKind: olderKind)
             try db.run("DELETE FROM import_parts")
             var (buffer, parts): (Data, Int) = (Data(), 0)
             func flush(atLeast bytes: Int) throws {
@@ -196,6 +206,7 @@ public final class ImportDraft: Sendable {
             switch scope {
             case .everything: commit.downAfterMilliseconds = meta.downAfterMilliseconds
             case .copy(_, _, _, let into): commit.namespace = into
+            case .undelete(_, _, let namespace): (commit.namespace, commit.isUndelete) = (namespace, true)
             }
             return commit
         }

@@ -30,12 +30,16 @@ struct ImportEditor {
         try loseVolumes(apply)
         try placeModels()
         try db.execute(sql: Self.cleanUp)
-        if case .copy(let apps, let secrets, let from, let into) = scope {
+        switch scope {
+        case .copy(let apps, let secrets, let from, let into):
             try selectCopy(apps, secrets, of: from)
             try fitSpecs()
             try detachCopy(from: from, into: into)
-        } else {
+        case .undelete(let apps, let secrets, let namespace):
+            let named: Set<String> = try secretsOfSettings(apps, in: namespace)
+            try selectCopy(apps, secrets.union(named), of: namespace, isUndelete: true)
             try fitSpecs()
+        case .everything: try fitSpecs()
         }
     }
 
@@ -57,8 +61,10 @@ struct ImportEditor {
     }
 
     mutating func note(_ text: String, about app: ObjectKey? = nil) {
-        if case .copy(let apps, _, let from, _) = scope {
+        switch scope {
+        case .copy(let apps, _, let from, _), .undelete(let apps, _, let from):
             guard let app, app.namespace == from, apps.contains(app.name) else { return }
+        case .everything: break
         }
         if !findings.notes.contains(text) { findings.notes.append(text) }
     }
@@ -167,8 +173,8 @@ struct ImportEditor {
             for address in spec.ports.compactMap(\.hostAddress?.v4?.description) where addresses.contains(address) {
                 notes.append(("\(subject) publishes a port only on \(address), the address of an old node", app))
             }
-            guard spec.standalone != nil else { return }
-            spec.standalone?.node = home
+            guard let node = spec.standalone?.node else { return }
+            if scope == .everything || !nodes.contains(where: { $0.id == node }) { spec.standalone?.node = home }
             spec.standalone?.run = nil
             spec.standalone?.stop = nil
             notes.append(("the container `\(app)` is created again: changes outside its volumes are lost", app))

@@ -10,6 +10,8 @@ internal import Model
 struct ImportIndexes {
     let db: Database
     let indexes: [UInt64]
+    /// A secret or config that the draft lacks is the cluster's own, so the specs keep their versions of it.
+    var usesLiveFiles: Bool = false
 
     private static let secrets: String = "SELECT namespace, name, version FROM secret_versions"
     private static let configs: String =
@@ -30,8 +32,10 @@ struct ImportIndexes {
         try db.rewriteSpecs { app, spec in
             spec.setVersions { file, version in
                 let key: ObjectKey = ObjectKey(namespace: app.namespace, name: file.name)
+                let versions: [UInt64: UInt64]? = (file.kind == .secret ? secrets : configs)[key]
+                if versions == nil, usesLiveFiles { return version }
                 // No version is 0, so one that is no longer kept stays missing.
-                return version.map { (file.kind == .secret ? secrets : configs)[key]?[$0] ?? 0 }
+                return version.map { versions?[$0] ?? 0 }
             }
         }
         let rollouts: [Row] = try db.rows(

@@ -28,6 +28,8 @@ public struct ImportState: Hashable, Codable, Sendable {
         public var parts: Int
         /// The namespace that gets a copy; nil for a whole import.
         public var namespace: String?
+        /// True if the rows are deleted apps that return to `namespace`, with their routes and schedules. Level 8.
+        public var isUndelete: Bool?
         public var downAfterMilliseconds: Int64?
         /// Written together with the rows.
         public var records: ChangeRecords?
@@ -53,6 +55,10 @@ public struct ImportState: Hashable, Codable, Sendable {
         case .commit, .release: true
         case .begin, .reserve, .stage, .abandon: false
         }
+    }
+
+    var level: FeatureLevel {
+        if case .commit(let commit) = step, commit.isUndelete != nil { .level8 } else { .level7 }
     }
 
     var impact: ChangeImpact {

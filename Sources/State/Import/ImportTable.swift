@@ -8,7 +8,7 @@ struct ImportTable: Sendable {
     enum Copy: Sendable {
         case none
         /// Those whose column names one of the apps, or one of their volumes, secrets, configs or models.
-        case app(String), volume(String), secret, config, model
+        case app(String), volume(String), secret, config, model, cron
         case records
     }
 
@@ -41,6 +41,13 @@ struct ImportTable: Sendable {
     static let all: [ImportTable] = apps + files + volumes + network + cluster
 
     static let byName: [String: ImportTable] = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
+
+    /// The tables that a copy leaves out and a deleted app gets back, each with the column that names its owner.
+    static let ofUndeletedApps: [String: Copy] = [
+        "published_ports": .app("app"), "host_ports": .app("app"), "web_routes": .app("app"),
+        "declared_routes": .app("app"), "volume_backups": .volume("volume"), "backup_places": .volume("volume"),
+        "further_volume_backups": .volume("volume"), "crons": .cron,
+    ]
 
     private static let apps: [ImportTable] = [
         Self("apps", "namespace name release deleting @version created_at updated_at", copy: .app("name")),

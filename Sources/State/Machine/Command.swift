@@ -173,7 +173,7 @@ public indirect enum Change: Hashable, Sendable {
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
         case .stageFile, .changeServiceSize: .level6
         case .changeRecords(let body): body.level
-        case .importState: .level7
+        case .importState(let body): body.level
         case .putApp(let body): body.level
         // Below it the token would have all rights of its role.
         case .putAPIToken(let body): body.without == nil ? .first : .level5
