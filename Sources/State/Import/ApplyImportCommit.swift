@@ -64,7 +64,9 @@ extension Applier {
     }
 
     /// A copy may neither leave its namespace nor meet an existing row.
-    private func insert(_ row: ImportedRow, of commit: ImportState.Commit, _ arrivals: inout Arrivals) throws -> Problem? {
+    private func insert(_ row: ImportedRow, of commit: ImportState.Commit, _ arrivals: inout Arrivals) throws
+        -> Problem?
+    {
         let (namespace, isUndelete): (String?, Bool) = (commit.namespace, commit.isUndelete == true)
         guard let table = ImportTable.byName[row.table], row.values.keys.allSatisfy(table.columns.contains),
             Self.isReadable(row)

@@ -6,7 +6,8 @@ internal import Model
 // Reduces a draft to some apps, and cuts their ties to the originals, which may still run in the same cluster.
 extension ImportEditor {
     /// - Parameter isUndelete: the apps keep their namespace, and with it their routes, schedules and backups.
-    func selectCopy(_ apps: Set<String>, _ secrets: Set<String>, of namespace: String, isUndelete: Bool = false) throws {
+    func selectCopy(_ apps: Set<String>, _ secrets: Set<String>, of namespace: String, isUndelete: Bool = false) throws
+    {
         let view: StateView = StateView(db: db)
         for name in apps.sorted() {
             let key: ObjectKey = ObjectKey(namespace: namespace, name: name)

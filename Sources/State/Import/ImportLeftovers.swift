@@ -15,6 +15,7 @@ struct ImportLeftovers {
     func yield() throws -> [String] {
         try refuseTakenPorts()
         try yieldBackupRules()
+        try yieldRecords()
         return try yieldFiles() + yieldRoutes()
     }
 
@@ -46,6 +47,18 @@ struct ImportLeftovers {
         }
     }
 
+    /// The cluster's git source or grant is newer than that of the backup. The other records describe data that is gone.
+    private func yieldRecords() throws {
+        let sql: String = "SELECT kind, name FROM feature_records WHERE kind IN ('app_source', 'grant')"
+        for id in try db.rows(sql).map(RecordID.init) {
+            let present: String = "SELECT 1 FROM feature_records WHERE kind = ? AND name = ?"
+            guard try live.db.row(present, [id.kind, id.name]) != nil else { continue }
+            try db.run(
+                "DELETE FROM feature_records WHERE kind = ? AND name = ? OR owner = ?",
+                [id.kind, id.name, RecordOwner.record(id).text])
+        }
+    }
+
     /// Other apps may use a secret or config that still exists, so the restored releases use its versions.
     private func yieldFiles() throws -> [String] {
         var newest: [FileKey: UInt64] = [:]
@@ -61,9 +74,12 @@ struct ImportLeftovers {
             let tables: [String] = file.kind == .secret ? ["secret_versions"] : ["configs", "config_versions"]
             let saved: Row? = try db.row("SELECT version FROM \(tables[0]) WHERE name = ? ORDER BY 1 DESC", [file.name])
             if let saved, saved.index("version") != version {
-                notes.append("\(file.kind.rawValue) `\(file.name)` was changed after the backup, and keeps its new value")
+                notes.append(
+                    "\(file.kind.rawValue) `\(file.name)` was changed after the backup, and keeps its new value")
             }
             for table in tables { try db.run("DELETE FROM \(table) WHERE name = ?", [file.name]) }
+            guard saved != nil, file.kind == .secret else { continue }
+            try Applier(db: db).deleteRecords(ownedBy: .secret(ObjectKey(namespace: namespace, name: file.name)))
         }
         try db.rewriteSpecs { _, spec in
             try spec.setVersions { file, version in

@@ -150,10 +150,12 @@ public struct DeployLoss: Hashable, Codable, Sendable {
 
     private static func settings(from old: ServiceSpec, to new: ServiceSpec) -> [DeployLoss] {
         var losses: [DeployLoss] = []
+        // A variable may move into a secret or a config.
+        let variables: [String] = FileKind.allCases.flatMap { new[$0] }.compactMap(\.variable) + new.environment.keys
         for (noun, before, after) in [
-            ("environment variable", old.environment, new.environment), ("label", old.labels, new.labels),
+            ("environment variable", old.environment, Set(variables)), ("label", old.labels, Set(new.labels.keys)),
         ] {
-            let lost: [String] = before.keys.filter { after[$0] == nil }.sorted()
+            let lost: [String] = before.keys.filter { !after.contains($0) }.sorted()
             guard !lost.isEmpty else { continue }
             let names: String = lost.joined(separator: ", ")
             losses.append(DeployLoss(.setting, old, names, "loses the \(noun)\(lost.count == 1 ? "" : "s") \(names)"))
