@@ -48,10 +48,11 @@ private struct EncryptionRun {
         var action = current.next(reports, now: now)
         if action == .test { action = current.tested(fault: isPortBlocked ? Reason(.networkFailed, "blocked") : nil) }
         plan = current
-        guard case .take(let step) = action else { return }
-        #expect(step.mayFollow(stage))
-        log.append(step.stage)
-        plan = nil
+        if case .take(let step) = action {
+            #expect(step.mayFollow(stage))
+            log.append(step.stage)
+            plan = nil
+        }
     }
 
     private mutating func chance(_ oneIn: Int) -> Bool { Int.random(in: 0..<oneIn, using: &random) == 0 }

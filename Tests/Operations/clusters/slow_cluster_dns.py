@@ -146,7 +146,7 @@ class Delegated(NodeTest):
             (others, [], f"the record `{DOMAIN} NS {name}` is missing"),
             (others, [f"{DOMAIN}. NS {name}."], f"the glue record `{name} A 11.0.1.2` is missing"),
             (others, [f"{DOMAIN}. NS {name}.", f"{name}. A 11.0.1.9"], f"`{name} A 11.0.1.9` does not have the"),
-            (self.records, [f"{DOMAIN}. NS ns.example.com."], f"the record `{DOMAIN} NS ns.example.com` leads to"),
+            (self.records, [f"{DOMAIN}. NS ns.example.com."], f"the record `{DOMAIN} NS ns.example.com` points to"),
         ]
         for records, lines, expected in cases:
             self.internet.publish(records, *lines)

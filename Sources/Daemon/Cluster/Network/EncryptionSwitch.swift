@@ -94,7 +94,7 @@ package struct EncryptionSwitch: Controller {
         case .wait, .test: return .after(.milliseconds(500))
         case .report(let reason): throw Problem(.conflict, reason.message, hint: reason.hint)
         case .take(let step):
-            try await backend.core.propose(.setNetwork(SetNetwork(step)), as: leader, deadline: .seconds(10))
+            try await backend.write(.setNetwork(SetNetwork(step)))
             memory = nil
             backend.log.notice(
                 "encryption reached another stage",

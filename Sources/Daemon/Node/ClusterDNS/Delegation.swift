@@ -49,7 +49,8 @@ struct Delegation: Hashable, Sendable {
         let strangers = addresses.filter { address in !plan.entries.contains { $0.address == address } }
         guard let own = plan.entries.first(where: { plan.name(of: $0) == name }) else {
             guard addresses.isEmpty || !strangers.isEmpty else { return [] }
-            let target = strangers.first.map { "leads to \($0), which is not a node" } ?? "names a host without address"
+            let target =
+                strangers.first.map { "points to \($0), which is not a node" } ?? "names a host without address"
             return [Fault(message: "the record \(record) \(target)", hint: "delete it from the zone `\(parent)`")]
         }
         let right = "`\(name) A \(own.address)`"
@@ -75,7 +76,7 @@ extension Delegation {
         let (parent, names) = try parentZone(of: domain, resolver)
         let addresses = try names.prefix(3).flatMap { try resolver.query($0, ServiceMessage.addressType).answers.hosts }
         guard !addresses.isEmpty else {
-            throw Problem(.notFound, "the name servers of `\(parent)` have no IPv4 address")
+            throw Problem(.notFound, "the DNS servers of `\(parent)` have no IPv4 address")
         }
         let referral = try DNSClient(hosts: addresses, limit: limit)
             .query(domain, ServiceMessage.nameServerType, isRecursive: false)
