@@ -46,7 +46,8 @@ public struct JoinRunner: Sendable {
                 JoinRelation("SELECT *, 0::BIGINT AS \(commitColumn) FROM (\(query))", rows: rows)
             }
         }
-        return try plan.sql(relations: relations, time: time) {
+        func firstRow(_ query: String) throws -> Value? { try context.engine.run(query).first }
+        return try plan.sql(relations: relations, time: time, firstRow: firstRow) {
             // Compression takes longer than it saves in a file that only the next query reads.
             let path = try context.scratchPath(".parquet")
             try context.engine.copy(

@@ -22,9 +22,7 @@ struct SparkQuery {
                 case .all, .newest: plainJoin(index)
                 case .asOf: asOfJoin(index)
                 case .window:
-                    plan.windowSQL(
-                        step: index, left: "step_\(index)", right: "table_\(index + 1)", time: task.time, quoted: quoted
-                    )
+                    WindowQuery(plan, step: index, left: "step_\(index)", right: "table_\(index + 1)", time: task.time, engine: .spark, quoted: quoted).framedSQL
                 }
             parts.append("step_\(index + 1) AS (\(rows))")
         }

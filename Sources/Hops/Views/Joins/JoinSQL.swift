@@ -21,9 +21,8 @@ extension JoinPlan {
     ///   - time: the time of the run.
     ///   - materialize: runs a query and returns a query for its result. Several ASOF joins in one query would hold
     ///     their sorted inputs in memory together, so each one runs on its own.
-    public func sql(relations: [JoinRelation], time: Timestamp, materialize: (String) throws -> String) rethrows
-        -> String
-    {
+    ///   - firstRow: runs a query.
+    public func sql(relations: [JoinRelation], time: Timestamp, firstRow: (String) throws -> Value?, materialize: (String) throws -> String) rethrows -> String {
         var cells = carried(afterSteps: 0).map { "\($0.feature.sqlName) AS \($0.sqlName)" }
         cells.append("\(tables[0].eventMicrosecondsSQL() ?? "0") AS _hops_time")
         var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0].sql))"
@@ -44,10 +43,12 @@ extension JoinPlan {
                     continue
                 }
             }
-            rows =
-                steps[index].match == .window
-                ? windowSQL(step: index, left: "(\(rows))", right: "(\(right))", time: time) { $0.sqlName }
-                : join(index, left: rows, right: withoutTies(index, in: right))
+            guard steps[index].match == .window else {
+                rows = join(index, left: rows, right: withoutTies(index, in: right))
+                continue
+            }
+            let window = WindowQuery(self, step: index, left: "(\(rows))", right: "(\(right))", time: time, engine: .duckdb) { $0.sqlName }
+            rows = try window.sql(firstRow: firstRow)
         }
         let result = columns.map { "\($0.source.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
         return "SELECT \(result.joined(separator: ", ")) FROM (\(rows))"

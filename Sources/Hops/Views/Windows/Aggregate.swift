@@ -4,7 +4,19 @@ public import HopsModel
 /// A function of the rows of one key in a period. The period includes its start, and ends just before the time of
 /// the read, so a label's own row never counts. `sql` computes it in DuckDB and Spark, and `value` online.
 public struct Aggregate: Codable, Hashable, Sendable {
-    public enum Function: String, Codable, CaseIterable, Sendable { case count, sum, mean, min, max }
+    public enum Function: String, Codable, CaseIterable, Sendable {
+        case count, sum, mean, min, max, last, stddev
+        case countDistinct = "count_distinct"
+
+        func accepts(_ type: FeatureType) -> Bool {
+            switch self {
+            case .count: true
+            case .sum, .mean, .stddev: type.isMeasurable
+            case .min, .max: type.isMeasurable || type == .date || type == .timestamp
+            case .last, .countDistinct: type.isCategory
+            }
+        }
+    }
 
     /// The name of the column, without the prefix of its window.
     public var name: String
@@ -15,64 +27,67 @@ public struct Aggregate: Codable, Hashable, Sendable {
 
     public var type: FeatureType {
         switch function {
-        case .count: .bigint
-        case .sum, .mean: .double
-        case .min, .max: feature?.type ?? .double
+        case .count, .countDistinct: .bigint
+        case .sum, .mean, .stddev: .double
+        case .min, .max, .last: feature?.type ?? .double
         }
     }
 
-    /// A sum of doubles depends on the order of the additions, which differs between engines. Each number is
-    /// therefore cut into parts of 32 bits at these powers of two. The sum of each part is exact in any order, for up
-    /// to 2^21 numbers between 2^-28 and 2^48. Beyond that, it rounds as any sum does.
-    private var cuts: [Double] {
-        feature?.type.isInteger == true || feature?.type == .boolean ? [0x1p32] : [0x1p16, 0x1p-16, 0x1p-48]
-    }
+    private var hasWholeNumbers: Bool { feature?.type.isInteger == true || feature?.type == .boolean }
+    private var numberParts: ExactSum { hasWholeNumbers ? .integers : .fractions }
+    private var squareParts: ExactSum { hasWholeNumbers ? .squaredIntegers : .squaredFractions }
 
-    /// Greater numbers are not cut, because infinity has no remainder.
-    private static let cutMax = 1e300
-
-    /// An expression in the SQL that DuckDB and Spark share.
-    /// - Parameters:
-    ///   - column: the feature's column, or any constant to count rows.
-    ///   - call: returns the call of a SQL function on an expression, over the rows of the period.
-    func sql(of column: String, call: (_ function: String, _ operand: String) -> String) -> String {
+    /// An expression over the terms that it adds to `terms`.
+    /// - Parameter column: the feature's column, or any constant to count rows.
+    func sql(of column: String, terms: inout WindowTerms) -> String {
         let type = feature?.type ?? .bigint
-        guard function == .sum || function == .mean else { return call(function.rawValue, type.presentSQL(column)) }
-        let number = type.numberSQL(column)
-        let remainders = cuts.map {
-            "(CASE WHEN abs(\(number)) < \(Self.cutMax) THEN \(number) % CAST('\($0)' AS DOUBLE) "
-                + "WHEN \(number) IS NOT NULL THEN 0 END)"
+        let present = type.presentSQL(column)
+        switch function {
+        case .count: return terms.add(.count, of: present, over: seconds)
+        case .min: return terms.add(.min, of: present, over: seconds)
+        case .max: return terms.add(.max, of: present, over: seconds)
+        case .last: return terms.add(.last, of: present, over: seconds)
+        case .countDistinct: return terms.add(.countDistinct, of: present, over: seconds)
+        case .sum, .mean, .stddev: break
         }
-        let parts = zip([number] + remainders, remainders + ["0"]).map { call("sum", "\($0) - \($1)") }
-        let total = parts.reversed().joined(separator: " + ")
-        return function == .sum
-            ? "coalesce(\(total), 0)" : "(\(total)) / nullif(\(call("count", type.presentSQL(column))), 0)"
+        let number = SQLNumber(terms.column(type.numberSQL(column), level: 0))
+        let sums = terms.addSums(numberParts, of: [number], over: seconds)
+        let total = ExactSum.total(sums).sql
+        if function == .sum { return total }
+        let count = terms.add(.count, of: present, over: seconds)
+        if function == .mean { return "\(total) / nullif(\(count), 0)" }
+        let square = Spread.square(number).map { SQLNumber(terms.column($0.sql, level: 1)) }
+        let squares = terms.addSums(squareParts, of: square, over: seconds)
+        let spread = Spread(count: SQLNumber("CAST(\(count) AS DOUBLE)"), sums: sums, squares: squares)
+        let variance = terms.result("\(spread.numerator.sql) / nullif(\(spread.denominator.sql), 0)")
+        let noise = "\(spread.noise.sql) / nullif(\(spread.denominator.sql), 0)"
+        return "CASE WHEN isnan(\(variance)) THEN \(variance) WHEN \(variance) <= \(noise) THEN 0 "
+            + "ELSE sqrt(\(variance)) END"
     }
 
-    /// - Parameter values: the feature in the rows of the period, without null and NaN.
+    /// - Parameter values: the feature in the rows of the period, without null and NaN. For `last`, oldest first.
     func value(of values: [Value]) -> Value {
         let type = feature?.type ?? .bigint
         switch function {
         case .count: return Value(values.count)
+        // Swift's strings are equal if they look the same; the engines compare bytes.
+        case .countDistinct: return Value(Set(values.map { Array($0.plainText.utf8) }).count)
+        case .last: return values.last ?? .null
         case .min, .max:
             let ranked = values.map { (value: $0, rank: Self.rank($0, type)) }
             return (function == .min ? ranked.min { $0.rank < $1.rank } : ranked.max { $0.rank < $1.rank })?.value
                 ?? .null
-        case .sum, .mean:
-            let cuts = cuts
-            var sums = [Double](repeating: 0, count: cuts.count + 1)
-            for value in values {
-                var rest = type.number(value) ?? 0
-                for (index, cut) in cuts.enumerated() {
-                    let remainder = abs(rest) < Self.cutMax ? rest.truncatingRemainder(dividingBy: cut) : 0
-                    sums[index] += rest - remainder
-                    rest = remainder
-                }
-                sums[cuts.count] += rest
-            }
-            let total = sums.reversed().reduce(0, +)
-            return function == .sum ? Value(total) : values.isEmpty ? .null : Value(total / Double(values.count))
+        case .sum, .mean, .stddev: break
         }
+        let numbers = values.map { type.number($0) ?? 0 }
+        let sums = numberParts.sums(of: numbers)
+        let count = Double(numbers.count)
+        if function == .sum { return Value(ExactSum.total(sums)) }
+        if function == .mean { return numbers.isEmpty ? .null : Value(ExactSum.total(sums) / count) }
+        guard numbers.count > 1 else { return .null }
+        let spread = Spread(count: count, sums: sums, squares: squareParts.sums(of: numbers.flatMap(Spread.square)))
+        let variance = spread.numerator / spread.denominator
+        return Value(variance <= spread.noise / spread.denominator ? 0 : variance.squareRoot())
     }
 
     /// Orders values exactly, also those that have more digits than a double.

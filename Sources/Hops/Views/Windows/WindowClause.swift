@@ -41,7 +41,8 @@ struct WindowClause: Sendable {
             else {
                 throw HopsError(
                     .invalid, "invalid window function `\(item.prefix(200))`",
-                    hint: "use count, or count, sum, mean, min or max with a feature, as in sum:amount")
+                    hint: "use count, or one of these with a feature, as in sum:amount: "
+ + Aggregate.Function.allCases.map(\.rawValue).joined(separator: ", "))
             }
             functions.append((function, parts.count == 2 ? parts[1] : nil))
         }
@@ -63,13 +64,11 @@ struct WindowClause: Sendable {
                 var field: Field?
                 if let name {
                     let feature = try group.feature(name)
-                    let isTime = feature.type == .date || feature.type == .timestamp
-                    guard
-                        function == .count || feature.type.isMeasurable || (isTime && [.min, .max].contains(function))
-                    else {
+                    guard function.accepts(feature.type) else {
                         throw HopsError(
                             .invalid, "cannot compute the \(function.rawValue) of `\(name)` (\(feature.type))",
-                            hint: "use a number or a boolean; min and max also take dates and timestamps")
+                            hint: "use a number or a boolean; min and max also take times, "
+ + "and last and count_distinct take times and strings")
                     }
                     field = Field(feature.name, feature.type)
                 }

@@ -7,6 +7,7 @@ public import HopsStorage
 /// own period, so the values follow the clock without a job that refreshes them.
 ///
 /// A row is a JSON list of events. Each event is a list of texts: its time in microseconds, and then `inputs`.
+/// If the window has the function `last`, the events are sorted.
 struct WindowTable: Sendable {
     private static let eventsMax = 1_000_000
     /// Events stay this much longer than the longest period, for readers whose clock is behind.
@@ -123,11 +124,12 @@ struct WindowTable: Sendable {
             return isOnlyCounted
                 ? "CASE WHEN \(input.presentSQL) IS NOT NULL THEN '' END" : "\(input.presentSQL)::VARCHAR"
         }
+        let order = aggregates.contains { $0.function == .last } ? source.windowOrder : []
         let event = (["_hops_time::VARCHAR"] + cells).joined(separator: ", ")
         return """
             SELECT [\(table.primaryKey.map { $0.sqlName + "::VARCHAR" }.joined(separator: ", "))] AS _hops_key,
                 CASE WHEN _hops_time IS NOT NULL THEN [\(event)] END AS _hops_event
-            FROM \(rows) ORDER BY \(keys)
+            FROM \(rows) ORDER BY \(keys)\(order.map { ", \($0.sqlName) NULLS FIRST" }.joined())
             """
     }
 
@@ -167,12 +169,19 @@ extension FeatureStore {
             .map { try WindowTable(view, step: $0, source: get(FeatureGroup.self, view.featureGroups[$0 + 1])) }
             .filter(\.source.onlineEnabled)
     }
+
+    /// The views that have a window over a group.
+    public func views(withWindowOver group: FeatureGroup) throws -> [FeatureView] {
+        try list(FeatureView.self).filter { view in
+            zip(view.joins, view.featureGroups.dropFirst()).contains { $0.match == .window && $1 == group.reference }
+        }
+    }
 }
 
 /// Updates the online rows of all windows over a group. It is the value of `StoreExtensions.syncWindows`.
 public func syncWindows(over group: FeatureGroup, fromStart: Bool, in context: StoreContext) throws {
     guard group.eventTime != nil else { return }
-    for view in try context.store.list(FeatureView.self) where view.featureGroups.contains(group.reference) {
+    for view in try context.store.views(withWindowOver: group) {
         for window in try context.store.windowTables(of: view) where window.source.id == group.id {
             try window.sync(fromStart: fromStart, in: context)
         }
