@@ -7,6 +7,8 @@ public struct Feature: Codable, Hashable, Sendable {
     public var partition = false
     /// When the feature was added to an existing group. Earlier rows have null there.
     public var added: Timestamp?
+    /// When its type was last widened. Earlier files have a narrower type.
+    public var widened: Timestamp?
 
     public init(_ name: String, _ type: FeatureType) {
         self.name = name
@@ -26,10 +28,15 @@ public struct Embedding: Codable, Hashable, Sendable {
     public var similarityFunctionType: Metric
 }
 
-/// A versioned table of features. Features can be added, but not changed or removed.
+/// A versioned table of features. Features can be added and widened, but not removed.
 public struct FeatureGroup: StoredRecord, Hashable {
     public enum Kind: String, Codable, CaseIterable, Sendable { case stored, derived, external }
     public struct EmbeddingIndex: Codable, Hashable, Sendable { public var features: [Embedding] }
+
+    public struct EarlierTTL: Codable, Hashable, Sendable {
+        public var seconds: Int64?
+        public var until: Timestamp
+    }
 
     public static let kind = "feature group"
     public static let folder = RecordFolder.groups
@@ -46,6 +53,8 @@ public struct FeatureGroup: StoredRecord, Hashable {
     /// The unit of an integer event time. Without one, the size of each number tells its unit.
     public private(set) var timeUnit: TimeUnit?
     public var ttlSeconds: Int64?
+    /// Oldest first. A training dataset keeps the TTL of its time.
+    public private(set) var earlierTtls: [EarlierTTL]?
     public private(set) var checks: [Check]?
     /// The number of rows after upserts. It is set in replies only.
     public var numRows: Int64?
@@ -89,14 +98,7 @@ public struct FeatureGroup: StoredRecord, Hashable {
             }
             self.eventTime = feature.name
         }
-        if let ttlSeconds {
-            guard eventTime != nil else {
-                throw HopsError(.invalid, "a TTL needs an event time", hint: "add --event-time")
-            }
-            guard (1...31_536_000_000).contains(ttlSeconds) else {
-                throw HopsError(.invalid, "the TTL must be between 1 second and 1000 years")
-            }
-        }
+        try checkTTL(ttlSeconds)
     }
 
     public var fields: [Field] { features.map { Field($0.name, $0.type) } }
@@ -106,6 +108,9 @@ public struct FeatureGroup: StoredRecord, Hashable {
     public var embeddings: [Embedding] { embeddingIndex?.features ?? [] }
     /// A row replaces an earlier row that is equal in these features.
     public var identity: [String] { features.filter { $0.primary || $0.partition || $0.name == eventTime }.map(\.name) }
+
+    /// Whether its files can differ in their columns or types.
+    public var hasChangedSchema: Bool { features.contains { $0.added != nil || $0.widened != nil } }
 
     /// - Throws: an error with a suggestion if the group has no such feature.
     public func feature(_ name: String) throws(HopsError) -> Feature { features[try index(of: name)] }
@@ -166,6 +171,55 @@ public struct FeatureGroup: StoredRecord, Hashable {
         guard features.count < 10000 else { throw HopsError(.invalid, "a feature group has at most 10000 features") }
         feature.added = time
         features.append(feature)
+    }
+
+    /// Nil removes the TTL.
+    public mutating func setTTL(_ seconds: Int64?, at time: Timestamp) throws(HopsError) {
+        guard seconds != ttlSeconds else { return }
+        try checkTTL(seconds)
+        let earlier = earlierTtls ?? []
+        guard earlier.count < 1000 else {
+            throw HopsError(.conflict, "the TTL of `\(name)` has changed 1000 times", hint: "create another version")
+        }
+        earlierTtls = earlier + [EarlierTTL(seconds: ttlSeconds, until: time)]
+        ttlSeconds = seconds
+    }
+
+    /// The TTL that the group had at a time.
+    public func ttlSeconds(at time: Timestamp) -> Int64? {
+        guard let earlier = earlierTtls?.first(where: { $0.until > time }) else { return ttlSeconds }
+        return earlier.seconds
+    }
+
+    /// Gives a feature a type that holds all values of its present one.
+    public mutating func widen(_ field: Field, at time: Timestamp) throws(HopsError) {
+        let place = try index(of: field.name)
+        let old = features[place]
+        guard old.type != field.type else { return }
+        let change = "cannot change `\(old.name)` of `\(name)` from \(old.type) to \(field.type)"
+        guard type == .stored else {
+            throw HopsError(.conflict, "\(change): the group is \(type.rawValue)", hint: "create another version")
+        }
+        guard old.type.fits(in: field.type) else {
+            throw HopsError(
+                .conflict, "\(change): that is not a wider type of the same values",
+                hint: "choose a larger type of number, or create another version")
+        }
+        guard !identity.contains(old.name) || old.type.keepsText(as: field.type) else {
+            throw HopsError(.conflict, "\(change): it identifies the rows", hint: FeatureType.keepsTextHint)
+        }
+        features[place].type = field.type
+        features[place].widened = time
+    }
+
+    private func checkTTL(_ seconds: Int64?) throws(HopsError) {
+        guard let seconds else { return }
+        guard eventTime != nil else {
+            throw HopsError(.invalid, "a TTL needs an event time", hint: "create the group with --event-time")
+        }
+        guard (1...31_536_000_000).contains(seconds) else {
+            throw HopsError(.invalid, "the TTL must be between 1 second and 1000 years")
+        }
     }
 
     private func index(of name: String) throws(HopsError) -> Int {

@@ -47,6 +47,8 @@ public struct Commit: Codable, Hashable, Sendable {
         case erase
         /// The event time got a unit, so the online store must load all rows again. Its file has no rows.
         case retime
+        /// A type or the TTL changed, with the same effect. Its file has no rows.
+        case redefine
     }
 
     public var id: Int64

@@ -7,6 +7,7 @@ internal import HopsModel
 /// then makes all of those changes in one transaction.
 public final class CatalogDraft {
     public let store: FeatureStore
+    private let context: StoreContext
     private let original: FeatureStore
     private let records: [Row]
     private let lastID: Int64?
@@ -17,6 +18,7 @@ public final class CatalogDraft {
         "INSERT INTO records (id, kind, name, version, owner, json) VALUES (?, ?, ?, ?, ?, ?)"
 
     public init(in context: StoreContext) throws {
+        self.context = context
         original = context.store
         var extensions = original.extensions
         extensions.online = { _, _ in nil }
@@ -41,6 +43,7 @@ public final class CatalogDraft {
         }
     }
 
+    /// Also updates the online rows of the changed groups. If that fails, the context gets a warning.
     /// - Returns: false if another operation changed a record meanwhile. Nothing is changed then.
     public func publish() throws -> Bool {
         let (drafted, lineage) = try store.catalog.read {
@@ -50,7 +53,13 @@ public final class CatalogDraft {
             )
         }
         let unchanged = Set(records)
-        return try original.catalog.write { db in
+        var redefinitions: [Redefinition] = []
+        for group in try store.list(FeatureGroup.self) {
+            guard let old = try original.find(FeatureGroup.self, id: group.id), old != group else { continue }
+            // Another writer may have created a group under the ID of a drafted one.
+            if group.id <= lastID ?? 0 { redefinitions.append(try Redefinition(from: old, to: group, in: context)) }
+        }
+        let isPublished: Bool = try original.catalog.write { db in
             guard try Row.fetchAll(db, sql: Self.recordsSQL) == records,
                 try Int64.fetchOne(db, sql: Self.lastIDSQL) == lastID
             else { return false }
@@ -75,7 +84,10 @@ public final class CatalogDraft {
                     sql: "INSERT OR IGNORE INTO lineage VALUES (?, ?)",
                     arguments: StatementArguments(edge.databaseValues))
             }
+            for redefinition in redefinitions { try redefinition.commit(in: db, context) }
             return true
         }
+        for redefinition in redefinitions where isPublished { context.finishCommit(to: redefinition.group) }
+        return isPublished
     }
 }

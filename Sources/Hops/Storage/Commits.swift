@@ -73,38 +73,6 @@ extension StoreContext {
         try commit(batch, to: group, kind: replacing ? .replace : .upsert, expectedHead: expectedHead)
     }
 
-    /// Changes the definition of a group atomically. `change` runs twice, and must not write to the store.
-    public func update(_ group: FeatureGroup, _ change: (inout FeatureGroup) throws -> Void) throws -> FeatureGroup {
-        var changed = group
-        try change(&changed)
-        let head = try store.head(of: group)
-        var marker: Batch?
-        if changed.timeUnit != group.timeUnit, head > 0 || hasOnlineOnlyRows(group) {
-            guard try onlineOnlyRows(of: group) == nil else {
-                throw HopsError(
-                    .conflict, "feature group `\(group.name)` has online-only rows",
-                    hint: "run `hops fg materialize \(group.name)` before you set a time unit")
-            }
-            try requireValidTimes(in: relation(of: group, asOf: head), of: changed)
-            marker = try emptyBatch(for: group)
-            try rewindOnlineStore(group)
-        }
-        changed = try store.catalog.write { db in
-            guard var current = try store.fetch(FeatureGroup.self, "id = ?", [group.id], in: db).first else {
-                throw FeatureStore.deleted(group)
-            }
-            guard try changed.timeUnit == group.timeUnit || store.head(of: group, in: db) == head else {
-                throw HopsError(.conflict, "another writer changed `\(group.name)`", hint: "try again")
-            }
-            try change(&current)
-            try store.save(current, in: db)
-            if let marker { _ = try append(marker, to: group, kind: .retime, in: db) }
-            return current
-        }
-        finishCommit(to: changed)
-        return changed
-    }
-
     /// A file for a commit without rows.
     func emptyBatch(for group: FeatureGroup) throws -> Batch {
         let path = try scratchPath(".parquet")
@@ -165,7 +133,7 @@ extension StoreContext {
     }
 
     /// The rows are committed, so a failure here is only a warning. The next write or online read repeats the step.
-    private func finishCommit(to group: FeatureGroup) {
+    func finishCommit(to group: FeatureGroup) {
         do {
             if group.onlineEnabled {
                 progress(0.8, "updating the online store")

@@ -67,7 +67,7 @@ extension StoreContext {
         if !deletions.isEmpty {
             queries.append(
                 "SELECT * EXCLUDE (_hops_file), parse_filename(_hops_file, true)::BIGINT AS \(commitColumn) FROM "
-                    + Engine.parquet(deletions, options: "filename = '_hops_file'"))
+                    + Engine.parquet(deletions, options: "filename = '_hops_file', union_by_name = true"))
         }
         return (queries.isEmpty ? nil : queries.joined(separator: " UNION ALL "), isExact)
     }

@@ -26,7 +26,9 @@ public struct StoreExtensions: Sendable {
 public final class FeatureStore: Sendable {
     /// Format 2 adds kinds of commits and fields of records, but no tables. A store of format 1 stays one until a
     /// transaction writes either; see `markFormat`.
-    public static let formatVersion = 2
+    /// Format 3 adds widened types and changed TTLs. Only a store that has one gets it.
+    public static let formatVersion = 3
+    static let usualFormatVersion: Int = 2
     public static let defaultProject = "default"
 
     public let directory: String
@@ -84,7 +86,7 @@ public final class FeatureStore: Sendable {
             try requireNoData()
             // The online store of an earlier catalog would serve its rows for new groups with the same IDs.
             for suffix in ["", "-wal", "-shm"] { Files.remove(directory + "/online.sqlite" + suffix) }
-            try catalog.create(schema: Self.schema, version: Self.formatVersion)
+            try catalog.create(schema: Self.schema, version: Self.usualFormatVersion)
         }
         for folder in RecordFolder.allCases.map(\.rawValue) + ["scratch", "transfers"] {
             try Files.ensureDirectory("\(directory)/\(folder)")
@@ -170,7 +172,10 @@ public final class FeatureStore: Sendable {
     }
 
     /// Makes older versions of hops refuse the store, as part of the caller's transaction.
-    func markFormat(in db: Database) throws { try db.execute(sql: "PRAGMA user_version = \(Self.formatVersion)") }
+    func markFormat(_ version: Int = usualFormatVersion, in db: Database) throws {
+        guard try Int.fetchOne(db, sql: "PRAGMA user_version") ?? 0 < version else { return }
+        try db.execute(sql: "PRAGMA user_version = \(version)")
+    }
 
     /// A delete must write to the catalog before it frees any space. On a full disk it takes the space of this file.
     var reservePath: String { directory + "/reserve" }

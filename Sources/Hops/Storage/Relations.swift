@@ -81,7 +81,7 @@ extension StoreContext {
     /// They stay in place while this context lives, unless the group is deleted.
     public func files(of group: FeatureGroup, asOf commit: Int64? = nil) throws -> GroupFiles {
         let files = try files(of: group, after: 0, upTo: commit ?? .max)
-        guard !files.deletions.isEmpty || group.features.last?.added != nil else { return files }
+        guard !files.deletions.isEmpty || group.hasChangedSchema else { return files }
         let path = try scratchPath(".parquet")
         try engine.copy(Self.resolve(files, of: group), to: path)
         return GroupFiles(snapshot: path)
@@ -159,7 +159,7 @@ extension StoreContext {
         guard !files.deletions.isEmpty else { return rows }
         let deleted =
             "SELECT *, parse_filename(_hops_file, true)::BIGINT AS _hops_deleted FROM "
-            + Engine.parquet(files.deletions.map(\.path), options: "filename = '_hops_file'")
+            + Engine.parquet(files.deletions.map(\.path), options: "filename = '_hops_file', union_by_name = true")
         return """
             SELECT * FROM (\(rows)) _hops_old ANTI JOIN (\(deleted)) _hops_new
             ON \(sameSQL(group.identity)) AND _hops_old.\(commitColumn) < _hops_new._hops_deleted
@@ -180,8 +180,9 @@ extension StoreContext {
             group.features.map { "NULL::\($0.type.sql) AS \($0.name.sqlName)" }.joined(separator: ", ")
         )
         // A file lacks the features that were added after it, and can have some that `group` does not know yet.
+        // The union also gives each column its widest type.
         func table(_ paths: [String], options: [String] = []) -> String {
-            guard group.features.last?.added != nil else {
+            guard group.hasChangedSchema else {
                 return Engine.parquet(paths, options: options.joined(separator: ", "))
             }
             let read = Engine.parquet(paths, options: (options + ["union_by_name = true"]).joined(separator: ", "))

@@ -4,7 +4,7 @@ public import HopsModel
 public import HopsStorage
 
 /// The `source` of a derived group.
-private struct Derivation: Codable {
+struct Derivation: Codable {
     /// The joins, for people.
     var summary: String
     var featureGroups: [Reference]
@@ -97,7 +97,7 @@ extension FeatureStore {
             }
     }
 
-    fileprivate func derivation(of group: FeatureGroup) throws -> (Derivation, [FeatureGroup])? {
+    func derivation(of group: FeatureGroup) throws -> (Derivation, [FeatureGroup])? {
         guard group.type == .derived, let source = try group.source?.decode(Derivation.self) else { return nil }
         return (source, try source.featureGroups.map { try get(FeatureGroup.self, $0) })
     }

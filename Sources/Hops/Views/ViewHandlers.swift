@@ -54,9 +54,17 @@ private func create(_ request: CreateViewRequest, _ context: StoreContext) throw
         context.warn(
             "the first online read loads the windows, because this failed: \(HopsError(wrapping: error).message)")
     }
-    let warnings = try groups.warnings + store.leakWarnings(for: plan) + context.warnings
+    let warnings = try groups.warnings + store.leakWarnings(for: plan) + ttlWarnings(for: plan) + context.warnings
     created.warnings = warnings.isEmpty ? nil : warnings
     return created
+}
+
+/// A join that names the event time finds an expired row in training data, because its rows have no time of their own.
+private func ttlWarnings(for plan: JoinPlan) -> [String] {
+    zip(plan.steps, plan.tables.dropFirst()).filter { $0.match == .all && $1.ttlSeconds != nil }.map { _, group in
+        "the TTL of `\(group.name)` applies to online reads but not to training data, because `\(plan.tables[0].name)` "
+            + "has no event time; give it one, or run `hops fg update \(group.name) --ttl none`"
+    }
 }
 
 private func requestValue(_ name: String, _ type: FeatureType?, in plan: JoinPlan, labels: [String]) throws -> Field {

@@ -68,7 +68,7 @@ class Definitions(HopsTest):
         before = self.json("fg", "list")
         more = FILE.replace("groups:\n", "groups:\n  - {name: first, primary_key: id}\n")
         for old, new, code, cause in [
-            ("age: int", "age: bigint", 7, "the feature `age:int`"),
+            ("age: int", "age: smallint", 7, "the feature `age:int`"),
             ("    online: true\n", "", 7, "online"),
             ("labels: [amount]", "labels: [age]", 7, "`label`"),
             ("name: people, feature_group: users", "name: folk, feature_group: user", 6, "did you mean `users`"),
@@ -82,7 +82,7 @@ class Definitions(HopsTest):
             with self.subTest(new):
                 file = self.write("features.yaml", more.replace(old, new))
                 self.assertIn(cause, self.fails("apply", "-f", file.name, code=code))
-        file = self.write("features.yaml", FILE.replace("age: int", "age: bigint").replace("(9,2)", "(9,3)"))
+        file = self.write("features.yaml", FILE.replace("age: int", "age: smallint").replace("(9,2)", "(9,3)"))
         self.assertRegex(self.fails("plan", "-f", file.name, code=7), "users:1 exists.*orders:1 exists")
         self.assertEqual(self.json("fg", "list"), before)
 

@@ -108,7 +108,7 @@ class Groups(HopsTest):
     @local_only
     def test_a_newer_format_and_a_lost_catalog_are_rejected(self):
         self.create()
-        self.sql("catalog.sqlite", "PRAGMA user_version = 3")
-        self.assertIn("format 3", self.fails("fg", "list"))
+        self.sql("catalog.sqlite", "PRAGMA user_version = 4")
+        self.assertIn("format 4", self.fails("fg", "list"))
         (self.store / "catalog.sqlite").unlink()
         self.assertIn("missing", self.fails("fg", "list"))

@@ -25,6 +25,9 @@ struct DatasetComputation {
     init(_ dataset: TrainingDataset, of view: FeatureView, plan: JoinPlan) throws {
         var plan = plan
         plan.usesOldRules = dataset.rules == nil
+        for table in plan.tables.indices {
+            plan.tables[table].ttlSeconds = plan.tables[table].ttlSeconds(at: dataset.readTime)
+        }
         let read = try OfflineRead(
             view, plan: plan, entities: dataset.entities, filter: dataset.filter, start: dataset.startTime,
             end: dataset.endTime)

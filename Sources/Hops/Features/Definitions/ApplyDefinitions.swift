@@ -28,12 +28,7 @@ func applyDefinitions(_ definitions: Definitions, isDryRun: Bool, in context: St
         if isDryRun { return result }
         guard try result.changes.allSatisfy({ $0.action == .unchanged }) || planner.draft.publish() else { continue }
         result.applied = true
-        for change in result.changes where change.action == .update && change.kind == FeatureGroup.kind {
-            let group = try context.store.get(FeatureGroup.self, Reference(change.name, version: change.version))
-            do { if group.onlineEnabled { try context.syncOnline(group) } } catch {
-                result.warnings.append("the online update is postponed: \(HopsError(wrapping: error).message)")
-            }
-        }
+        result.warnings += context.warnings
         return result
     }
     throw HopsError(.conflict, "other writers keep changing the definitions", hint: "try again later")
@@ -62,14 +57,20 @@ private struct Planner {
             ("the primary key", Set(stored.primaryKey) == Set(wanted.primaryKey)),
             ("the partition key", Set(stored.partitionKey) == Set(wanted.partitionKey)),
             ("the event time", stored.eventTime == wanted.eventTime),
-            ("the TTL", stored.ttlSeconds == wanted.ttlSeconds),
             ("the embeddings", Set(stored.embeddings) == Set(wanted.embeddings)),
             ("`online: true`", wanted.onlineEnabled || !stored.onlineEnabled),
             ("the time unit", wanted.timeUnit == nil || stored.timeUnit == nil || stored.timeUnit == wanted.timeUnit),
         ]
         fixed += settings.filter { !$0.1 }.map(\.0)
-        let wantedFields = Set(wanted.fields)
-        fixed += stored.fields.filter { !wantedFields.contains($0) }.map { "the feature `\($0.name):\($0.type)`" }
+        let wantedTypes = Dictionary(wanted.fields.map { ($0.name, $0.type) }) { first, _ in first }
+        for field in stored.fields where wantedTypes[field.name] != field.type {
+            guard let type = wantedTypes[field.name], field.type.fits(in: type) else {
+                fixed.append("the feature `\(field.name):\(field.type)`")
+                continue
+            }
+            update.widenFeatures = (update.widenFeatures ?? []) + [Field(field.name, type)]
+            details.append("widen the feature \(field.name) from \(field.type) to \(type)")
+        }
         guard fixed.isEmpty else { throw Self.conflict(stored, fixed.prefix(10).joined(separator: ", ")) }
         if let unit = wanted.timeUnit, stored.timeUnit == nil {
             throw HopsError(
@@ -78,9 +79,9 @@ private struct Planner {
                     "first run `hops fg update \(stored.name) --version \(stored.version) --time-unit \(unit.rawValue)`"
             )
         }
-        let storedFields = Set(stored.fields)
+        let storedNames = Set(stored.fields.map(\.name))
         let (old, new) = (stored.checks ?? [], wanted.checks ?? [])
-        update.addFeatures = wanted.fields.filter { !storedFields.contains($0) }
+        update.addFeatures = wanted.fields.filter { !storedNames.contains($0.name) }
         update.removeChecks = old.filter { !new.contains($0) }.map(\.rule).withoutDuplicates
         update.addChecks = new.filter { !old.contains($0) }
         (update.onlineEnabled, update.description) = (wanted.onlineEnabled, wanted.description)
@@ -88,8 +89,12 @@ private struct Planner {
         details += (update.removeChecks ?? []).map { "remove the check `\($0)`" }
         details += (update.addChecks ?? []).map { "add the check `\($0.rule)` (\($0.action.rawValue))" }
         if wanted.onlineEnabled != stored.onlineEnabled { details.append("turn on the online store") }
+        if wanted.ttlSeconds != stored.ttlSeconds {
+            (update.ttlSeconds, update.removeTtl) = (wanted.ttlSeconds, wanted.ttlSeconds == nil)
+            details.append(wanted.ttlSeconds.map { "set the TTL to \($0) seconds" } ?? "remove the TTL")
+        }
         if wanted.description != stored.description { details.append("change the description") }
-        if !details.isEmpty { try draft.store.update(stored) { try $0.apply(update, at: .now) } }
+        if !details.isEmpty { _ = try draft.update(stored, with: update) }
         try record(details.isEmpty ? .unchanged : .update, stored, details)
     }
 
@@ -122,8 +127,10 @@ private struct Planner {
         // The definition meant the features and versions of its time, so it is compared in the catalog of that time.
         try trial.reset(before: stored.id)
         for reference in Set(stored.featureGroups) {
+            // A view follows the types of its groups.
+            let features = try draft.store.get(FeatureGroup.self, reference).features
             try trial.store.update(trial.store.get(FeatureGroup.self, reference)) { group in
-                group.features.removeAll { $0.added ?? stored.created > stored.created }
+                group.features = features.filter { $0.added ?? stored.created <= stored.created }
             }
         }
         let wanted: FeatureView

@@ -2,6 +2,7 @@
 internal import HopsFiles
 internal import HopsModel
 public import HopsStorage
+internal import HopsViews
 
 public let groupHandlers: [Handler] = [
     Handler(GroupOperations.list) { _, context in try context.store.list(FeatureGroup.self).map { counted($0, context) }
@@ -13,11 +14,13 @@ public let groupHandlers: [Handler] = [
     },
     Handler(GroupOperations.delete) { try $1.store.deleteVersion(FeatureGroup.self, $0) },
     Handler(GroupOperations.update) { request, context in
-        let group = try context.store.only(FeatureGroup.self, Reference(request.name, version: request.version))
-        let time = Timestamp.now
-        let updated = try context.update(group) { try $0.apply(request, at: time) }
+        let updated = try update(request, context)
         return GroupReply(group: counted(updated, context), warnings: context.warnings)
     },
+    Handler(
+        GroupOperations.fill,
+        jobName: { try $1.jobName("fill", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
+        perform: fill),
     Handler(
         GroupOperations.deleteRows,
         jobName: { try $1.jobName("delete_rows", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
@@ -81,8 +84,36 @@ func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
     return group
 }
 
+private func update(_ request: UpdateGroupRequest, _ context: StoreContext) throws -> FeatureGroup {
+    let group = try context.store.only(FeatureGroup.self, Reference(request.name, version: request.version))
+    let time = Timestamp.now
+    if request.widenFeatures ?? [] == [] { return try context.update(group) { try $0.apply(request, at: time) } }
+    for _ in 0..<10 {
+        let draft = try CatalogDraft(in: context)
+        let updated = try draft.update(group, with: request)
+        if try draft.publish() { return updated }
+    }
+    throw HopsError(.conflict, "other writers keep changing the definitions", hint: "try again later")
+}
+
+extension CatalogDraft {
+    /// Changes a group together with the views over it.
+    func update(_ group: FeatureGroup, with request: UpdateGroupRequest) throws -> FeatureGroup {
+        let old = try store.current(group)
+        var new = old
+        try new.apply(request, at: .now)
+        try store.update(old) { $0 = new }
+        do { try store.followTypes(from: old, to: new) } catch {
+            // A plan goes on after a conflict.
+            try store.update(old) { $0 = old }
+            throw error
+        }
+        return new
+    }
+}
+
 extension FeatureGroup {
-    mutating func apply(_ request: UpdateGroupRequest, at time: Timestamp) throws {
+    fileprivate mutating func apply(_ request: UpdateGroupRequest, at time: Timestamp) throws {
         guard request.onlineEnabled != false || !onlineEnabled else {
             throw HopsError(.conflict, "cannot turn off the online store of `\(name)`", hint: "create another version")
         }
@@ -90,6 +121,11 @@ extension FeatureGroup {
             throw HopsError(.invalid, "checks apply to inserts, and the external group `\(name)` takes none")
         }
         for field in request.addFeatures ?? [] { try addFeature(field, at: time) }
+        for field in request.widenFeatures ?? [] { try widen(field, at: time) }
+        guard request.ttlSeconds == nil || request.removeTtl != true else {
+            throw HopsError(.invalid, "give either `ttlSeconds` or `removeTtl`, not both")
+        }
+        if request.ttlSeconds != nil || request.removeTtl == true { try setTTL(request.ttlSeconds, at: time) }
         var kept = checks ?? []
         for rule in (request.removeChecks ?? []).map(\.trimmed) {
             guard kept.contains(where: { $0.rule == rule }) else {
@@ -206,6 +242,11 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         context.progress(0.6, "writing \(batch.rows) rows")
         if isOnlineOnly {
             try context.writeOnlineOnly(batch, to: group)
+            if let view = try context.store.views(withWindowOver: group).first {
+                context.warn(
+                    "the windows of feature view \(view.reference) count online-only rows only after "
+                        + "`hops fg materialize \(group.name)`")
+            }
             return WriteReply(group, rows: batch.rows, commit: nil, in: context)
         }
         if let commit = try context.commit(batch, to: group, expectedHead: file == nil ? head : nil) {

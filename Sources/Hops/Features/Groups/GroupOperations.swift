@@ -14,7 +14,10 @@ public enum GroupOperations {
     public static let insert = Operation<InsertRequest, WriteReply>(
         .post, "/v1/groups/{name}/rows", "Insert or replace rows of a feature group", job: "INSERT")
     public static let update = Operation<UpdateGroupRequest, GroupReply>(
-        .post, "/v1/groups/{name}/update", "Add features to a feature group, or change its checks and settings")
+        .post, "/v1/groups/{name}/update", "Add or widen features of a feature group, or change its checks and settings"
+    )
+    public static let fill = Operation<FillRequest, WriteReply>(
+        .post, "/v1/groups/{name}/fill", "Set some features of existing rows", job: "INSERT")
     public static let deleteRows = Operation<DeleteRowsRequest, DeleteRowsReply>(
         .post, "/v1/groups/{name}/delete-rows", "Delete or erase the rows of some keys or values", job: "DELETE")
     public static let commits = Operation<Reference, [Commit]>(
@@ -61,6 +64,10 @@ public struct UpdateGroupRequest: Codable, Sendable {
     /// Required if the group has several versions.
     public var version: Int?
     public var addFeatures: [Field]?
+    /// New types that hold all values of the present ones.
+    public var widenFeatures: [Field]?
+    public var ttlSeconds: Int64?
+    public var removeTtl: Bool?
     /// Removes the checks with these rules.
     public var removeChecks: [String]?
     /// A check replaces an existing one with the same rule.
@@ -137,6 +144,18 @@ public struct InsertRequest: Codable, Sendable {
     public var onlineOnly: Bool?
     /// Creates the group together with its rows. A rejected insert creates nothing.
     public var create: CreateGroupRequest?
+    public var input: InputOptions?
+
+    public init(_ group: Reference) { (name, version) = (group.name, group.version) }
+}
+
+/// Exactly one of `file` and `rows` must be set. Each row has the primary key, the event time and the features to set.
+public struct FillRequest: Codable, Sendable {
+    public var name: String
+    /// Required if the group has several versions.
+    public var version: Int?
+    public var file: FileReference?
+    public var rows: [Value]?
     public var input: InputOptions?
 
     public init(_ group: Reference) { (name, version) = (group.name, group.version) }

@@ -22,7 +22,10 @@ struct SparkQuery {
                 case .all, .newest: plainJoin(index)
                 case .asOf: asOfJoin(index)
                 case .window:
-                    WindowQuery(plan, step: index, left: "step_\(index)", right: "table_\(index + 1)", time: task.time, engine: .spark, quoted: quoted).framedSQL
+                    WindowQuery(
+                        plan, step: index, left: "step_\(index)", right: "table_\(index + 1)", time: task.time,
+                        engine: .spark, quoted: quoted
+                    ).framedSQL
                 }
             parts.append("step_\(index + 1) AS (\(rows))")
         }

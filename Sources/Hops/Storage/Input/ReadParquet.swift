@@ -126,6 +126,11 @@ private struct ParquetColumn {
             // The exponent keeps 1.234 from being taken for a number with a thousands separator.
             return "(\(cell)::VARCHAR || 'e0')"
         }
+        if given == .double || given == .float, field.type == .string {
+            // One null makes pandas hold integers as floats, and the key 10115 must not become `10115.0`.
+            let isWhole = "\(cell) = trunc(\(cell)) AND abs(\(cell)) < \(given == .float ? 1 << 24 : 1 << 53)"
+            return "CASE WHEN \(isWhole) THEN \(cell)::BIGINT::VARCHAR ELSE \(cell)::VARCHAR END"
+        }
         return "\(cell)::\(Self.withTextLeaves(given).sql)"
     }
 

@@ -22,7 +22,10 @@ extension JoinPlan {
     ///   - materialize: runs a query and returns a query for its result. Several ASOF joins in one query would hold
     ///     their sorted inputs in memory together, so each one runs on its own.
     ///   - firstRow: runs a query.
-    public func sql(relations: [JoinRelation], time: Timestamp, firstRow: (String) throws -> Value?, materialize: (String) throws -> String) rethrows -> String {
+    public func sql(
+        relations: [JoinRelation], time: Timestamp, firstRow: (String) throws -> Value?,
+        materialize: (String) throws -> String
+    ) rethrows -> String {
         var cells = carried(afterSteps: 0).map { "\($0.feature.sqlName) AS \($0.sqlName)" }
         cells.append("\(tables[0].eventMicrosecondsSQL() ?? "0") AS _hops_time")
         var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0].sql))"
@@ -47,7 +50,9 @@ extension JoinPlan {
                 rows = join(index, left: rows, right: withoutTies(index, in: right))
                 continue
             }
-            let window = WindowQuery(self, step: index, left: "(\(rows))", right: "(\(right))", time: time, engine: .duckdb) { $0.sqlName }
+            let window = WindowQuery(
+                self, step: index, left: "(\(rows))", right: "(\(right))", time: time, engine: .duckdb
+            ) { $0.sqlName }
             rows = try window.sql(firstRow: firstRow)
         }
         let result = columns.map { "\($0.source.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }

@@ -42,7 +42,7 @@ struct WindowClause: Sendable {
                 throw HopsError(
                     .invalid, "invalid window function `\(item.prefix(200))`",
                     hint: "use count, or one of these with a feature, as in sum:amount: "
- + Aggregate.Function.allCases.map(\.rawValue).joined(separator: ", "))
+                        + Aggregate.Function.allCases.map(\.rawValue).joined(separator: ", "))
             }
             functions.append((function, parts.count == 2 ? parts[1] : nil))
         }
@@ -68,7 +68,7 @@ struct WindowClause: Sendable {
                         throw HopsError(
                             .invalid, "cannot compute the \(function.rawValue) of `\(name)` (\(feature.type))",
                             hint: "use a number or a boolean; min and max also take times, "
- + "and last and count_distinct take times and strings")
+                                + "and last and count_distinct take times and strings")
                     }
                     field = Field(feature.name, feature.type)
                 }

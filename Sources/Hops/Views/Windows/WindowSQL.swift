@@ -115,7 +115,8 @@ public struct WindowQuery {
         let period = term.seconds * 1_000_000
         // An empty frame saves the work for an event's own row. Spark takes only constants.
         let start = isSpark ? "\(period)" : "CASE WHEN _hops_is_left THEN \(period) ELSE 1 END"
-        let over = "OVER (PARTITION BY \(list(keys)) ORDER BY _hops_at RANGE BETWEEN \(start) PRECEDING AND 1 PRECEDING)"
+        let over =
+            "OVER (PARTITION BY \(list(keys)) ORDER BY _hops_at RANGE BETWEEN \(start) PRECEDING AND 1 PRECEDING)"
         let column = term.operand.column
         switch term.operand.function {
         case .count: return "count(\(column)) \(over)"
@@ -149,7 +150,9 @@ public struct WindowQuery {
             let scale = term.operand.unit.map { "::DOUBLE * \(SQLNumber($0).sql)" } ?? ""
             return "\(difference)\(scale) AS \(term.name)"
         }
-        let joins = periods.indices.map { "JOIN (FROM _hops_marks WHERE _hops_mark = \($0)) _hops_\($0) USING (_hops_id)" }
+        let joins = periods.indices.map {
+            "JOIN (FROM _hops_marks WHERE _hops_mark = \($0)) _hops_\($0) USING (_hops_id)"
+        }
         return """
             (WITH _hops_rows AS MATERIALIZED (SELECT *, row_number() OVER () AS _hops_id FROM \(rows)),
             _hops_marks AS MATERIALIZED (

@@ -7,7 +7,7 @@ internal import HopsTerminal
 /// The verbs of `hops fg` that this module implements.
 public let groupVerbs: [any ParsableCommand.Type] = [
     GroupList.self, GroupInfo.self, GroupFeatures.self, GroupPreview.self, GroupCreate.self, GroupUpdate.self,
-    GroupInsert.self, GroupDeleteRows.self, GroupCommits.self, GroupCompact.self, GroupDelete.self,
+    GroupInsert.self, GroupFill.self, GroupDeleteRows.self, GroupCommits.self, GroupCompact.self, GroupDelete.self,
 ]
 
 struct GroupList: ParsableCommand {

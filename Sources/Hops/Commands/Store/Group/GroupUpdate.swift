@@ -17,11 +17,15 @@ struct CheckOptions: ParsableArguments {
 
 struct GroupUpdate: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "update", abstract: "Add features to a feature group, or change its checks and settings.",
-        discussion: "Existing rows have null in a new feature. Existing views keep their features.")
+        commandName: "update", abstract: "Add or widen features of a feature group, or change its checks and settings.",
+        discussion: "Existing rows have null in a new feature until `hops fg fill` sets it. "
+            + "Existing views get wider types and a new TTL, but no new features.")
     @Argument(help: "Name.") var name: String
     @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
     @Option(help: .init("New features and their types.", valueName: "name:type,...")) var addFeatures: [String] = []
+    @Option(help: .init("Larger types for features, such as bigint for an int.", valueName: "name:type,..."))
+    var widen: [String] = []
+    @Option(help: .init("New TTL, such as 30d, or none.", valueName: "duration")) var ttl: String?
     @OptionGroup var checks: CheckOptions
     @Option(help: .init("Remove the check with this rule.", valueName: "rule")) var removeCheck: [String] = []
     @Option(help: timeUnitHelp) var timeUnit: String?
@@ -30,12 +34,16 @@ struct GroupUpdate: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        guard !(addFeatures + removeCheck).isEmpty || !checks.all.isEmpty || online || (timeUnit ?? description) != nil
+        let hasSetting = online || [timeUnit, description, ttl].contains { $0 != nil }
+        guard !(addFeatures + widen + removeCheck).isEmpty || !checks.all.isEmpty || hasSetting
         else { throw HopsError(.invalid, "no change is given", hint: "add --add-features, --check or another option") }
         var request = UpdateGroupRequest(Reference(name, version: version))
         request.addFeatures = try Feature.list(parsing: addFeatures).map { Field($0.name, $0.type) }
         (request.addChecks, request.removeChecks, request.description) = (checks.all, removeCheck, description)
         request.timeUnit = try timeUnit.map { try TimeUnit(parsing: $0) }
+        request.widenFeatures = try Feature.list(parsing: widen).map { Field($0.name, $0.type) }
+        request.removeTtl = ttl == "none" ? true : nil
+        if let ttl, ttl != "none" { request.ttlSeconds = try parseSeconds(ttl) }
         request.onlineEnabled = online ? true : nil
         let reply = try global.client().call(GroupOperations.update, request)
         reply.warnings.forEach(Output.warn)

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import Glibc
+internal import HopsFeatures
+internal import HopsModel
+internal import HopsStorage
+internal import HopsTerminal
+
+struct GroupFill: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "fill", abstract: "Set some features of existing rows, and keep their other features.",
+        discussion: "Each row of the file has the primary key, the event time and the features to set.")
+    @Argument(help: "Name.") var name: String
+    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @Option(help: .init("CSV, Parquet or JSON file. Default: standard input.", valueName: "path")) var file: String?
+    @OptionGroup var input: InputFlags
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        guard file != nil || isatty(0) == 0 else {
+            throw HopsError(.invalid, "no rows to fill from", hint: "use --file, or pipe JSON or CSV to standard input")
+        }
+        let client = try global.client()
+        var request = FillRequest(Reference(name, version: version))
+        request.input = input.options
+        request.file = try client.upload(file == "-" ? nil : file)
+        let reply = try client.call(GroupOperations.fill, request)
+        reply.warnings?.forEach(Output.warn)
+        try global.output.done(reply, "Filled \(counted(reply.rows, "row")) of \(reply.featureGroup):\(reply.version)")
+    }
+}
