@@ -241,16 +241,16 @@ import Testing
             let anonymous = Command(at: Timestamp(milliseconds: 0), change: change)
             try expectEqual(Command(decoding: anonymous.encoded()), anonymous)
         }
-        let ranges: [ClosedRange<UInt8>] = [
+        let ranges: [ClosedRange<UInt16>] = [
             1...25, 30...33, 35...36, 40...41, 46...46, 55...56, 60...62, 70...71, 80...88, 90...94, 100...110,
-            112...134, 140...140, 200...202, 210...210, 220...220, 230...231, 240...240,
+            112...134, 140...140, 200...202, 210...210, 220...220, 230...231, 240...240, 260...260,
         ]
-        expectEqual(kinds, Set(ranges.joined().map { [0, $0] }))
+        expectEqual(kinds, Set(ranges.joined().map { [UInt8($0 >> 8), UInt8($0 & 255)] }))
     }
 
     @Test func `a kind, a version or a body this build does not know is an error that names it`() throws {
         let good = try Command(at: Timestamp(milliseconds: 0), change: Self.changes[3]).encoded()
-        for (place, value) in [(1, UInt8(1)), (3, 19), (3, 0), (2, 1), (4, 255), (12, 255), (14, 0)] {
+        for (place, value) in [(1, UInt8(1)), (3, 19), (3, 0), (2, 127), (4, 255), (12, 255), (14, 0)] {
             var bytes = good
             bytes[place] = value
             #expect(throws: Command.Unknown.self) { try Command(decoding: bytes) }
