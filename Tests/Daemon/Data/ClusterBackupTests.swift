@@ -95,6 +95,21 @@ import Testing
             RepositoryContents.File(id: entry.id, name: RepositoryContents.manifestName(entry.id), tags: tags))
     }
 
+    @Test func `the last backup of a deleted app stays for 30 days`() {
+        let (shop, blog) = (ObjectKey(name: "shop"), ObjectKey(name: "blog"))
+        var (contents, apps) = (RepositoryContents(files: []), BackedUpApps())
+        for number in 1...8 {
+            apps = apps.next(
+                present: number == 1 ? [shop, blog] : [blog], after: contents.backups.first, now: Self.time(0))
+            Self.add(.change, to: &contents)
+        }
+        expectEqual(apps.deleted.map(\.key), [shop])
+        let expired = contents.expired(keep: 1, pinned: Set(apps.deleted.map(\.backup))).map(\.name)
+        expectEqual(expired.filter { $0.hasPrefix("state-") }, ["state-2.backup", "state-3.backup"])
+        #expect(apps.next(present: [blog], after: nil, now: Self.time(31 * 86_400)).deleted.isEmpty)
+        #expect(apps.next(present: [blog, shop], after: nil, now: Self.time(1)).deleted.isEmpty)
+    }
+
     @Test func `backups after changes do not push out scheduled ones, and an image stays while one lists it`() {
         var contents = RepositoryContents(files: [])
         Self.add(.scheduled, images: ["sha256:aa", "sha256:bb"], to: &contents)

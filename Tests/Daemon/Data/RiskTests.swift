@@ -65,6 +65,48 @@ import Testing
         expectEqual(facts.lostQuorum(of: voters, dying: voters), nil)
     }
 
+    @Test func `the quorum is at risk with two voters, and with one of three down`() {
+        let two = RiskFacts(now: facts.now, nodes: ["a", "b"])
+        expectEqual(facts.quorumWarning(voters: ["a", "b", "c"]), nil)
+        expectEqual(two.quorumWarning(voters: ["a", "b"])?.code, "too_few_voters")
+        expectEqual(two.quorumWarning(voters: ["a"])?.code, "too_few_voters")
+        expectEqual(two.quorumWarning(voters: ["a", "b", "c"])?.code, "quorum_at_risk")
+        expectEqual(RiskFacts(now: facts.now, nodes: ["a"]).quorumWarning(voters: ["a"]), nil)
+    }
+
+    @Test(arguments: zip(["0 3 * * *", "*/5 * * * *", "0 3 * * 1-5", "0 0 1 * *"], [86_400, 300, 259_200, 2_678_400]))
+    func `the worst loss is the longest pause of the schedule`(schedule: String, seconds: Int) throws {
+        let zone = try #require(ZoneRule("UTC0"))
+        var data = volume(.init(place: .remote, seconds: 2, label: "backup"))
+        data.backupSeconds = RiskFacts.longestPause(of: try Schedule(schedule), in: zone, from: facts.now)
+        expectEqual(data.risk(of: [], down: [])?.worstSeconds, Int64(seconds))
+    }
+
+    @Test func `an app has the greatest loss of its data, and the worst app comes first`() throws {
+        var (saved, unsaved) = (volume(.init(place: .remote, seconds: 2, label: "backup")), volume())
+        (saved.apps, saved.backupSeconds, unsaved.apps) = (["blog", "shop"], 3_600, ["shop"])
+        let builder = HeldData(kind: .image, key: ObjectKey(name: "hive.internal/builder:2"))
+        let apps = AppRisk.all([saved, unsaved, builder].compactMap { $0.risk(of: [], down: []) })
+        expectEqual(apps.map(\.name), ["shop", "blog"])
+        expectEqual(apps.map(\.ifAllDie.amount), [.everything, .recent])
+        expectEqual(apps.map(\.worstSeconds), [nil, 3_600])
+    }
+
+    @Test func `a restore names the time at which files and databases meet`() {
+        func app(files: [Int64], database: Int64, earliest: Int64? = nil) -> [Int64?] {
+            func time(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds * 1_000) }
+            let app = ClusterRestoreView.summary(
+                of: ClusterRestoreView.Item(kind: .app, namespace: "default", name: "shop"), files: files.map(time),
+                databases: [time(database)], earliest: earliest.map(time))
+            return [app.gapSeconds, app.toTime.map { $0.milliseconds / 1_000 }]
+        }
+        expectEqual(app(files: [100, 104], database: 5_000), [4_900, 104])
+        expectEqual(app(files: [100, 4_000], database: 5_000), [4_900, 100])
+        expectEqual(app(files: [100], database: 5_000, earliest: 120), [4_900, 120])
+        expectEqual(app(files: [100], database: 120, earliest: 120), [20, nil])
+        expectEqual(app(files: [100], database: 50), [nil, nil])
+    }
+
     @Test func `a backup in a directory of the dying node is uncertain`() throws {
         let data = volume(.init(place: .directory("/mnt/backup", node: "a"), seconds: 60, label: "backup"))
         let risk = try #require(data.risk(of: [], down: []))

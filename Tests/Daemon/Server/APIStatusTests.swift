@@ -124,6 +124,8 @@ import Testing
                 ("GET", "/v1/snapshots", "", 200), ("POST", "/v1/snapshots", "", 201), ("POST", "/v1/backup", "", 200),
                 ("GET", "/v1/cluster/backup", "", 404), ("PUT", "/v1/cluster/backup", "{}", 400),
                 ("DELETE", "/v1/cluster/backup", "", 404), ("POST", "/v1/cluster/backup/test", "", 404),
+                ("GET", "/v1/cluster/recovery-code", "", 200), ("POST", "/v1/cluster/recovery-code/show", "", 200),
+                ("POST", "/v1/cluster/recovery-code/confirm", #"{"recovery_code":"ABCD"}"#, 400),
                 ("POST", "/v1/cluster/restores", "{}", 400), ("GET", "/v1/cluster/restores/cluster", "", 404),
                 ("POST", "/v1/query", #"{"sql":"select 1"}"#, 200),
                 // A single node issues no certificates and has no other voter.

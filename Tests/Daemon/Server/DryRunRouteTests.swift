@@ -12,6 +12,7 @@ struct DryRunRouteTests {
         POST:/v1/cluster/join/check POST:/v1/cluster/leave POST:/v1/cluster/tokens PUT:/v1/cluster/address
         PUT:/v1/cluster/backup DELETE:/v1/cluster/backup POST:/v1/cluster/backup/test
         PUT:/v1/cluster/backup/exclusions/{name} DELETE:/v1/cluster/backup/exclusions/{name}
+        POST:/v1/cluster/recovery-code/show POST:/v1/cluster/recovery-code/confirm
         POST:/v1/cluster/restores DELETE:/v1/volumes/{name}/backups/files
         POST:/v1/cluster/tokens/rotate POST:/v1/cluster/tokens/{id}/rotate POST:/v1/cluster/transfer-leader
         POST:/v1/cluster/upgrade/begin POST:/v1/cluster/upgrade/renew POST:/v1/cluster/upgrade/upload

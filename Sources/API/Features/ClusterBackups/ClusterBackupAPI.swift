@@ -112,6 +112,23 @@ package struct ClusterBackupEntry: Hashable, Codable, Sendable {
     package init(id: String, at: Timestamp, kind: Kind) { (self.id, self.at, self.kind) = (id, at, kind) }
 }
 
+/// A deleted app, and the last backup of the state that has it.
+package struct DeletedApp: Hashable, Codable, Sendable {
+    package var namespace: String
+    package var name: String
+    /// The ID and the time of that backup.
+    package var backup: String
+    package var at: Timestamp
+    /// The time of the first backup without it; nil until that is made.
+    package var deletedAt: Timestamp?
+
+    package var key: ObjectKey { ObjectKey(namespace: namespace, name: name) }
+
+    package init(_ key: ObjectKey, backup: ClusterBackupEntry, deletedAt: Timestamp?) {
+        (namespace, name, self.backup, at, self.deletedAt) = (key.namespace, key.name, backup.id, backup.at, deletedAt)
+    }
+}
+
 package struct ClusterBackupImage: Hashable, Codable, Sendable {
     /// As nodes store it: with the namespace that owns it, and with a digest if its tag has moved on.
     package var name: String
@@ -174,6 +191,8 @@ package struct ClusterBackupView: Hashable, Codable, Sendable {
     package var run: ClusterBackupRun?
     /// Only in the reply to a request that names a target, on a node that has never printed it.
     package var recoveryCode: String?
+    /// The deleted apps that `cluster restore --app` can bring back, newest first.
+    package var deletedApps: [DeletedApp]?
 
     package init(rule: ClusterBackupRule) { self.rule = rule }
 }

@@ -13,9 +13,9 @@ package enum ClusterRestoreAPI {
 }
 
 package struct ClusterRestoreRequest: Hashable, Codable, Sendable {
-    /// The target of `cluster backup`.
-    package var from: String
-    package var recoveryCode: Secret
+    /// The target of `cluster backup`, and its code. With `app`, both default to those of this cluster.
+    package var from: String?
+    package var recoveryCode: Secret?
     /// The name of a secret of this cluster that has the target's keys, in the request's namespace.
     package var credentials: String?
     /// The target's keys, in the form of such a secret.
@@ -26,7 +26,7 @@ package struct ClusterRestoreRequest: Hashable, Codable, Sendable {
     package var backup: String?
     /// Restores nothing that is newer.
     package var toTime: Timestamp?
-    /// Restores only this app of the request's namespace, as a copy in `intoNamespace`.
+    /// Restores only this app of the request's namespace: as a copy in `intoNamespace`, or else as it was before its deletion.
     package var app: String?
     package var intoNamespace: String?
     /// Restores although the old cluster seems to be running.
@@ -34,7 +34,7 @@ package struct ClusterRestoreRequest: Hashable, Codable, Sendable {
     /// Only checks the request, and returns the plan.
     package var dryRun: Bool?
 
-    package init(from: String, recoveryCode: Secret) { (self.from, self.recoveryCode) = (from, recoveryCode) }
+    package init(from: String?, recoveryCode: Secret?) { (self.from, self.recoveryCode) = (from, recoveryCode) }
 }
 
 package struct ClusterRestoreView: Hashable, Codable, Sendable {
@@ -87,7 +87,26 @@ package struct ClusterRestoreView: Hashable, Codable, Sendable {
         }
     }
 
-    /// `cluster`, or `NAMESPACE.APP` for the copy of an app.
+    /// An app with the times of its data.
+    package struct App: Hashable, Codable, Sendable {
+        package var namespace: String
+        package var name: String
+        package var state: Item.State
+        package var reason: Reason?
+        /// The times of its oldest and its newest volume or database. In a plan, that of a database is an estimate.
+        package var oldestAt: Timestamp?
+        package var newestAt: Timestamp?
+        /// The time between them; nil if its data is of one moment.
+        package var gapSeconds: Int64?
+        /// The `to_time` that brings them together; nil if no time does.
+        package var toTime: Timestamp?
+
+        package init(_ item: Item) {
+            (namespace, name, state, reason) = (item.namespace ?? "", item.name, item.state, item.reason)
+        }
+    }
+
+    /// `cluster`, or `NAMESPACE.APP` for one app.
     package var name: String
     package var from: String
     package var state: State
@@ -96,6 +115,8 @@ package struct ClusterRestoreView: Hashable, Codable, Sendable {
     package var startedAt: Timestamp?
     package var finishedAt: Timestamp?
     package var items: [Item]
+    /// Nil before version 0.5.0.
+    package var apps: [App]?
     /// Whether this cluster has become the owner of the target, and backs up to it.
     package var ownsTarget: Bool = false
     /// A failure that concerns no item.

@@ -9,10 +9,25 @@ package enum RiskAPI {
 }
 
 package struct RiskReport: Hashable, Codable, Sendable {
+    package struct Warning: Hashable, Codable, Sendable {
+        /// That of its finding in `doctor`: `recovery_code_unconfirmed`, `too_few_voters` or `quorum_at_risk`.
+        package var code: String
+        package var message: String
+        package var hint: String
+
+        package init(_ code: String, _ message: String, hint: String) {
+            (self.code, self.message, self.hint) = (code, message, hint)
+        }
+    }
+
     /// The volumes, databases and images, the greatest loss first.
     package var items: [DataRisk]
     /// The cluster's own state. Nil in the report for one namespace or one node.
     package var state: DataRisk?
+    /// The items by app, the greatest loss first. Nil before version 0.5.0.
+    package var apps: [AppRisk]?
+    /// The risks of the cluster as a whole.
+    package var warnings: [Warning]?
     package var index: UInt64
 
     package init(items: [DataRisk], state: DataRisk?, index: UInt64) {
@@ -44,6 +59,9 @@ package struct DataRisk: Hashable, Codable, Sendable {
         package init(_ amount: Amount, seconds: Int64? = nil, text: String, recovery: String? = nil) {
             (self.amount, self.seconds, self.text, self.recovery) = (amount, seconds, text, recovery)
         }
+
+        /// Orders losses by their size.
+        package var rank: (Int, Int64) { (Amount.allCases.firstIndex(of: amount) ?? 0, seconds ?? 0) }
     }
 
     package var kind: Kind
@@ -64,6 +82,12 @@ package struct DataRisk: Hashable, Codable, Sendable {
     package var unprotected: Bool = false
     /// Why its backups fail, or are less than they seem.
     package var warning: String?
+    /// The apps of its namespace that use it.
+    package var apps: [String]?
+    /// The loss if all nodes die just before its next backup. Nil without a schedule, and for an image.
+    package var worstSeconds: Int64?
+    /// True for an image that Hivemind builds for itself.
+    package var `internal`: Bool?
 
     package init(_ kind: Kind, _ key: ObjectKey, ifNodeDies: Loss, ifAllDie: Loss) {
         (self.kind, namespace, name) = (kind, key.namespace, key.name)

@@ -71,14 +71,17 @@ struct AppAutoscale: AsyncParsableCommand {
     var off = false
     @Option(
         help: ArgumentHelp(
-            "Service to autoscale (default: the only service, or the one with the app's name).", valueName: "name"))
+            "Service to autoscale, same as APP/SERVICE (default: the only service, or the one with the app's name).",
+            valueName: "name"))
     var service: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try app.required()
+        let word = try app.required()
+        let part = try ServiceChoice.parts([word], service: self.service)?.first
+        let (name, service) = (part?.app ?? word, part?.service)
         let (client, output) = try global.connect(scope)
         if off {
             let reply = try await client.send(AppAPI.deleteAutoscale, name, query: [("service", service)])

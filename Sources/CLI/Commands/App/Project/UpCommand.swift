@@ -33,6 +33,7 @@ package struct UpCommand: AsyncParsableCommand {
               hivemind up web
               hivemind up -f compose.yaml -f production.yaml --env-file production.env
               hivemind up --dry-run
+              hivemind up --dry-run -o wide
               hivemind up --plan 17-3fa9c1d2-88ab01cd-0c11aa20-5b7d9e10
             """)
 
@@ -128,7 +129,8 @@ package struct UpCommand: AsyncParsableCommand {
         if dryRun {
             // A rejected deploy has no plan that shows whether an autoscaler keeps the replicas.
             let known: [DeployLoss] = checked == nil ? losses.filter { $0.kind != .replicas } : losses
-            try show(Report(app: made.app, findings: made.findings, losses: known, changes: changes), output)
+            try show(
+                Report(app: made.app, findings: made.findings, losses: known, changes: changes), of: deploy, output)
         } else if refusal == nil {
             terminal.warn(of: losses.filter(\.isGrave))
         }
@@ -268,17 +270,11 @@ package struct UpCommand: AsyncParsableCommand {
     /// `note: web: volumes[/data]: … (compose.yaml:7)`
     package static func text(_ finding: KeyFinding) -> String { "note: \(finding.text)" }
 
-    private func show(_ report: Report, _ output: Output) throws {
+    private func show(_ report: Report, of deploy: ProjectDeploy, _ output: Output) throws {
         try output.show(json: Array(try JSON.encode(report)), names: [report.app]) { style in
             guard !report.changes.isEmpty else { return "app `\(report.app)` is up to date: nothing would change\n" }
-            let rows = report.changes.map { change in
-                let isHidden = change.isOfEnvironment
-                return [
-                    Cell(change.service), Cell(change.field), Cell(isHidden && change.from != nil ? "…" : change.from),
-                    Cell(isHidden && change.to != nil ? "…" : change.to),
-                ]
-            }
-            return DeployPlan.text(report.losses) + Table(["SERVICE", "FIELD", "IS", "WOULD BE"], rows).rendered(style)
+            let table = ChangeTable(changes: report.changes, present: (deploy.current?.services ?? []).map(\.name))
+            return DeployPlan.text(report.losses) + (style.isWide ? table.fields : table.services).rendered(style)
         }
     }
 }

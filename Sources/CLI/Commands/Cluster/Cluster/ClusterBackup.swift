@@ -124,8 +124,11 @@ package struct ClusterBackup: AsyncParsableCommand {
         if !output.format.isForPrograms || !startsRun {
             try output.show(json: answer.body, names: [view.rule.target.url]) { _ in text }
         }
-        if code == nil, options.to != nil {
-            output.note("note: a restore needs the cluster's recovery code; store it outside the cluster")
+        if options.to != nil, (try? await client.call(RecoveryCodeAPI.get))?.value.confirmedAt == nil {
+            let source: String = code == nil ? "get it with `hivemind cluster recovery-code show`, " : ""
+            output.note(
+                "warning: a restore needs the cluster's recovery code; \(source)store it outside the cluster, and run "
+                    + "`hivemind cluster recovery-code confirm`")
         }
         if startsRun { try await report.follow(answer, waits: !noWait) }
         output.next("cluster backup ls")

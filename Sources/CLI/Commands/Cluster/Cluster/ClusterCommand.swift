@@ -11,7 +11,7 @@ package struct ClusterCommand: ParsableCommand {
             ClusterCreate.self, ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self,
             ClusterStatus.self,
             ClusterSet.self, ClusterTransferLeader.self, ClusterBackup.self,
-            ClusterRestore.self, ClusterRisks.self,
+            ClusterRestore.self, ClusterRisks.self, ClusterRecoveryCode.self,
             ClusterRecover.self,
             ClusterUpgrade.self, ClusterDiscoveryCommand.self,
         ])

@@ -10,8 +10,9 @@ struct ClusterInit: AsyncParsableCommand {
         commandName: "init", abstract: "Create a cluster with this node as its first node.",
         discussion: """
             The node's apps keep running. The command prints a join command for other
-            machines and a recovery code. The code is shown only once. Store it with the
-            cluster's backups: it decrypts the secrets in them.
+            machines and a recovery code. The code opens the cluster's backups, so store it
+            outside the cluster and apart from them. `hivemind cluster recovery-code show`
+            prints it again.
 
             With --encrypt, container traffic between nodes is encrypted with WireGuard.
             This cannot be turned off, and a machine whose kernel lacks WireGuard cannot
@@ -48,7 +49,7 @@ struct ClusterInit: AsyncParsableCommand {
             """
             cluster \(made.value.id) created at \(made.value.address)
 
-            recovery code (shown only once; store it with your backups):
+            recovery code (\(ClusterRecoveryCode.storageAdvice)):
               \(made.value.recoveryCode)
 
             to add a machine, run this on it within 24 hours:

@@ -8,7 +8,7 @@ internal import Parse
 
 struct ClusterRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Restore a lost cluster, or a copy of one app, from a cluster backup.",
+        commandName: "restore", abstract: "Restore a lost cluster, a deleted app, or a copy of an app.",
         discussion: """
             Run it on a new, empty node or cluster. It restores what `cluster backup`
             wrote: apps, secrets, routes, certificates, images, volumes and databases.
@@ -18,11 +18,20 @@ struct ClusterRestore: AsyncParsableCommand {
             The restore continues if this command is interrupted. Run the same command
             again to follow it, or to retry what has failed.
 
+            With --app it brings a deleted app back from this cluster's last backup that has
+            it: with its data, secrets, routes, schedules and git source. It needs no other
+            option. `hivemind cluster backup ls` lists the deleted apps.
+
             With --app and --into-namespace it restores a copy of one app, without its
             schedules and routes. This also works on the cluster that made the backup, and
             never writes to the target.
 
+            Volumes return to their last backup, and databases to their last commit. The
+            plan names that gap for each app, and the --to-time that closes it. -o wide lists
+            each image, volume and database.
+
             Examples:
+              hivemind cluster restore --app shop
               hivemind cluster restore --from s3://backups/prod --credentials-file keys \\
                 --recovery-code-file code
               hivemind cluster restore --from /mnt/backups --recovery-code-file code --dry-run
@@ -32,8 +41,9 @@ struct ClusterRestore: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Target of the cluster backup: s3://BUCKET/PREFIX, a directory or restic:REPOSITORY.", valueName: "target"))
-    var from: String
+            "Target of the cluster backup: s3://BUCKET/PREFIX, a directory or restic:REPOSITORY (default with --app: "
+                + "this cluster's).", valueName: "target"))
+    var from: String?
     @Option(
         help: ArgumentHelp(
             "File with the old cluster's recovery code, or - for standard input (default: prompt on a terminal).",
@@ -50,7 +60,7 @@ struct ClusterRestore: AsyncParsableCommand {
         help: ArgumentHelp(
             "Restore the state and the data as they were at this time; UTC unless it has a zone.", valueName: "time"))
     var toTime: String?
-    @Option(help: ArgumentHelp("Restore only this app, as a copy. Requires --into-namespace.", valueName: "name"))
+    @Option(help: ArgumentHelp("Restore only this app: a deleted one, or a copy.", valueName: "name"))
     var app: String?
     @Option(help: ArgumentHelp("Namespace for the copy of the app.", valueName: "ns"))
     var intoNamespace: String?
@@ -105,16 +115,12 @@ struct ClusterRestore: AsyncParsableCommand {
         let terminal: Terminal = output.terminal
         let limit: Int64? = try wait.timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") }
         let request: ClusterRestoreRequest = try request(terminal)
-        if !dryRun {
-            let question: String =
-                app.map {
-                    "restore a copy of app `\($0.printable)` into namespace `\((intoNamespace ?? "").printable)`"
-                }
-                ?? "restore the backup in `\(from.printable)` onto this cluster, and take over that target"
-            try terminal.confirm(question, yes: yes)
-        }
-        output.note("reading the backup in `\(from.printable)`")
         let client: Client = global.client(scope)
+        // A deleted app replaces nothing, so a script needs no --yes for it.
+        let asks: Bool = !dryRun && !yes && (terminal.canAsk || app == nil || intoNamespace != nil)
+        if asks, !terminal.canAsk { try terminal.confirm(question, yes: false) }
+        output.note(from.map { "reading the backup in `\($0.printable)`" } ?? "reading the cluster's backups")
+        if asks { try await confirmPlan(of: request, client, terminal) }
         var answer: Answer<ClusterRestoreView> = try await client.call(
             ClusterRestoreAPI.start, body: request, timeout: .seconds(1_800))
         if let end = answer.value.finishedAt {
@@ -126,7 +132,12 @@ struct ClusterRestore: AsyncParsableCommand {
         }
         let view: ClusterRestoreView = answer.value
         try output.show(json: answer.body, names: [view.name]) { view.report(now: terminal.now(), $0) }
-        for note in view.notes { output.note("note: \(note.printable)") }
+        for line in view.noteLines(isWide: output.format == .wide) { output.note(line) }
+        if app == nil, view.state != .planned {
+            output.note(
+                "note: this cluster has its own CA and recovery code; contexts and CI need the new CA digest, which "
+                    + "`hivemind auth token create` prints")
+        }
         switch view.state {
         case .planned: output.note("dry run: nothing was changed")
         case .running: output.note("the restore continues; run the same command without --no-wait to follow it")
@@ -135,12 +146,35 @@ struct ClusterRestore: AsyncParsableCommand {
         }
     }
 
+    private var question: String {
+        guard let app = app?.printable else {
+            return "restore the backup in `\((from ?? "").printable)` onto this cluster, and take over that target"
+        }
+        return intoNamespace.map { "restore a copy of app `\(app)` into namespace `\($0.printable)`" }
+            ?? "restore the deleted app `\(app)`"
+    }
+
+    /// The apps start as soon as their data is back, so this is the last moment to choose another time.
+    private func confirmPlan(of request: ClusterRestoreRequest, _ client: Client, _ terminal: Terminal) async throws {
+        var request: ClusterRestoreRequest = request
+        request.dryRun = true
+        let plan: ClusterRestoreView = try await client.call(
+            ClusterRestoreAPI.start, body: request, timeout: .seconds(1_800)
+        ).value
+        terminal.writeError(Array(plan.report(now: terminal.now(), .plain).utf8))
+        for line in plan.noteLines(isWide: false) { terminal.note(line) }
+        try terminal.confirm(question, yes: false)
+    }
+
     private func request(_ terminal: Terminal) throws -> ClusterRestoreRequest {
-        guard (app == nil) == (intoNamespace == nil) else {
+        guard app != nil || intoNamespace == nil else {
             throw CLIError.usage(
-                "--app and --into-namespace must be used together",
-                hint: "for example --app shop --into-namespace drill"
-            )
+                "--into-namespace requires --app", hint: "for example --app shop --into-namespace drill")
+        }
+        guard app != nil || from != nil else {
+            throw CLIError.usage(
+                "--from is required to restore a cluster",
+                hint: "add --from TARGET, or restore a deleted app with --app")
         }
         guard bucket.credentials == nil || bucket.credentialsFile == nil else {
             throw CLIError.usage("cannot use both --credentials and --credentials-file", hint: "use only one of them")
@@ -162,7 +196,9 @@ struct ClusterRestore: AsyncParsableCommand {
         return request
     }
 
-    private func recoveryCode(_ terminal: Terminal) throws -> Secret {
+    private func recoveryCode(_ terminal: Terminal) throws -> Secret? {
+        // The cluster has the code of its own backups.
+        if recoveryCodeFile == nil, app != nil, from == nil || intoNamespace == nil { return nil }
         guard recoveryCodeFile != nil || terminal.canAsk else {
             throw CLIError.usage(
                 "the recovery code of the old cluster is required", hint: "add --recovery-code-file FILE")
@@ -170,7 +206,7 @@ struct ClusterRestore: AsyncParsableCommand {
         return try Self.read("recovery code", from: recoveryCodeFile ?? "-", terminal, isMultiline: false)
     }
 
-    private static func read(_ name: String, from file: String, _ terminal: Terminal, isMultiline: Bool) throws
+    static func read(_ name: String, from file: String, _ terminal: Terminal, isMultiline: Bool) throws
         -> Secret
     {
         let source = InputSource(argument: file)

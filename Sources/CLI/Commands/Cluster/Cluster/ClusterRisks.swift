@@ -10,9 +10,12 @@ struct ClusterRisks: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "risks", abstract: "Show what you lose if one node, or every node, dies now.",
         discussion: """
-            Lists each volume, each database, and each image in use that no registry has.
-            For each, it shows the loss, the copy that is left, and the command that closes
-            the gap. Without --node, it assumes the node whose loss costs most.
+            Shows one line for each app, the greatest loss first. AT WORST is the loss if
+            all nodes die just before the next backup. Without --node, it assumes the node
+            whose loss costs most.
+
+            With -o wide, it lists each volume, each database, and each image in use that no
+            registry has, with the copy that is left and the command that closes the gap.
 
             Examples:
               hivemind cluster risks
@@ -29,8 +32,10 @@ struct ClusterRisks: AsyncParsableCommand {
             RiskAPI.list, query: node.map { [("node", $0)] } ?? [])
         let risks: [DataRisk] = answer.value.items + [answer.value.state].compactMap(\.self)
         try output.show(json: answer.body, names: answer.value.items.map(\.name)) { style in
-            risks.isEmpty
-                ? "no data is at risk\n" : risks.map { block($0).rendered(style) }.joined(separator: "\n")
+            let summary = RiskSummary(report: answer.value, dying: node)
+            guard !risks.isEmpty else { return "no data is at risk\n" + summary.warnings }
+            guard style.isWide else { return summary.rendered(style) }
+            return risks.map { block($0).rendered(style) }.joined(separator: "\n") + summary.warnings
         }
     }
 
@@ -46,6 +51,7 @@ struct ClusterRisks: AsyncParsableCommand {
         for case (let label?, let loss) in losses {
             block.add(label, "you lose \(loss.text)".printable, loss.amount == .everything ? .bad : .plain)
         }
+        block.add("at worst", risk.worstSeconds.map { "the schedule allows a loss of \(RiskSummary.time($0))" })
         block.add("note", risk.warning?.printable)
         block.add("fix", risk.hint.isEmpty ? nil : risk.hint.printable)
         return block

@@ -27,9 +27,12 @@ struct RestoreWatch {
         let terminal: Terminal = output.terminal
         let start: Duration = terminal.elapsed()
         var (answer, answeredAt, progress) = (first, start, Progress(terminal: terminal))
+        let isWide: Bool = output.format == .wide
         defer { progress.clear() }
         while answer.value.state == .running {
-            if !output.format.isForPrograms { progress.update(answer.value.progress) }
+            if !output.format.isForPrograms {
+                progress.update(answer.value.progress(isWide: isWide, showsCount: isWide || terminal.canAsk))
+            }
             if let limit, terminal.elapsed() - start > limit {
                 throw CLIError(.timeout, "timed out waiting for the restore", hint: Self.hint)
             }
@@ -48,9 +51,20 @@ struct RestoreWatch {
 
 extension ClusterRestoreView {
     private static let failuresMax: Int = 10
+    private static let notesMax: Int = 8
+
+    func noteLines(isWide: Bool) -> [String] {
+        let shown: [String] = isWide ? notes : Array(notes.prefix(Self.notesMax))
+        let more: [String] = notes.count > shown.count ? ["-o wide shows \(notes.count - shown.count) more notes"] : []
+        return (shown + more).map { "note: \($0.printable)" }
+    }
 
     /// A count, and then the items that have started. Those that still run come first.
-    fileprivate var progress: [(key: String, text: String)] {
+    /// - Parameter isWide: false leaves out all but the apps and the failures.
+    fileprivate func progress(isWide: Bool, showsCount: Bool) -> [(key: String, text: String)] {
+        let count: Int = self.items.count { $0.state != .waiting && $0.state != .running }
+        let total: String = "\(count) of \(plural(self.items.count, "item")) finished"
+        let items: [Item] = self.items.filter { isWide || $0.kind == .app || $0.state == .failed }
         let ended: [Item] = items.filter { $0.state != .waiting && $0.state != .running }
         let lines: [(key: String, text: String)] = (items.filter { $0.state == .running } + ended).map { item in
             let facts: [String?] = [
@@ -59,11 +73,43 @@ extension ClusterRestoreView {
             ]
             return (item.title, "  \(item.title): \(facts.compactMap(\.self).joined(separator: ", "))".printable)
         }
-        return [("", "\(ended.count) of \(plural(items.count, "item")) finished")] + lines
+        // In a pipe, each new count would be a line of its own.
+        return (showsCount ? [("", total)] : []) + lines
     }
 
-    /// The result, with the time and the age of each piece of data.
     func report(now: Timestamp, _ style: Style) -> String {
+        let owner: String = ownsTarget ? "this cluster now owns the backups in `\(from.printable)`\n" : ""
+        return (style.isWide ? details(now: now, style) : summary(style)) + owner
+    }
+
+    /// One line for each app, worst first, and one for each other item that needs attention.
+    private func summary(_ style: Style) -> String {
+        func rank(_ app: App) -> (Int, Int64) {
+            ([.done, .running, .skipped, .waiting, .failed].firstIndex(of: app.state) ?? 0, app.gapSeconds ?? 0)
+        }
+        let sorted: [App] = (apps ?? items.filter { $0.kind == .app }.map(App.init)).sorted { rank($0) > rank($1) }
+        let rows: [[Cell]] = sorted.map { app in
+            var item = Item(kind: .app, namespace: app.namespace, name: app.name)
+            (item.state, item.reason) = (app.state, app.reason)
+            return [
+                Cell(app.name), Cell(app.namespace), state == .planned ? "planned" : Cell(item.status, item.paint),
+                Cell(app.oldestAt?.description), Cell(app.gapSeconds.map(RiskSummary.time)), Cell(app.reason?.message),
+            ]
+        }
+        let columns: [Table.Column] = [
+            "APP", .namespace(sorted.map(\.namespace)), "STATUS", "DATA AS OF", "GAP", "NOTE",
+        ]
+        let remarks: [String] = items.filter { $0.kind != .app && $0.state != .failed && $0.state != .running }
+            .compactMap { item in item.reason.map { "\(item.title): \($0.message)".printable + "\n" } }
+        let counts: [String] = [Item.Kind.volume, .database, .image].map { kind in
+            plural(items.count { $0.kind == kind }, kind.rawValue)
+        }
+        return (rows.isEmpty ? "" : Table(columns, rows).rendered(style)) + remarks.prefix(Self.notesMax).joined()
+            + "backup \(backup.id) of \(backup.at): \(counts.joined(separator: ", ")); -o wide lists them\n"
+    }
+
+    /// The time and the age of each piece of data.
+    private func details(now: Timestamp, _ style: Style) -> String {
         func times(_ time: Timestamp?) -> [Cell] { [Cell(time?.description), Cell(Format.age(time, now: now))] }
         let first: [Cell] = [
             "state", Cell(nil), Cell(backup.id), state == .planned ? "planned" : "restored", Cell(nil),
@@ -80,7 +126,7 @@ extension ClusterRestoreView {
             text +=
                 "\n" + Table(["BACKUP", "TIME", "AGE"], backups.map { [Cell($0.id)] + times($0.at) }).rendered(style)
         }
-        return text + (ownsTarget ? "this cluster now owns the backups in `\(from.printable)`\n" : "")
+        return text
     }
 
     /// Names each failure with its own way out.
@@ -104,6 +150,9 @@ extension ClusterRestoreView.Item {
         switch state {
         case .running: kind == .app ? "starting" : "restoring"
         case .done: kind == .app ? "running" : "restored"
+        // The restore has brought the app back, and only stopped waiting for it.
+        case .skipped where kind == .app:
+            reason?.code == .stopped ? "stopped" : reason?.code == .constraintUnmet ? "waiting" : "started"
         case .waiting, .failed, .skipped: state.rawValue
         }
     }

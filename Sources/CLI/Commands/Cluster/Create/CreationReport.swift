@@ -40,7 +40,7 @@ struct CreationReport: Encodable, Sendable {
                 "cluster \(id) is ready, and `\(context)` is your current context\n",
                 Table(["NODE", "ADDRESS", "PUBLIC ADDRESS"], rows).rendered(style)
                     + DNSRecordText.instructions(dnsRecords),
-                recoveryCode.map { "recovery code (store it with your backups; a restore needs it):\n  \($0)\n" },
+                recoveryCode.map { "recovery code (\(ClusterRecoveryCode.storageAdvice)):\n  \($0)\n" },
                 login,
             ]
             return parts.compactMap { $0 }.joined(separator: "\n")

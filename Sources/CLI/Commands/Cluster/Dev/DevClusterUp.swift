@@ -43,9 +43,10 @@ struct DevClusterUp: AsyncParsableCommand {
         }
         let program = try DaemonProgram.path()
         let cluster = try DevCluster.plan(options.dir, nodes: nodes, prefix: prefix, network: network)
+        let code: String
         do {
             try cluster.start(program: program, runtime: runtime)
-            try await join(cluster)
+            code = try await join(cluster)
         } catch {
             // A cluster that is half there would block the next attempt.
             do { try cluster.remove() } catch {
@@ -61,18 +62,21 @@ struct DevClusterUp: AsyncParsableCommand {
                 var address: String
             }
             var nodes: [Node]
+            var recoveryCode: String
         }
         let shown = Shown(
             nodes: cluster.nodes.map {
                 Shown.Node(name: $0.name, netns: $0.netns, socket: $0.socket, address: $0.address)
-            })
+            }, recoveryCode: code)
         try output.show(json: Array(try JSON.encode(shown)), names: cluster.nodes.map(\.name)) {
             DevClusterList.table(cluster.nodes).rendered($0)
         }
+        output.note("recovery code, which opens the cluster's backups: \(code)")
         output.terminal.note("next: export HIVEMIND_SOCKET=\(cluster.nodes[0].socket)")
     }
 
-    private func join(_ cluster: DevCluster) async throws {
+    /// - Returns: the recovery code.
+    private func join(_ cluster: DevCluster) async throws -> String {
         for node in cluster.nodes {
             do {
                 try await Membership.wait(client(node), seconds: 120) { $0.isReady }
@@ -93,6 +97,7 @@ struct DevClusterUp: AsyncParsableCommand {
                 ClusterAPI.join, body: ClusterJoinRequest(token: token.value.token ?? "", advertise: node.address))
             try await Membership.wait(client(node)) { $0.id == made.value.id && $0.isReady }
         }
+        return made.value.recoveryCode
     }
 
     private func client(_ node: DevCluster.Node) -> Client {

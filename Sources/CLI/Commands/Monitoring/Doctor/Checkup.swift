@@ -33,14 +33,16 @@ package struct Checkup: Codable, Sendable {
             // A daemon before 0.4.0 has no such route, and tells that only to admins.
             report = try await Self.reportOfOlderDaemon(client)
         }
-        func optional(_ code: String) -> [Item]? {
-            let items: [Item] = report.findings.filter { $0.code == code }.map(Self.item)
+        // These report a risk that its owner may have chosen, so they do not change the exit code.
+        let risks: Set<String> = ["no_backup", "recovery_code_unconfirmed", "too_few_voters"]
+        func optional(_ codes: Set<String>) -> [Item]? {
+            let items: [Item] = report.findings.filter { codes.contains($0.code) }.map(Self.item)
             return items.isEmpty ? nil : items
         }
-        findings = report.findings.filter { $0.severity > .note && $0.code != "no_backup" }
+        findings = report.findings.filter { $0.severity > .note && !risks.contains($0.code) }
         items = findings.map(Self.item)
         limits = report.findings.filter { $0.code == "node_limit" }.map(\.message)
-        (fullPermissions, warnings) = (optional("full_permissions"), optional("no_backup"))
+        (fullPermissions, warnings) = (optional(["full_permissions"]), optional(risks))
         (checked, unchecked) = (report.checked, report.unchecked)
     }
 

@@ -34,7 +34,9 @@ package struct ClusterBackupService: Sendable {
         return StateBackupPlan.alerts(setup.rule, setup.status, now: Clock.now())
     }
 
-    package var routes: [Route] {
+    package var routes: [Route] { backupRoutes + RecoveryCodeRoutes(backend: backend).routes }
+
+    private var backupRoutes: [Route] {
         [
             Route(ClusterBackupAPI.get, reads: .linearizable) { _ in try .json(try await view()) },
             Route(ClusterBackupAPI.put, endsByItself: true) { request in
@@ -44,7 +46,7 @@ package struct ClusterBackupService: Sendable {
                 }
                 try await put(wanted)
                 var view: ClusterBackupView = try await view()
-                // Only `cluster init` prints the code otherwise. It would outlast a single sign-on session.
+                // A standalone node has never printed the code. It would outlast a single sign-on session.
                 if wanted.target != nil, backend.membership.duties == nil, request.caller.session == nil,
                     !request.caller.without.contains(.secret)
                 {
@@ -102,6 +104,7 @@ package struct ClusterBackupService: Sendable {
         view.failure = status.takeover ?? status.taskFailures.first?.reason
         (view.backups, view.run) = (status.backups, status.run)
         (view.testedAt, view.testFailure) = (status.test?.at, status.test?.failure)
+        view.deletedApps = try await backend.state.read { try status.restorableApps(in: $0) }
         let details: [DatabaseView] = databases.isEmpty ? [] : try await DatabaseControl(backend).views()
         let databasePieces: [ClusterBackupPiece] = databases.filter(setup.hasOwnPiece).map { database in
             let piece: ClusterBackupPiece = setup.piece(of: database)

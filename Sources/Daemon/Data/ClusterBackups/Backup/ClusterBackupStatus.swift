@@ -56,6 +56,8 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var missingImages: [ClusterBackupPiece] = []
     /// The directories of Compose projects in the newest backup. Nil for none.
     var directories: [DirectoryBackup]?
+    /// Nil if version 0.4.0 made the newest backup.
+    var apps: BackedUpApps?
     /// When the next scheduled backup of the state is due.
     var nextAt: Timestamp?
     /// Why the last backup of the state failed.

@@ -10,6 +10,7 @@ internal import Images
 internal import Model
 internal import OfflineTools
 internal import Replication
+internal import Store
 internal import VolumeData
 
 /// Writes the state, the images and the projects' directories to the repository `cluster`, and reads them back. It holds one piece in memory.
@@ -22,6 +23,7 @@ struct StateBackup: Sendable {
         var missingImages: [ClusterBackupPiece]
         var hostPaths: [HostPath]
         var directories: [DirectoryBackup]
+        var apps: BackedUpApps
         var expiryFailure: Reason?
     }
 
@@ -47,24 +49,30 @@ struct StateBackup: Sendable {
         try await target.connection.requireOwner(setup.clusterID)
         let (entry, tags) = repository.contents.next(
             kind, at: Clock.now(), images: images.map(\.digest), directories: directories.compactMap(\.fileName))
+        let before: Set<ObjectKey> = try await backend.state.read { try $0.lastingApps() }
         let stream: BackupStream = try await ClusterSnapshots(backend).backup()
+        // An app that was deleted meanwhile may be missing in this backup.
+        let present: Set<ObjectKey> = try await backend.state.read { try $0.lastingApps() }.intersection(before)
+        let apps: BackedUpApps = (setup.status.apps ?? BackedUpApps()).next(
+            present: present, after: setup.status.backups.first, now: entry.at)
         let bytes: Int64 = try await repository.write(RepositoryContents.stateName(entry.id)) { take in
             try await BackupFile.produce(stream.reader, stream.worker, node: stream.node, take)
         }
         let manifest: ClusterManifest = ClusterManifest(
             clusterId: setup.clusterID, createdAt: entry.at, recoveryCode: Secret(target.key.recoveryCode),
             dataKey: target.keys.dataKey, rule: setup.rule, credentials: setup.stored.value.secret, images: images,
-            directories: directories.isEmpty ? nil : directories)
+            directories: directories.isEmpty ? nil : directories, apps: apps)
         try await repository.write(RepositoryContents.manifestName(entry.id), tags: tags) { take in
             try await take(Array(try JSON.encode(manifest)))
         }
 
         var outcome: Outcome = Outcome(
             entry: entry, backups: [entry] + repository.backups, bytes: bytes, images: images, missingImages: missing,
-            hostPaths: hostPaths, directories: directories)
+            hostPaths: hostPaths, directories: directories, apps: apps)
         do {
             try await repository.refresh()
-            let expired: [RepositoryContents.File] = repository.contents.expired(keep: setup.rule.keep)
+            let expired: [RepositoryContents.File] = repository.contents.expired(
+                keep: setup.rule.keep, pinned: Set(apps.deleted.map(\.backup)))
             try await target.connection.requireOwner(setup.clusterID)
             try await repository.restic.forget(expired.map(\.id), prunes: kind != .change, patience: .seconds(5))
             outcome.backups =

@@ -13,6 +13,7 @@ struct CopyNeeds: Sendable {
     init(of app: ObjectKey, in view: StateView) throws {
         var specs: [String: [ServiceSpec]] = [:]
         for row in try view.apps() where row.key.namespace == app.namespace && !row.deleting {
+            guard try view.job(row.key) == nil else { continue }
             specs[row.key.name] = try view.services(of: row.key).filter { !$0.removed }.map(\.spec)
         }
         guard specs[app.name] != nil else {

@@ -18,6 +18,7 @@ struct ImportPlan: Sendable {
     /// The old and the new namespace of a copy.
     private let move: (from: String, into: String)?
     private var reach: CopyReach?
+    private var undeletion: Undeletion?
     /// See `ImportReport.Volume.isOfRemovedDatabase`.
     private var keptVolumes: Set<ObjectKey> = []
 
@@ -46,7 +47,13 @@ struct ImportPlan: Sendable {
         } else {
             move = nil
         }
+        if case .deletedApp(let app) = scope {
+            let found = try old.read { old in try live.read { try Undeletion(of: app, old: old, live: $0) } }
+            rows = .undelete(apps: found.apps, secrets: found.secrets, namespace: found.namespace)
+            (undeletion, report.notes) = (found, found.notes)
+        }
         draft = try ImportDraft(of: old, at: path, scope: rows, nodes: nodes, home: home, now: now)
+        if let undeletion { try draft.omit(volumes: undeletion.keptVolumes) }
         report.notes += draft.findings.notes
         // The path of a copy's directory belongs to the original.
         try place(move == nil ? directories : [], on: nodes, home: home)
@@ -152,7 +159,9 @@ struct ImportPlan: Sendable {
         report.directories = homes.directories
         // Earlier releases get the constraint too, but no notes.
         for (app, var spec) in services + crons.map({ (app: $0.key, spec: $0.spec.service) }) {
-            report.notes += homes.fit(&spec, of: source(of: app), isCopy: move != nil)
+            let notes: [String] = homes.fit(&spec, of: source(of: app), isCopy: move != nil)
+            // The other host paths of a deleted app are still on their nodes.
+            if undeletion == nil { report.notes += notes }
         }
         guard !homes.directories.isEmpty else { return }
         try draft.editSpecs { app, spec in _ = homes.fit(&spec, of: app, isCopy: false) }
@@ -165,6 +174,9 @@ struct ImportPlan: Sendable {
         let patterns: [String] = try draft.state.read { view in
             try view.apps().flatMap { try view.services(of: $0.key) }.compactMap { DatabaseService.volume(of: $0.spec) }
         }
+        let secrets: Set<String> = try draft.state.read { view in
+            Set(try undeletion.map { try view.secrets(namespace: $0.namespace).map(\.name) } ?? [])
+        }
         try draft.keepRecords { id, isSealed in
             guard let rule = RecordImport.byKind[id.kind] else {
                 throw Problem(
@@ -172,11 +184,12 @@ struct ImportPlan: Sendable {
                     "this version cannot import the backup's records of the kind \(Validation.shown(id.kind))",
                     hint: "install the version that wrote the backup")
             }
+            if let undeletion { return undeletion.keeps(id, rule, volumes: volumes, secrets: secrets) }
             // The draft itself drops the records of other namespaces from a copy.
             let name: String = ObjectKey(recordName: id.name)?.name ?? ""
             switch rule {
             case .leftOut: return false
-            case .whole, .standby: return move == nil
+            case .whole, .app, .secret, .volumeSetting, .standby: return move == nil
             case .wholeIfFinished: return move == nil && !isSealed
             case .volume: return move == nil || volumes.contains(name)
             case .database: return move == nil || patterns.contains(name)

@@ -4,7 +4,9 @@
 enum RecordImport: Sendable {
     /// It comes back in a whole import. A copy of an app does not get it.
     case whole
-    /// The same, unless it has a sealed part, which stands for work in progress.
+    /// The same, and a deleted app gets back those of itself, of its secrets and of its volumes.
+    case app, secret, volumeSetting
+    /// Like `whole`, unless it has a sealed part, which stands for work in progress.
     case wholeIfFinished
     /// A copy also gets the records of its apps' hooks and autoscaling commands.
     case grant
@@ -12,7 +14,7 @@ enum RecordImport: Sendable {
     case volume
     /// It arrives lost. A copy gets its databases with new IDs and without backups.
     case database
-    /// Only its rule comes back, and only in a whole import.
+    /// Only its rule comes back, and not for a copy.
     case standby
     case leftOut
 
@@ -20,8 +22,9 @@ enum RecordImport: Sendable {
     static let helmReleaseKind: String = "helm_release"
 
     private static let list: [(kinds: String, rule: RecordImport)] = [
-        ("app_source app_source_env app_source_preview_env secret_source secret_source_grant", .whole),
-        ("\(helmReleaseKind) helm_revision helm_kept app_project auto_update", .whole),
+        ("app_source app_source_env app_source_preview_env app_project auto_update", .app),
+        ("secret_source secret_source_grant", .secret),
+        ("\(helmReleaseKind) helm_revision helm_kept", .whole),
         ("resource resource_definition resource_schema resource_app resource_ownership", .whole),
         (
             "admission_policy image_scanner image_scan image_findings discovery fleet docker-network docker-volume",
@@ -35,7 +38,8 @@ enum RecordImport: Sendable {
         ("fleet_command", .wholeIfFinished),
         ("grant", .grant),
         ("volume_origin", .volume),
-        ("cluster_backup_exclusion cluster_backup_excluded_path", .whole),
+        ("cluster_backup_exclusion", .volumeSetting),
+        ("cluster_backup_excluded_path", .whole),
         ("database", .database),
         ("volume_standby", .standby),
         // These belong to old nodes or tasks.
@@ -43,6 +47,8 @@ enum RecordImport: Sendable {
         // These follow the old log. Users of single sign-on log in again.
         ("audit audit_target event horizon resource_change resource_large_change oidc_session", .leftOut),
         ("ui_login", .leftOut),
+        // The new cluster has another recovery code.
+        ("recovery_confirmation", .leftOut),
         // The new cluster finds these out for itself.
         ("declaration_failure volume_backup_test", .leftOut),
         // The restore writes the backup rule when it takes the target over.

@@ -12,6 +12,8 @@ struct StateImporter: Sendable {
     enum Scope: Hashable, Sendable {
         case everything
         case app(ObjectKey, into: String)
+        /// It returns to its own namespace, as it was.
+        case deletedApp(ObjectKey)
     }
 
     /// Returns the index of the entry.

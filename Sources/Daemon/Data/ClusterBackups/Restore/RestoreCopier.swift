@@ -194,7 +194,7 @@ package struct RestoreCopier: Controller {
             let place: String = restore.target.volumesPlace(volume.sourceNamespace)
             let result: RestorePart = try await run(from: place, chosen)
             // The place belongs to another namespace, or to other data.
-            if restore.app != nil {
+            if restore.app != nil, restore.isUndelete != true {
                 try await backend.write(.putBackupPlace(PutBackupPlace(volume: part.key, place: place, forgets: true)))
             }
             return result

@@ -20,6 +20,9 @@ struct RestoreInventory: Sendable {
         var failingApps: Set<ObjectKey> = []
         /// Apps that look stopped only because an earlier restore had not started them yet.
         var heldApps: [ObjectKey: RestorePart.App] = [:]
+        var appsCreatedAt: [ObjectKey: Timestamp] = [:]
+        /// The end of the oldest base backup of each database in the cluster's target.
+        var firstDatabaseBackups: [ObjectKey: Timestamp] = [:]
     }
 
     var history: History
@@ -29,6 +32,9 @@ struct RestoreInventory: Sendable {
     var isCopy: Bool
     var now: Timestamp
     var directories: [DirectoryBackup] = []
+    var isUndelete: Bool = false
+    /// The times of the kept backups of the state.
+    var stateTimes: [Timestamp] = []
 
     func parts(of report: ImportReport) -> [RestorePart] {
         let images: [RestorePart] = imageParts(report)
@@ -77,8 +83,17 @@ struct RestoreInventory: Sendable {
                     ?? RestorePart.App(
                         staysStopped: app.staysStopped, stoppedServices: app.stoppedServices,
                         wasRunning: !history.failingApps.contains(app.source))
+                part.app?.earliestAt = earliestTime(of: app)
                 return part
             }
+    }
+
+    private func earliestTime(of app: ImportReport.App) -> Timestamp? {
+        let state: Timestamp? = stateTimes.filter { $0 >= history.appsCreatedAt[app.source] ?? $0 }.min()
+        let databases: [Timestamp?] = app.databases.map {
+            history.firstDatabaseBackups[ObjectKey(namespace: app.source.namespace, name: $0)]
+        }
+        return ([state] + databases).compactMap(\.self).max()
     }
 
     private func directoryPart(_ directory: ImportReport.Directory) -> RestorePart {
@@ -93,7 +108,7 @@ struct RestoreInventory: Sendable {
     /// A tag that this cluster has given to another image stays there. Services find their images by digest.
     private func imageParts(_ report: ImportReport) -> [RestorePart] {
         var wanted: [(name: String, digest: String)] = images.map { ($0.name, $0.digest) }
-        if isCopy {
+        if isCopy || isUndelete {
             wanted = report.apps.flatMap(\.images).compactMap { image in
                 guard let digest = image.digest, images.contains(where: { $0.digest == digest }) else { return nil }
                 return ((try? ImageReference(image.name))?.description ?? image.name, digest)
@@ -159,6 +174,8 @@ extension RestoreInventory.History {
         let copied: Set<ObjectKey> = Set(rules.filter(\.rule.isOfCluster).map(\.volume))
         let databases: [DatabaseSummary] = try DatabaseSummary.all(old)
         databasesWithOwnBuckets = Set(databases.filter { $0.ownRule != nil }.map(\.key))
+        for app in try old.apps() { appsCreatedAt[app.key] = app.createdAt }
+        for database in databases { firstDatabaseBackups[database.key] = database.clusterBackups.first?.finishedAt }
         for database in databases where database.clusterRule == nil {
             guard !target.takesDatabases || database.volumes.contains(where: copied.contains) else { continue }
             copiedDatabases[database.key] = try database.volumes.compactMap { try old.volume($0)?.data?.id }

@@ -20,6 +20,8 @@ struct RestoreRecord: Hashable, Codable, Sendable {
     var toTime: Timestamp?
     /// The app in the backup that is copied; nil for the whole cluster.
     var app: ObjectKey?
+    /// True if `app` is a deleted app that returns, and not a copy.
+    var isUndelete: Bool?
     var startedAt: Timestamp
     var finishedAt: Timestamp?
     var releasedNamespaces: [String] = []
@@ -105,6 +107,8 @@ struct RestorePart: Hashable, Codable, Sendable {
         var wasRunning: Bool = true
         /// Whether this restore has started it.
         var isStarted: Bool = false
+        /// The earliest `--to-time` for which the target has its state and its databases.
+        var earliestAt: Timestamp?
     }
 
     /// By `RESTORE/ID`.
@@ -186,6 +190,7 @@ extension RestorePlan {
             name: name, from: record.target.url, state: state, backup: record.backup, items: items)
         (view.startedAt, view.finishedAt, view.notes) = (record.startedAt, record.finishedAt, record.notes)
         (view.ownsTarget, view.reason) = (record.ownsTarget, record.adoptionFault)
+        view.summarize(parts, databasesAt: nil)
         return view
     }
 }

@@ -34,16 +34,30 @@ extension RestoreSource {
             Self.self, from: Data(try await BackupSecrets(backend).backupKey().open(record.sealed ?? "").utf8))
     }
 
-    /// Without credentials, a request for this cluster's own target uses the stored ones.
+    /// Without credentials, a request for this cluster's own target uses the stored ones. A request for one app
+    /// defaults to that target, and to this cluster's recovery code.
     /// - Parameter namespace: where to look for the secret, before the default namespace.
     init(_ request: ClusterRestoreRequest, namespace: String, _ backend: NodeBackend) async throws {
-        let target: ClusterTarget = try ClusterTarget(
-            url: request.from, endpoint: request.endpoint, region: request.region
-        ).validated()
+        guard request.app != nil || request.from != nil && request.recoveryCode != nil else {
+            throw Problem(
+                .badRequest, "the target and the recovery code are required to restore a cluster",
+                hint: "add --from TARGET --recovery-code-file FILE, or restore a deleted app with --app NAME"
+            ).at(request.from == nil ? "from" : "recovery_code")
+        }
+        let own: ClusterTarget? = try await backend.state.read { try $0.get(ClusterBackupRule.records)?.value.target }
+        guard let url = request.from ?? own?.url else {
+            throw Problem(
+                .notFound, "the cluster has no backups",
+                hint: "to restore from those of another cluster, add --from, --recovery-code-file and --into-namespace")
+        }
+        let target: ClusterTarget = try ClusterTarget(url: url, endpoint: request.endpoint, region: request.region)
+            .validated()
+        var code: Secret = request.recoveryCode ?? Secret("")
+        if request.recoveryCode == nil { code = Secret(try await BackupSecrets(backend).backupKey().recoveryCode) }
         self.init(
             connection: TargetConnection(
                 target, credentials: request.keys.map { SecretBytes(Array($0.text.utf8)) }, secret: nil),
-            recoveryCode: request.recoveryCode)
+            recoveryCode: code)
         let known = try await backend.state.read { try $0.get(StoredTarget.records, StoredTarget.key(of: target)) }
         if let known, target.endpoint == nil { connection.target = known.value.target }
         if let name = request.credentials {

@@ -21,14 +21,18 @@ struct RestoreStart: Sendable {
     func run() async throws -> ClusterRestoreView {
         let scope: StateImporter.Scope = try scope()
         var name: String = RestoreRecord.wholeName
-        if case .app(let app, let into) = scope {
-            name = RestoreRecord.name(ofCopy: ObjectKey(namespace: into, name: app.name))
+        if let app {
+            name = RestoreRecord.name(ofCopy: ObjectKey(namespace: request.intoNamespace ?? namespace, name: app.name))
         }
         try await backend.readBarrier(.linearizable)
         let source: RestoreSource = try await RestoreSource(request, namespace: namespace, backend)
         let repository: ClusterRepository = try await source.open()
         let (earlier, hasObjects): (StoredRestore?, Bool) = try await backend.state.read { [name] view in
             let stored: StoredRestore? = try StoredRestore(name, view)
+            // A deleted app may have left its volumes.
+            if case .deletedApp(let app) = scope {
+                return (stored, try stored?.record.value.isUndelete == true && view.app(app)?.deleting == false)
+            }
             return (stored, try stored?.hasObjects(in: view) ?? false)
         }
         if let earlier, hasObjects { return try await resume(earlier, source, repository) }
@@ -42,16 +46,17 @@ struct RestoreStart: Sendable {
             throw Problem(.badRequest, "cannot use both `credentials` and `keys`", hint: "use only one of them")
         }
         if request.app == nil, request.intoNamespace == nil { return .everything }
-        guard let app = request.app, let into = request.intoNamespace else {
-            throw Problem(.badRequest, "`app` and `into_namespace` must be used together", hint: "add the other one")
+        guard let app = request.app else {
+            throw Problem(.badRequest, "`into_namespace` requires `app`", hint: "name the app to copy")
         }
         try Problem.at("app", Validation.name(app, kind: "app"))
+        guard let into = request.intoNamespace else { return .deletedApp(ObjectKey(namespace: namespace, name: app)) }
         try Problem.at("into_namespace", Validation.name(into, kind: "namespace"))
         return .app(ObjectKey(namespace: namespace, name: app), into: into)
     }
 
     private var app: ObjectKey? { request.app.map { ObjectKey(namespace: namespace, name: $0) } }
-    private var readers: [String: String] { request.intoNamespace.map { [$0: namespace] } ?? [:] }
+    private var readers: [String: String] { app == nil ? [:] : [request.intoNamespace ?? namespace: namespace] }
 
     /// - Parameter backups: newest first.
     static func choose(among backups: [ClusterBackupEntry], _ request: ClusterRestoreRequest) throws(Problem)
@@ -65,7 +70,7 @@ struct RestoreStart: Sendable {
             request.backup.map { " \(Validation.shown($0))" } ?? request.toTime.map { " from \($0) or earlier" } ?? ""
         let known: [String] = backups.prefix(listedBackupsMax).map { "\($0.id) (\($0.at))" }
         throw Problem(
-            .notFound, "`\(request.from)` has no backup\(wanted)",
+            .notFound, "\(request.from.map { "`\($0)`" } ?? "the cluster") has no backup\(wanted)",
             hint: known.isEmpty
                 ? "specify the target that `hivemind cluster backup --to` was given"
                 : "its backups are \(known.joined(separator: ", "))")
@@ -77,18 +82,23 @@ struct RestoreStart: Sendable {
         _ name: String, _ scope: StateImporter.Scope, _ source: RestoreSource, _ repository: ClusterRepository,
         replacing earlier: StoredRestore?, in directory: String
     ) async throws -> ClusterRestoreView {
-        let backup: ClusterBackupEntry = try Self.choose(among: repository.backups, request)
+        var search: DeletedAppSearch?
+        if case .deletedApp(let app) = scope {
+            search = try await DeletedAppSearch(app, in: source.connection.target, backend)
+        }
+        let newest: ClusterBackupEntry = try Self.choose(among: repository.backups, request)
         let own: String = try await backend.state.read { try $0.meta().clusterID }
         let needsDeadOwner: Bool = scope == .everything && request.force != true
         // It waits for the next sign of life, so it runs beside the download.
         async let owner: TargetNote? = needsDeadOwner ? source.connection.livingOwner(besides: own) : nil
-        let (manifest, old): (ClusterManifest, OldState) = try await download(backup, repository, into: directory)
+        let (backup, manifest, old) = try await find(from: newest, search, repository, into: directory)
         defer { try? old.state.close() }
         let record: RestoreRecord = RestoreRecord(
             id: newID(), target: source.connection.target,
             backup: ClusterRestoreView.Backup(id: backup.id, at: backup.at), toTime: request.toTime, app: app,
-            startedAt: Clock.now())
-        let directories: [DirectoryBackup] = (manifest.directories ?? []).filter { $0.file != nil }
+            isUndelete: search == nil ? nil : true, startedAt: Clock.now())
+        let saved: [DirectoryBackup] = (manifest.directories ?? []).filter { $0.file != nil }
+        let directories: [DirectoryBackup] = try await search?.missing(saved) ?? saved
         if scope == .everything, !directories.isEmpty { try await backend.core.require(.level8) }
         let importer: StateImporter = StateImporter(
             backend: backend, old: old, key: try ClusterKey.parse(recoveryCode: manifest.recoveryCode.text),
@@ -107,9 +117,10 @@ struct RestoreStart: Sendable {
         let inventory: RestoreInventory = RestoreInventory(
             history: history, images: manifest.images,
             presentImages: try await LocalImages(backend).images.map(\.image),
-            isCopy: scope != .everything, now: Clock.now(), directories: directories)
+            isCopy: request.intoNamespace != nil, now: Clock.now(), directories: directories,
+            isUndelete: search != nil, stateTimes: repository.backups.map(\.at))
         if request.dryRun == true {
-            return try await plan(name, record, planned, inventory, repository, manifest)
+            return try await plan(name, record, planned, inventory, repository, manifest, search?.known?.deletedAt)
         }
         if let earlier { try await ClusterRestores(backend).forget(earlier) }
         let sealed: String = try await source.sealed(backend)
@@ -124,6 +135,27 @@ struct RestoreStart: Sendable {
                 }
         }
         return try await ClusterRestores(backend).restoreView(name)
+    }
+
+    /// Downloads `newest`, or for a deleted app the last backup that has it.
+    private func find(
+        from newest: ClusterBackupEntry, _ search: DeletedAppSearch?, _ repository: ClusterRepository,
+        into directory: String
+    ) async throws -> (ClusterBackupEntry, ClusterManifest, OldState) {
+        guard let search, request.backup == nil else {
+            let (manifest, old): (ClusterManifest, OldState) = try await download(newest, repository, into: directory)
+            return (newest, manifest, old)
+        }
+        for backup in search.candidates(from: newest, among: repository.backups) {
+            let (manifest, old): (ClusterManifest, OldState) = try await download(backup, repository, into: directory)
+            if try await old.state.read({ try $0.app(search.app)?.deleting == false }) {
+                return (backup, manifest, old)
+            }
+            try old.state.close()
+        }
+        throw Problem(
+            .notFound, "no backup\(request.toTime.map { " from \($0) or earlier" } ?? "") has the app `\(search.app)`",
+            hint: "check its name and namespace; `hivemind cluster backup ls` lists the deleted apps")
     }
 
     private func download(_ backup: ClusterBackupEntry, _ repository: ClusterRepository, into directory: String)
@@ -156,9 +188,10 @@ struct RestoreStart: Sendable {
     }
 
     /// The reply to a dry run. It shows which backup each volume would get.
+    /// - Parameter deletedAt: of a deleted app.
     private func plan(
         _ name: String, _ record: RestoreRecord, _ report: ImportReport, _ inventory: RestoreInventory,
-        _ repository: ClusterRepository, _ manifest: ClusterManifest
+        _ repository: ClusterRepository, _ manifest: ClusterManifest, _ deletedAt: Timestamp?
     ) async throws -> ClusterRestoreView {
         var parts: [RestorePart] = inventory.parts(of: report)
         let keys: TargetKeys = TargetKeys(credentials: nil, dataKey: manifest.dataKey)
@@ -181,6 +214,11 @@ struct RestoreStart: Sendable {
         var view: ClusterRestoreView = ClusterRestoreView(
             name: name, from: record.target.url, state: .planned, backup: record.backup, items: parts.map(\.item))
         view.notes = report.notes
+        // A database archives its commits for as long as its cluster gives signs of life.
+        let alive: Timestamp? = try await repository.connection.read(.alive)?.at
+        let end: Timestamp =
+            deletedAt ?? max(alive ?? record.backup.at, repository.backups.first?.at ?? record.backup.at)
+        view.summarize(parts, databasesAt: min(end, record.toTime ?? end))
         view.backups = repository.backups.prefix(Self.listedBackupsMax).map { .init(id: $0.id, at: $0.at) }
         return view
     }
@@ -200,7 +238,7 @@ struct RestoreStart: Sendable {
         else {
             throw Problem(
                 .conflict,
-                "\(request.intoNamespace.map { "namespace `\($0)`" } ?? "this cluster") is not empty: it has the restore "
+                "\(request.intoNamespace.map { "namespace `\($0)`" } ?? app.map { "namespace `\($0.namespace)`" } ?? "this cluster") is not empty: it has the restore "
                     + "of backup \(before.backup.id) from `\(before.target)`"
                     + (before.toTime.map { " with --to-time \($0)" } ?? ""),
                 hint:

@@ -43,6 +43,9 @@ struct HeldData: Sendable {
     var copyCommand: String?
     /// What to do because the copy in use is gone already.
     var rescue: String?
+    var apps: [String] = []
+    /// The longest time between two of its backups; nil without a schedule.
+    var backupSeconds: Int64?
 
     /// - Parameters:
     ///   - dying: the nodes that die together; if it is empty, the one whose loss costs most.
@@ -65,8 +68,13 @@ struct HeldData: Sendable {
         let several: String? =
             dying.count > 1 ? "nodes \(dying.sorted().map { "`\($0)`" }.joined(separator: " and ")) die" : nil
         let first: String? = risk.node.map { "if \(several ?? "node `\($0)` dies"), you lose \(risk.ifNodeDies.text)" }
-        risk.risk = [first, "if all nodes die, you lose \(all.text)", exclusion, warning?.message].compactMap(\.self)
-            .joined(separator: "; ")
+        (risk.apps, risk.worstSeconds) = (apps, backupSeconds.map { max($0, all.seconds ?? 0) })
+        if kind == .image, key.name.hasPrefix("hive.internal/") { risk.internal = true }
+        let limit: String? = risk.worstSeconds.map { "its schedule allows a loss of \(VolumeRecovery.age($0 * 1_000))" }
+        risk.risk = [first, "if all nodes die, you lose \(all.text)", limit, exclusion, warning?.message].compactMap(
+            \.self
+        )
+        .joined(separator: "; ")
         if let hint = rescue ?? warning?.hint {
             risk.hint = hint
         } else if all.amount == .everything || all.amount == .uncertain {
@@ -100,9 +108,4 @@ struct HeldData: Sendable {
         guard seconds > 0 else { return "nothing" }
         return "the \(kind == .cluster ? "changes" : "writes") of the last \(VolumeRecovery.age(seconds * 1_000))"
     }
-}
-
-extension DataRisk.Loss {
-    /// Orders losses by their size.
-    var rank: (Int, Int64) { (Amount.allCases.firstIndex(of: amount) ?? 0, seconds ?? 0) }
 }

@@ -16,6 +16,13 @@ struct RiskFacts: Sendable {
     var status: ClusterBackupStatus?
     /// Whether the caller may run `cluster backup`.
     var isAdmin: Bool = true
+    /// The longest time between two runs, by cron expression.
+    var pauses: [String: Int64] = [:]
+
+    /// A database archives its commits, and the cluster its changes, within this time.
+    private static let continuousSeconds: Int64 = 60
+
+    private var clusterPause: Int64? { rule?.schedule.flatMap { pauses[$0] } }
 
     private static let bucket: String = "--to s3://BUCKET/PREFIX --credentials SECRET"
     private static let clusterRestore: String = "hivemind cluster restore --from TARGET --recovery-code-file FILE"
@@ -60,7 +67,11 @@ struct RiskFacts: Sendable {
     ) -> HeldData {
         let key: ObjectKey = row.key
         var data: HeldData = HeldData(kind: .volume, key: key, volumes: [key.name], exclusion: exclusion)
-        data.needsBackup = !row.users.isEmpty
+        (data.needsBackup, data.apps) = (!row.users.isEmpty, row.users)
+        let pauses: [Int64?] = schedules.filter { $0.nextAt != nil }.map {
+            $0.rule.isOfCluster ? clusterPause : self.pauses[$0.rule.schedule]
+        }
+        data.backupSeconds = pauses.compactMap(\.self).min()
         if lost?.fault == nil {
             data.copies = [.init(place: .node(node), seconds: 0, label: "the volume on `\(node)`")]
         }
@@ -114,6 +125,8 @@ struct RiskFacts: Sendable {
                     place: .remote, seconds: age(until), label: "backup in `\(target.url)`", recovery: restore))
         }
         data.copies += copies(files, recovery: Self.clusterRestore)
+        let archives: Bool = (view.targets ?? []).contains { !$0.cluster || rule?.schedule != nil }
+        (data.apps, data.backupSeconds) = ([view.app], archives ? Self.continuousSeconds : clusterPause)
         data.backupCommand =
             isAdmin ? clusterCommand : "hivemind database backup \(view.name) \(Self.bucket)\(key.namespaceFlag)"
         if view.replicas < 2, nodes.count > 1 {
@@ -143,6 +156,7 @@ struct RiskFacts: Sendable {
 
     func hostPath(_ path: HostPath) -> HeldData {
         var data: HeldData = HeldData(kind: .directory, key: path.key)
+        data.apps = path.apps.filter { $0.namespace == path.key.namespace }.map(\.name)
         if let node = path.node {
             data.copies = [HeldData.Copy(place: .node(node), seconds: 0, label: "the directory on `\(node)`")]
         }
@@ -151,7 +165,7 @@ struct RiskFacts: Sendable {
             data.backupCommand = reason.hint ?? "hivemind cluster backup include \(path.path)"
             return data
         }
-        data.needsBackup = path.facts?.kind != .missing
+        (data.needsBackup, data.backupSeconds) = (path.facts?.kind != .missing, clusterPause)
         data.backupCommand = isAdmin ? clusterCommand : "ask an admin to run `hivemind cluster backup`"
         let backup: DirectoryBackup? = status?.directories?.first { path.path.isWithin(directory: $0.path) }
         if let file = backup?.file { data.copies += clusterCopy(seconds: age(file.at), recovery: Self.clusterRestore) }
@@ -176,13 +190,42 @@ struct RiskFacts: Sendable {
                 + "`hivemind cluster recover` on a remaining node")
     }
 
+    /// Nil if the cluster keeps its quorum after the loss of any one node, has lost it already, or has only one node.
+    func quorumWarning(voters: [String]) -> RiskReport.Warning? {
+        let alive: [String] = voters.filter(nodes.contains).sorted()
+        guard alive.count * 2 > voters.count, let first = alive.first, lostQuorum(of: voters, dying: [first]) != nil
+        else { return nil }
+        let down: [String] = voters.filter { !nodes.contains($0) }.sorted()
+        return RiskReport.Warning(
+            down.isEmpty ? "too_few_voters" : "quorum_at_risk",
+            "if \(alive.map { "`\($0)`" }.joined(separator: " or ")) dies, the cluster loses its quorum: changes and the "
+                + "writes of databases stop until you run `hivemind cluster recover`",
+            hint: down.isEmpty
+                ? "a cluster needs three voters to outlive one; add a node with `hivemind node add`"
+                : "start \(down.map { "`\($0)`" }.joined(separator: " and ")) again, or replace it with a new node")
+    }
+
+    /// The longest time between two runs of a schedule, in seconds. It ignores changes of daylight saving time.
+    static func longestPause(of schedule: Schedule, in zone: ZoneRule, from now: Timestamp) -> Int64? {
+        guard let start = schedule.next(after: now, in: zone) else { return nil }
+        var (time, longest): (Timestamp, Int64) = (start, 0)
+        // A week of runs shows the pauses of nights and weekends, and 13 runs those of months.
+        for count in 0..<2_500 {
+            guard count < 13 || time - start < 8 * 86_400_000, let next = schedule.next(after: time, in: zone) else {
+                break
+            }
+            (longest, time) = (max(longest, next - time), next)
+        }
+        return longest / 1_000
+    }
+
     func clusterState() -> HeldData {
         var data: HeldData = HeldData(kind: .cluster, key: ObjectKey(namespace: "", name: "state"))
         data.copies = nodes.map { HeldData.Copy(place: .node($0), seconds: 0, label: "copy on `\($0)`") }
         if let newest = status?.backups.first {
             data.copies += clusterCopy(seconds: age(newest.at), recovery: Self.clusterRestore)
         }
-        data.backupCommand = clusterCommand
+        (data.backupCommand, data.backupSeconds) = (clusterCommand, clusterPause.map { _ in Self.continuousSeconds })
         data.warning = status?.takeover ?? status?.failure ?? status?.test?.failure
         return data
     }

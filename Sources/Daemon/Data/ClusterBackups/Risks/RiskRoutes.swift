@@ -7,6 +7,7 @@ internal import FeatureAPI
 package import HTTPAPI
 internal import Model
 internal import Replication
+internal import Secrets
 internal import Store
 package import VolumeData
 
@@ -35,11 +36,15 @@ package enum RiskRoutes {
         { request in
             let namespace: String? = try request.namespaceFilter()
             let paths: [HostPath] = try await HostPathSurvey(backend).hostPaths(namespace: namespace)
-            let risks: [DataRisk] = try await report(
+            let report: RiskReport = try await report(
                 backend, standbys, paths, namespace: namespace, node: nil,
                 isAdmin: request.caller.role == .admin && request.caller.namespace == nil
-            ).items.filter(\.unprotected)
-            guard let first: DataRisk = risks.first else { return findings(leftOutOf: paths) }
+            )
+            let risks: [DataRisk] = report.items.filter(\.unprotected)
+            // A rule of `doctor` reports a voter that is down, with its cause.
+            let warnings: [RiskReport.Warning] = (report.warnings ?? []).filter { $0.code != "quorum_at_risk" }
+            let others: [Finding] = (namespace == nil ? warnings.map(finding) : []) + findings(leftOutOf: paths)
+            guard let first: DataRisk = risks.first else { return others }
             let names: String = risks.prefix(5).map(\.subject).joined(separator: ", ")
             let rest: String = risks.count > 5 ? " and \(risks.count - 5) more" : ""
             return [
@@ -47,8 +52,18 @@ package enum RiskRoutes {
                     "no_backup", Finding.Object("backups", name: ""),
                     "there is no backup of \(names)\(rest); see `hivemind cluster risks`", severity: .warning,
                     fix: first.hint)
-            ] + findings(leftOutOf: paths)
+            ] + others
         }
+    }
+
+    private static let unconfirmedCode: RiskReport.Warning = RiskReport.Warning(
+        "recovery_code_unconfirmed",
+        "the recovery code is not confirmed, and without it no backup can be restored on a new cluster",
+        hint: "store the output of `hivemind cluster recovery-code show` outside the cluster, then run: "
+            + "hivemind cluster recovery-code confirm")
+
+    private static func finding(_ warning: RiskReport.Warning) -> Finding {
+        Finding(Reason(.waiting, warning.message, hint: warning.hint), .cluster, code: warning.code, severity: .warning)
     }
 
     private static func findings(leftOutOf paths: [HostPath]) -> [Finding] {
@@ -71,12 +86,17 @@ package enum RiskRoutes {
         let databases: [DatabaseView] = try await DatabaseControl(backend).views(namespace: namespace)
         let standbys: [ObjectKey: StandbyStatus] = try await reports.all()
         let local: [LocalImages.Image] = try await images.images
+        let (key, utc): (ClusterKey?, ZoneRule) = (backend.seal.files.clusterKey(), try ZoneFile.rule(named: nil))
         return try await backend.state.read { view in
             let rows: [NodeRow] = try view.nodes()
             var facts: RiskFacts = RiskFacts(now: Clock.now(), isAdmin: isAdmin)
             facts.nodes = rows.filter { $0.liveness != .down }.map(\.name).sorted()
             facts.rule = try view.get(ClusterBackupRule.records, NoKey())?.value
             facts.status = try view.get(ClusterBackupStatus.records, NoKey())?.value
+            let schedules: [String?] = try view.volumeBackups().map(\.rule.schedule) + [facts.rule?.schedule]
+            for text in Set(schedules.compactMap(\.self)) {
+                facts.pauses[text] = RiskFacts.longestPause(of: try Schedule(text), in: utc, from: facts.now)
+            }
             var held: [HeldData] = try volumes(view, namespace, facts, standbys) + paths.map(facts.hostPath)
             for database in databases {
                 let files: [VolumeBackupFile] = try database.members.flatMap {
@@ -84,12 +104,13 @@ package enum RiskRoutes {
                 }
                 held.append(facts.database(database, files: files))
             }
-            for entry in local where !entry.image.name.hasPrefix(DatabaseService.toolsRepository) {
-                // A team sees the images that its apps use. The names of the others may be another team's.
-                guard let user = entry.users.first(where: { namespace == nil || $0.namespace == namespace }) else {
-                    continue
+            held += try imagesInUse(local, view, namespace, facts)
+            // The runs of jobs are apps too, and schedules use images.
+            for (index, data) in held.enumerated() {
+                held[index].apps = try data.apps.filter { name in
+                    let app: ObjectKey = ObjectKey(namespace: data.key.namespace, name: name)
+                    return try view.app(app) != nil && view.job(app) == nil
                 }
-                held.append(facts.image(entry.image, on: entry.nodes.map(\.name).sorted(), namespace: user.namespace))
             }
             let dying: [String] = try (node ?? "").split(separator: ",").map { word in
                 guard let row = rows.first(where: { $0.name == word || $0.id.raw == word }) else {
@@ -109,11 +130,48 @@ package enum RiskRoutes {
             var state: HeldData = facts.clusterState()
             let voters: [String] = rows.filter { $0.role == .voter }.map(\.name)
             let quorum: Reason? = facts.lostQuorum(of: voters, dying: dying)
-            state.warning = quorum ?? state.warning
-            return RiskReport(
+            var warnings: [RiskReport.Warning] = []
+            // The nodes of version 0.4.0 cannot store a confirmation.
+            if namespace == nil, facts.rule != nil, try view.meta().level >= .level8,
+                try RecoveryConfirmation.current(in: view, key: key) == nil
+            {
+                warnings.append(unconfirmedCode)
+            }
+            if dying.isEmpty, let warning = facts.quorumWarning(voters: voters) { warnings.append(warning) }
+            let texts: [String] = [(quorum ?? state.warning)?.message].compactMap(\.self) + warnings.map(\.message)
+            if !texts.isEmpty {
+                let hint: String? = (quorum ?? state.warning)?.hint
+                state.warning = Reason(.waiting, texts.joined(separator: "; "), hint: hint)
+            }
+            var report: RiskReport = RiskReport(
                 items: items,
                 state: namespace == nil && (node == nil || quorum != nil) ? state.risk(of: Set(dying), down: []) : nil,
                 index: try view.meta().appliedIndex)
+            (report.apps, report.warnings) = (AppRisk.all(items), warnings)
+            return report
+        }
+    }
+
+    private static func imagesInUse(
+        _ local: [LocalImages.Image], _ view: StateView, _ namespace: String?, _ facts: RiskFacts
+    ) throws -> [HeldData] {
+        let specs: [ServiceSpec] =
+            try view.services().filter { !$0.removed }.map(\.spec) + view.comingJobs().map(\.spec)
+        let pinned: Set<String> = Set(specs.flatMap(\.containers).compactMap(\.imageDigest))
+        let current: Set<String> = Set(local.filter { pinned.contains($0.image.digest) }.map(\.image.name))
+        return local.compactMap { entry in
+            let image: ClusterBackupImage = entry.image
+            // A node may still have an earlier build under the same tag.
+            guard pinned.contains(image.digest) || !current.contains(image.name),
+                !image.name.hasPrefix(DatabaseService.toolsRepository),
+                // A team sees the images that its apps use. The names of the others may be another team's.
+                let user = entry.users.first(where: { namespace == nil || $0.namespace == namespace })
+            else { return nil }
+            let holders: Set<String> = Set(
+                local.filter { $0.image.digest == image.digest }.flatMap(\.nodes).map(\.name))
+            var data: HeldData = facts.image(image, on: holders.sorted(), namespace: user.namespace)
+            data.apps = entry.users.filter { $0.namespace == user.namespace }.map(\.name)
+            return data
         }
     }
 

@@ -23,6 +23,8 @@ struct ClusterManifest: Hashable, Codable, Sendable {
     var images: [ClusterBackupImage]
     /// Nil for none.
     var directories: [DirectoryBackup]?
+    /// Nil before version 0.5.0.
+    var apps: BackedUpApps?
 
     static func decode(_ bytes: [UInt8]) throws -> ClusterManifest {
         struct Head: Decodable {

@@ -63,7 +63,8 @@ struct RepositoryContents: Sendable {
     }
 
     /// The files that no kept backup needs, also those that an interrupted backup has left.
-    func expired(keep: Int) -> [File] {
+    /// - Parameter pinned: the IDs of backups that stay in any case.
+    func expired(keep: Int, pinned: Set<String> = []) -> [File] {
         let all: [ClusterBackupEntry] = backups
         // Without a complete backup, or with a manifest of a later version, nobody knows what is needed.
         guard !all.isEmpty, files.allSatisfy({ !$0.name.hasPrefix("manifest-") || Self.entry($0) != nil }) else {
@@ -72,7 +73,8 @@ struct RepositoryContents: Sendable {
         let kept: [ClusterBackupEntry] = ClusterBackupEntry.Kind.allCases.flatMap { kind in
             all.filter { $0.kind == kind }.prefix(kind == .change ? Self.changesKept : keep)
         }
-        let names: Set<String> = Set(kept.flatMap { [Self.stateName($0.id), Self.manifestName($0.id)] })
+        let names: Set<String> = Set(
+            pinned.union(kept.map(\.id)).flatMap { [Self.stateName($0), Self.manifestName($0)] })
         let images: Set<String> = Set(files.filter { names.contains($0.name) }.flatMap { $0.values("image") })
         let directories: Set<String> = Set(files.filter { names.contains($0.name) }.flatMap { $0.values("directory") })
         let newest: [String: String] = Dictionary(files.map { ($0.name, $0.id) }) { $1 }

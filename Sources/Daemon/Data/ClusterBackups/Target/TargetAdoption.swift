@@ -59,6 +59,7 @@ struct TargetAdoption: Sendable {
         rule.target = connection.target
         (status.backups, status.images, status.ownedSince) = (repository.backups, manifest.images, Clock.now())
         status.directories = manifest.directories
+        status.apps = manifest.apps.map { BackedUpApps(deleted: $0.deleted) }
         var stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
         if connection.secret == nil, connection.credentials != nil, let secret = manifest.credentials {
             stored.outdatedVersion = try await backend.state.read { try $0.newestSecret(secret)?.version }
