@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A cluster under load turns on encryption. A blocked port changes nothing, and a crash in the middle fails no request.
+# shellcheck source=lib/common.sh
 . /root/vm/common.sh
 
 # Sends 20 kB each way, over one connection that stays open and over new ones, until the file `stop` exists.

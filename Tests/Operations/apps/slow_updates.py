@@ -5,8 +5,9 @@ import json
 
 from assembled_images import busybox_image
 from git_servers import Repository
-from apps.image_updates import UpdateTest
 from nodes import Cluster, eventually
+
+from apps.image_updates import UpdateTest
 
 
 class Updates(UpdateTest):

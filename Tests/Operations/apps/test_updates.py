@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """`image outdated` with a real registry. slow_updates.py waits for the schedules of `auto_update`."""
 
-from apps.image_updates import UpdateTest
 from nodes import Cluster
+
+from apps.image_updates import UpdateTest
 
 
 class Outdated(UpdateTest):
