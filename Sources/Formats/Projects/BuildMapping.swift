@@ -123,7 +123,9 @@ struct BuildMapping: Sendable {
                 default: nil
                 }
             guard let bytes else {
-                say(.changed, "secrets", "the build does not get `\(name)`; give it a `file` or `environment`", service)
+                let fix: String =
+                    "give it a `file` that is in the project, or `environment: NAME` and set that variable"
+                say(.changed, "secrets", "the build does not get `\(name)`; \(fix)", service)
                 continue
             }
             build.secrets[use["target"]?.text?.replacingBytes("/run/secrets/", with: "") ?? name] = SecretBytes(bytes)

@@ -149,6 +149,13 @@ class ThreeNodes(NodeTest):
         third.run(third.directory / ".docker/cli-plugins/docker-buildx", "build", "-t", "docker:1", context)
         listed = {image["name"]: image["digest"] for image in third.api("GET", "/v1/images")["items"]}
         self.assertEqual(listed["docker.io/library/docker:1"], digests[0])
+        # Here the node itself is the client of the other node's builder.
+        (context / "compose.yaml").write_text("services: {web: {build: ., command: sleep 600, stop_signal: SIGKILL}}")
+        run("tar", "-C", context, "-cf", upload := first.directory / "project.tar", ".")
+        for _ in range(3):
+            kind = {"Content-Type": "application/x-tar"}
+            status, body = second.http("PUT", "/v1/apps/shop/project", upload.read_bytes(), kind)
+            self.assertLess(status, 300, body)
         self.assertEqual(len(builders(first)), 1)
 
         first.cli("node", "drain", first.name)

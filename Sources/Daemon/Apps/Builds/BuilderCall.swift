@@ -84,7 +84,8 @@ extension Builder {
         }
         do {
             while let piece = try await session.read() {
-                if case .output(let bytes) = piece { try await client.write(bytes) }
+                // A client that has its result leaves without reading the builder's last frames.
+                if case .output(let bytes) = piece { try? await client.write(bytes) }
                 guard case .errorOutput(let bytes) = piece else { continue }
                 var event = try JSON.decode(BuildEvent.self, from: Data(bytes))
                 if let images = event.images { event.images?.items = try await fetch(images.items) }
