@@ -137,7 +137,6 @@ class ModelViews(NodeTest):
         page.shows(row, "Running")
         page.go("")
         page.shows("tile-active-model", "live", "running")
-        page.shows("tile-volumes", "1 in use")
         self.first.api("POST", "/v1/hub/refresh", {"top": True})
         page.shows("tile-hub-cache", f"\n{self.first.api('GET', '/v1/hub/cache')['count']}\n", "updated")
         page.inspect("overview")

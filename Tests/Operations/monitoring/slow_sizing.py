@@ -218,7 +218,7 @@ class Simulated(NodeTest):
         eventually(is_measured, "enough metrics", PATIENCE)
         page = self.enterContext(Page(node.directory))
         page.log_in(node)
-        page.go("apps/default/web")
+        page.go("apps/default/web/scaling")
         page.shows("sizing", "Recommended size", "64.0 MiB", "disabled")
         page.shows("apply-size", "hivemind app update web --cpu 0.05 --memory")
         eventually(lambda: page.has("css [data-test=sizing] figure.chart"), "the chart")

@@ -85,7 +85,7 @@ def tour(video, page, node):
 
     node.cli("job", "run", "import", "--image", "tools:1", "--no-wait", "--", "sh", "-c", JOB)
     page.go("jobs")
-    page.shows("jobs-cards", "60 %", "importing orders")
+    page.shows("jobs-list", "import", "60 %")
     video.show("Jobs report their progress.")
     page.go("")
     page.shows("health")

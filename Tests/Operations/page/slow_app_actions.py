@@ -55,7 +55,7 @@ class AppActions(PageTest):
             old = ["-e", "OLD=1", "--cpu", "1", "--volume", f"{name}:/old", "--port", "81", "--", "serve"]
             self.one.cli("deploy", name, "--image", "web:1", *old)
         page.go("apps/default/byform/settings")
-        for button in ("environment.0-remove", "mounts.0-remove", "configs-add", "advanced"):
+        for button in ("mounts.0-remove", "configs-add", "advanced"):
             page.press(button)
         page.fill_in({"configs.0.name": "motd", "configs.0.target": "motd", "replicas": "2", "cpu": ""})
         page.fill_in({"memory": "64Mi", "command-line": "serve 'a b'", "probe": "http", "health.http.path": "/up"})
@@ -79,12 +79,16 @@ class AppActions(PageTest):
         page = self.page
         self.one.cli("deploy", "plain", "--image", "web:1", "--volume", "plain:/var/lib/postgresql/data")
         page.go("apps/default/plain")
-        page.press("more")
-        page.press("scale")
+        page.shows("services", "1 / 1 ready")
+        self.assertFalse(page.has("more"))
+        page.press("tab-settings")
+        page.fill("replicas", "2")
+        page.press("review")
+        page.press("apply")
         page.shows("form-error", "PostgreSQL files in volume plain")
         self.assertEqual(self.app("plain")["replicas"]["desired"], 1)
         page.press("accept-risk")
-        page.press("confirm")
+        page.press("apply")
         page.shows("sentence", "2 of 2")
 
     def test_an_app_is_scaled_renamed_and_deleted(self):
@@ -96,6 +100,7 @@ class AppActions(PageTest):
         page.shows("sentence", "2 of 2")
         page.press("undo")
         page.shows("sentence", "1 of 1")
+        page.go("apps/default/old/scaling")
         page.act("begin-autoscale", {"max": "4", "cpu": "60"})
         page.act("edit-autoscale", {"max": "3"})
         rule = self.one.api("GET", "/v1/apps/old/autoscale")["items"][0]
@@ -107,6 +112,7 @@ class AppActions(PageTest):
         self.assertEqual(rule["max_memory_bytes"], 512 << 20)
         page.act("end-autosize")
         self.assertEqual(self.one.api("GET", "/v1/apps/old/autosize")["items"], [])
+        page.press("tab-overview")
         page.act("stop")
         self.assertTrue(self.app("old")["stopped"])
         page.press("start")
@@ -149,11 +155,8 @@ class AppActions(PageTest):
         self.one.cli("deploy", "own", "--image", "web:1", "-e", "A=1", *team)
         self.log_in_as("operator", *team)
         page.keyboard_only = True
-        page.go("apps/team/own/settings")
-        page.fill("environment.0", "2")
-        page.press("review")
-        page.press("apply")
-        page.shows("sentence")
+        page.go("apps/team/own/variables")
+        page.set_variable("own/A", "2", "env A")
         eventually(lambda: self.app("own?namespace=team")["rollout"]["state"] == "succeeded", "the rollout")
         page.press("tab-releases")
         page.press("rollback")
@@ -327,7 +330,7 @@ class AppActions(PageTest):
     def test_a_viewer_is_offered_no_action(self):
         self.one.cli("deploy", "seen", "--image", "web:1")
         self.log_in_as("viewer")
-        for place, mark in [("apps/default/seen", "sizing"), ("https", "route-fronts"), ("scans", "scans")]:
+        for place, mark in [("apps/default/seen/scaling", "sizing"), ("https", "route-fronts"), ("scans", "scans")]:
             self.page.go(place)
             self.page.shows(mark)
-            self.assertEqual(self.page.text("css button[data-endpoint], [data-test=tab-settings]"), "", place)
+            self.assertEqual(self.page.text("css button[data-endpoint], [data-test=tab-variables]"), "", place)

@@ -103,6 +103,7 @@ class Appearance(IsolatedPageTest):
         for number, job in enumerate(JOBS):
             job = common | job | {"created_at": f"2030-01-01T00:00:0{9 - number}Z"}
             self.page.run(f"view.keep('job', {json.dumps(job)})")
+        self.page.press("layout-cards")
         self.page.shows("jobs-cards", "42 %", "75 %", "100 %", "80 %")
         self.compare("jobs", "#main")
 

@@ -6,7 +6,7 @@ import json
 from git_servers import Repository, compose
 from nodes import NodeTest, eventually
 
-from page.support import MARKUP, IsolatedPageTest
+from page.support import MARKUP, IsolatedPageTest, in_row
 
 TEMPLATE = f"""# slogan: A wiki. {MARKUP}
 # port: 80
@@ -71,7 +71,8 @@ class Flows(IsolatedPageTest):
 
         self.one.cli("rename", "notes", "diary")
         before = self.spec("diary")["mounts"]
-        self.edit("diary", {"variables.0": "another"}, "another")
+        page.go("apps/default/diary/variables")
+        page.set_variable("DB_PASSWORD", "another", "another")
         self.assertEqual(self.spec("diary")["mounts"], before)
         self.one.cli("rollout", "status", "diary")
 
@@ -147,7 +148,8 @@ class Flows(IsolatedPageTest):
         before, kept = self.spec("local"), json.dumps(self.one.api("GET", path))
         self.assertNotIn("-value", kept)
         self.assertNotIn("key.txt", self.one.cli("query", "SELECT value FROM feature_records", code=None).stdout)
-        self.edit("local", {"variables.0": "two"}, "two")
+        page.go("apps/default/local/variables")
+        page.set_variable("TAG", "two", "two")
         # The directory is a path of this node, and must stay mounted.
         self.assertEqual(self.spec("local"), before | {"labels": before["labels"] | {"tag": "two"}})
         self.one.cli("rollout", "status", "local")
@@ -202,17 +204,22 @@ class Flows(IsolatedPageTest):
         self.assertEqual(self.spec("shop")["environment"], {"PASSWORD": password})
         page.go("apps/default/shop/source")
         page.shows("drift", "image")
-        page.press("edit-source")
-        self.assertEqual((page.value("variables.0.key"), page.value("variables.0")), ("PASSWORD", ""))
-        page.press("variables-add")
-        page.fill_in({"variables.1.key": "GREETING", "variables.1": "hi"})
+        page.press("tab-variables")
+        page.shows("app-variables", "PASSWORD")
+        page.press("add-variable")
+        page.fill_in({"variable": "GREETING", "value": "hi"})
+        page.press("confirm")
+        page.shows("plan", "does not use GREETING")
         page.press("confirm")
         page.lacks("css dialog[open]")
         eventually(lambda: self.spec("shop")["image"] == "web:1", "the deploy with the new variable")
         self.assertEqual(self.spec("shop")["environment"], {"PASSWORD": password})
+        page.press(in_row("GREETING", "delete-variable"))
+        page.shows("plan")
+        page.press("confirm")
+        page.lacks("css dialog[open]")
+        page.go("apps/default/shop/source")
         page.press("edit-source")
-        page.press("variables.0-remove")
-        page.shows("removed-variables", "GREETING")
         page.fill_in({"preview_domain": "preview.test", "branch": "main"})
         page.press("confirm")
         page.lacks("css dialog[open]")
@@ -248,6 +255,8 @@ class Flows(IsolatedPageTest):
         page.press("review")
         page.shows("plan", "built first")
         page.shows("plan-findings", "no Compose file")
+        given = {"git": repo.url, "variables": [{"name": "LEVEL", "value": "debug"}]}
+        self.assertIn("env LEVEL", json.dumps(self.one.api("POST", "/v1/apps/keyed/source/plan", given)["plan"]))
 
         repo.push(compose(secrets=["key"], top={"secrets": {"key": {"file": "secrets/key.txt"}}}))
         page.press("change-source")

@@ -13,7 +13,7 @@ from projects import RARELY
 from page.support import MARKUP, PageTest
 
 # Pages that only buttons lead to.
-STARTS = ["", "apps/default/blog", "new", "new/template/team/wiki", "helm", "kinds"]
+STARTS = ["", "apps/default/blog", "new", "new/template/team/wiki", "helm", "kinds", "models"]
 # They look like other pages. Tests/Operations/models inspects a model of the library.
 SKIPPED = re.compile(r"library/|apps/default/orders/|images/(?!web%3A1)|secrets/default/orders|volumes/default/orders")
 LINKS = "[...document.querySelectorAll('a[href^=\"#/\"]')].filter(e => e.checkVisibility()).map(e => e.hash.slice(2))"

@@ -123,13 +123,10 @@ class SixSteps(PageTest):
 
         self.open("apps")
         page.press(f'css [data-test=apps-list] a[href="#/apps/default/{name}"]')
-        page.press("tab-settings")
-        page.shows("git-notice", "next commit will replace")
-        page.fill("environment.0", "changed")
-        page.press("review")
-        page.shows("preview", "GREETING", "hello", "changed")
-        self.check(f"{name}-difference")
-        page.press("apply")
+        page.press("tab-variables")
+        page.shows("app-variables", "GREETING")
+        self.check(f"{name}-variables")
+        page.set_variable("GREETING", "changed", "env GREETING")
         self.answers(name, "changed")
         self.one.cli("rollout", "status", name)
         page.press("tab-releases")
@@ -143,7 +140,8 @@ class SixSteps(PageTest):
     def restore_a_database(self, name):
         page = self.page
         self.addCleanup(self.one.discard, "database", "delete", name, "--volumes", "--yes")
-        self.open("databases")
+        self.open("volumes")
+        page.press("tab-to-databases")
         page.act("new-database", {"name": name, "image": IMAGE})
         self.nodes.wait(name=name)
         self.nodes.sql("CREATE TABLE orders AS SELECT 1 AS id", name=name)

@@ -39,6 +39,13 @@ class Templates(PageTest):
             page.act(in_row(name, "delete-source"))
         self.assertEqual(self.counts(), {})
 
+    def test_the_empty_page_offers_a_catalogue(self):
+        self.page.go("templates")
+        # A click would download it, so this only reads the command.
+        self.page.on("add-coolify", "e.dispatchEvent(new Event('contextmenu'))")
+        self.page.shows("command", "template source create coolify https://github.com/coollabsio/coolify.git")
+        self.assertEqual(self.counts(), {})
+
     def test_a_template_is_found_read_and_deployed(self):
         page = self.page
         files = {"wiki.yaml": WIKI, "wiki-lite.yaml": WIKI.replace("Notes for a team.", MARKUP)}

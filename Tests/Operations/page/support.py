@@ -194,6 +194,15 @@ class Page(Browser):
         self.press("confirm")
         self.lacks("css dialog[open]")
 
+    def set_variable(self, row: str, value: str, *shown: str) -> None:
+        """Changes a variable on the open Variables tab. Its plan must show the texts."""
+        self.press(in_row(row, "edit-variable"))
+        self.fill("value", value)
+        self.press("confirm")
+        self.shows("plan", *shown)
+        self.press("confirm")
+        self.lacks("css dialog[open]")
+
     def command(self) -> str:
         """The equivalent command of the open form."""
         if not self.run(f"Boolean({element('command')})"):

@@ -143,7 +143,7 @@ class Actions(PageTest):
         page.lacks("quota-form")
         self.assertEqual(self.limits("team"), theirs | {"apps": 5, "volumes": 6})
 
-    def test_jobs_are_cards_with_progress_rings_or_a_list(self):
+    def test_jobs_are_a_list_or_cards_with_progress_rings(self):
         page = self.page
         first, second = (
             self.one.api("POST", "/v1/jobs", {"name": name, "spec": {"service": {"name": name, "image": "web:1"}}})[
@@ -153,6 +153,8 @@ class Actions(PageTest):
         )
         self.one.cli("job", "cancel", first)
         page.go("jobs")
+        page.shows("jobs-list", "first", "second")
+        page.press("layout-cards")
         page.shows(in_row(f"default/{first}", "ring"), "0 %")
         page.shows(f'css [data-row="default/{second}"]:has([role=progressbar]:not([aria-valuenow]))', "Running")
         page.fill("filter", "sec")
@@ -160,9 +162,8 @@ class Actions(PageTest):
         page.press("css [data-test=jobs-cards] a")
         page.shows("drawer", "second")
         page.press("close")
-        page.press("layout-list")
         page.log_in(self.one)
         page.go("jobs")
-        page.shows("jobs-list", "first", "second")
-        page.press("layout-cards")
         page.shows("jobs-cards", "first", "second")
+        page.press("layout-list")
+        page.shows("jobs-list", "first", "second")

@@ -51,6 +51,9 @@ static const unsigned char file_apps_spec_js[] = {
 static const unsigned char file_apps_update_js[] = {
 #embed "Assets/apps/update.js"
 };
+static const unsigned char file_apps_variables_js[] = {
+#embed "Assets/apps/variables.js"
+};
 static const unsigned char file_base_api_js[] = {
 #embed "Assets/base/api.js"
 };
@@ -189,6 +192,9 @@ static const unsigned char file_monitoring_alerts_js[] = {
 static const unsigned char file_monitoring_checkup_js[] = {
 #embed "Assets/monitoring/checkup.js"
 };
+static const unsigned char file_monitoring_fixes_js[] = {
+#embed "Assets/monitoring/fixes.js"
+};
 static const unsigned char file_monitoring_logs_js[] = {
 #embed "Assets/monitoring/logs.js"
 };
@@ -292,6 +298,7 @@ static const struct page_file files[] = {
     FILE_OF("apps/sizing.js", file_apps_sizing_js),
     FILE_OF("apps/spec.js", file_apps_spec_js),
     FILE_OF("apps/update.js", file_apps_update_js),
+    FILE_OF("apps/variables.js", file_apps_variables_js),
     FILE_OF("base/api.js", file_base_api_js),
     FILE_OF("base/dom.js", file_base_dom_js),
     FILE_OF("base/libraries.js", file_base_libraries_js),
@@ -338,6 +345,7 @@ static const struct page_file files[] = {
     FILE_OF("models/weights.js", file_models_weights_js),
     FILE_OF("monitoring/alerts.js", file_monitoring_alerts_js),
     FILE_OF("monitoring/checkup.js", file_monitoring_checkup_js),
+    FILE_OF("monitoring/fixes.js", file_monitoring_fixes_js),
     FILE_OF("monitoring/logs.js", file_monitoring_logs_js),
     FILE_OF("monitoring/notify.js", file_monitoring_notify_js),
     FILE_OF("monitoring/overview.js", file_monitoring_overview_js),

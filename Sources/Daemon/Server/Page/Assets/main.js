@@ -6,6 +6,7 @@ import { draw, h, onDraw, patch, plain } from './base/dom.js';
 import { all, begin, can, known } from './base/state.js';
 import { moment, needsLook, nodeState, span } from './base/words.js';
 import { clusterName, selectCluster } from './cluster/clusters.js';
+import { isModel } from './models/inventory.js';
 import { logPage, overview } from './monitoring/overview.js';
 import { find, finder, isFinding } from './search/find.js';
 import { endSession, finishSignOn, signOnButton } from './security/signon.js';
@@ -20,27 +21,40 @@ const main = document.getElementById('main'), side = document.getElementById('si
 
 const withModelTabs = (here, list) => () => [tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library'), list()];
 
-/** Each view has a `list`, and may have a `detail` panel for addresses with `size` further parts. It is hidden without the endpoint that it `needs`. */
+/** The tabs below an entry of the navigation: an address, a name, and the endpoint that the tab needs. */
+const sections = {
+  apps: [['apps', 'Apps'], ['jobs', 'Jobs'], ['schedules', 'Schedules'], ['templates', 'Templates'], ['images', 'Images', 'GET /v1/images']],
+  volumes: [['volumes', 'Volumes'], ['databases', 'Databases'], ['configs', 'Configs'], ['resources', 'Resources']],
+  risks: [['risks', 'Risks'], ['cluster/backup', 'Cluster backup', 'GET /v1/cluster/backup'], ['deleted', 'Deleted apps', 'GET /v1/cluster/backup']],
+  secrets: [['secrets', 'Secrets'], ['security', 'Access and policies']],
+};
+const sectionOf = place => Object.keys(sections).find(entry => sections[entry].some(([id]) => id === place));
+
+/**
+ * Each view has a `list`, and may have a `detail` panel for addresses with `size` further parts; one that `isWhole` replaces the list.
+ * `nav` is the entry or the tab that it belongs to. It is hidden without the endpoint that it `needs`.
+ */
 const views = {
   '': { nav: 'overview', title: 'Overview', list: overview },
   alerts: { nav: 'overview', title: 'Alerts', list: onDemand('monitoring/notify.js', 'alertPage') },
   checkup: { nav: 'overview', title: 'Checkup', list: onDemand('monitoring/checkup.js', 'checkupPage') },
   logs: { nav: 'overview', title: 'Logs', list: logPage },
-  apps: { title: 'Apps', list: appList, detail: onDemand('apps/app.js', 'appView', inDrawer), size: 2 },
-  new: { nav: 'apps', title: 'New app', list: onDemand('deploy/deploy.js', 'newAppPage') },
+  apps: { title: 'Apps', list: appList, detail: onDemand('apps/app.js', 'appView', inDrawer), size: 2, isWhole: true },
+  new: { nav: 'apps', isBare: true, title: 'New app', list: onDemand('deploy/deploy.js', 'newAppPage') },
   templates: { title: 'Templates', list: onDemand('deploy/templates.js', 'templateList'), detail: onDemand('deploy/templates.js', 'templateView', inDrawer), size: 2 },
   'template-sources': { nav: 'templates', title: 'Sources of templates', list: onDemand('deploy/templates.js', 'sourceList') },
   databases: { title: 'Databases', list: onDemand('data/databases.js', 'databaseList'), detail: onDemand('data/databases.js', 'databaseView', inDrawer), size: 2 },
   cluster: { nav: 'nodes', title: 'Cluster', list: onDemand('cluster/cluster.js', 'clusterPage') },
+  deleted: { title: 'Deleted apps', needs: 'GET /v1/cluster/backup', list: onDemand('cluster/cluster.js', 'deletedPage') },
   helm: { nav: 'apps', title: 'Helm releases', list: onDemand('apps/helm.js', 'releaseList'), detail: onDemand('apps/helm.js', 'releaseView', inDrawer), size: 2 },
   jobs: { title: 'Jobs', list: onDemand('apps/jobs.js', 'jobList'), detail: onDemand('apps/jobs.js', 'jobView', inDrawer), size: 2 },
-  schedules: { nav: 'jobs', title: 'Schedules', list: onDemand('apps/jobs.js', 'cronList'), detail: onDemand('apps/jobs.js', 'cronView', inDrawer), size: 2 },
+  schedules: { title: 'Schedules', list: onDemand('apps/jobs.js', 'cronList'), detail: onDemand('apps/jobs.js', 'cronView', inDrawer), size: 2 },
   volumes: { title: 'Volumes', list: onDemand('data/volumes.js', 'volumeList'), detail: onDemand('data/volumes.js', 'volumeView', inDrawer), size: 2 },
-  secrets: { nav: 'volumes', title: 'Secrets', list: onDemand('data/secrets.js', 'secretList'), detail: onDemand('data/secrets.js', 'secretView', inDrawer), size: 2 },
-  configs: { nav: 'volumes', title: 'Configs', list: onDemand('data/secrets.js', 'configList'), detail: onDemand('data/secrets.js', 'configView', inDrawer), size: 2 },
-  resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('data/resources.js', 'resourceList'), detail: onDemand('data/resources.js', 'resourceView', inDrawer), size: 3 },
-  kinds: { nav: 'volumes', title: 'Kinds of custom resources', list: onDemand('data/resources.js', 'kindList') },
-  risks: { nav: 'volumes', title: 'Risks', list: onDemand('data/risks.js', 'riskList') },
+  secrets: { title: 'Secrets', list: onDemand('data/secrets.js', 'secretList'), detail: onDemand('data/secrets.js', 'secretView', inDrawer), size: 2 },
+  configs: { title: 'Configs', list: onDemand('data/secrets.js', 'configList'), detail: onDemand('data/secrets.js', 'configView', inDrawer), size: 2 },
+  resources: { title: 'Custom resources', list: onDemand('data/resources.js', 'resourceList'), detail: onDemand('data/resources.js', 'resourceView', inDrawer), size: 3 },
+  kinds: { nav: 'resources', title: 'Kinds of custom resources', list: onDemand('data/resources.js', 'kindList') },
+  risks: { title: 'Risks', list: onDemand('data/risks.js', 'riskList') },
   images: { title: 'Images', needs: 'GET /v1/images', list: onDemand('images/images.js', 'imageList'), detail: onDemand('images/images.js', 'imageView', inDrawer), size: 2 },
   models: { title: 'Models', list: withModelTabs('models', onDemand('models/models.js', 'modelList')), detail: onDemand('models/models.js', 'modelView', inDrawer), size: 2 },
   weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('models/weights.js', 'weightsList')), detail: onDemand('models/weights.js', 'weightsView', inDrawer), size: 2 },
@@ -102,8 +116,9 @@ function drawer(view, here) {
     if (!opened) back = [document.body, main].includes(document.activeElement) ? null : document.activeElement;
     opened = key;
   }
-  return h('aside', { key, 'aria-label': label ?? title, 'data-test': 'drawer', class: isFull ? 'full' : '' }, h('header', h('div.title', h('h2', { tabindex: '-1', made: node => node.focus({ preventScroll: true }) }, title), head),
-    h('div.tools', tools), button('Close', { icon: 'close', bare: true, kind: 'quiet', 'data-test': 'close', onclick: leave })), bar, h('div.content', { key: here.rest[view.size] ?? '', ...(bar ? { role: 'tabpanel', 'aria-label': label ?? title } : {}) }, body));
+  return h('aside', { key, 'aria-label': label ?? title, 'data-test': 'drawer', class: `${isFull ? 'full' : ''} ${view.isWhole ? 'whole' : ''}` }, h('header', h('div.title', view.isWhole && h('a.dim', { href: `#/${here.name}`, 'data-test': 'close' }, `${view.title} /`),
+    h('h2', { tabindex: '-1', made: node => node.focus({ preventScroll: true }) }, title), head),
+    h('div.tools', tools), !view.isWhole && button('Close', { icon: 'close', bare: true, kind: 'quiet', 'data-test': 'close', onclick: leave })), bar, h('div.content', { key: here.rest[view.size] ?? '', ...(bar ? { role: 'tabpanel', 'aria-label': label ?? title } : {}) }, body));
 }
 
 function leave() {
@@ -127,7 +142,10 @@ function paint() {
   }
   if (!me) return;
   const panel = drawer(view, here);
-  patch(main, [h('div.view', { key: here.name, class: panel ? 'behind' : '' }, view.list(...(view.detail ? [] : here.rest)))]);
+  const place = here.name === 'cluster' && here.rest[0] === 'backup' ? 'cluster/backup' : view.nav ?? (here.name || 'overview'), current = sectionOf(place) ?? place;
+  const bar = !view.isBare && sections[current] && tabs(sections[current].map(([id, name, needs]) => (!needs || can(needs)) && [`to-${id}`, name, `#/${id}`]), `to-${place}`, 'Section');
+  main.hidden = Boolean(panel && view.isWhole);
+  patch(main, [!main.hidden && h('div.view', { key: here.name, class: panel ? 'behind' : '' }, bar, view.list(...(view.detail ? [] : here.rest)))]);
   patch(side, [panel]);
   main.setAttribute('aria-label', view.title);
   const tab = (panel ? side : main).querySelector('[role=tab][aria-selected=true]');
@@ -142,9 +160,9 @@ function paint() {
     trouble = counted.filter(needsLook).length;
   }
   document.title = `${trouble ? `(${trouble}) ` : ''}${panel ? plain(here.rest[view.size - 1]) : view.title} · Hivemind`;
-  const current = view.nav ?? here.name;
+  const usesModels = current === 'models' || all('app').some(isModel) || all('job').some(job => job.id.endsWith('.install'));
   for (const link of nav.children) {
-    link.hidden = !isAllowed(views[link.hash.slice(2)]);
+    link.hidden = link.dataset.view === 'models' && !usesModels;
     if (link.dataset.view !== current) link.removeAttribute('aria-current');
     else if (!link.hasAttribute('aria-current')) {
       link.setAttribute('aria-current', 'page');
@@ -153,7 +171,7 @@ function paint() {
     }
     const mark = link.querySelector('em');
     if (!mark) continue;
-    const n = { apps: trouble, nodes: all('node').filter(node => ['warn', 'bad'].includes(nodeState(node).tone)).length, jobs: 0 }[link.dataset.view];
+    const n = { apps: trouble, nodes: all('node').filter(node => ['warn', 'bad'].includes(nodeState(node).tone)).length }[link.dataset.view];
     mark.textContent = n || '';
     mark.title = n ? 'Needs attention' : '';
   }

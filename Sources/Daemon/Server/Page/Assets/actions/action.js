@@ -4,7 +4,7 @@ import { once, send } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, renew } from '../base/state.js';
 import { prose } from '../base/words.js';
-import { attempt, button, close, copyable, note, open, refused, tell, waiting } from '../widgets/parts.js';
+import { attempt, button, close, copyable, hintText, note, open, refused, tell, waiting } from '../widgets/parts.js';
 import { commandText } from './command.js';
 import { fieldsView, focusForm } from './form.js';
 import { draftOfAll, fieldsOf, operation, readAll, valueAt } from './schema.js';
@@ -247,7 +247,7 @@ function place(form, error) {
   if (form.isConflict) return;
   const named = error.problem?.fields ?? (error.field ? [{ path: error.field, detail: error.message }] : []);
   const placed = named.map(({ path, detail }) => [fieldFor(form, path), detail]).filter(([path]) => path);
-  for (const [path, detail] of placed) form.errors.set(path, isTaken ? 'This name is already in use.' : [detail, named.length === 1 && error.hint].filter(Boolean).map(sentence).join(' '));
+  for (const [path, detail] of placed) form.errors.set(path, isTaken ? 'This name is already in use.' : [detail, named.length === 1 && error.hint && hintText(error.hint)].filter(Boolean).map(sentence).join(' '));
   if (placed.length) form.plan = null;
   if (!placed.length || placed.length < named.length) form.error = error;
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // One app: how it is, what it says, what happened to it, and its settings.
 import { at, get } from '../base/api.js';
-import { draw, h } from '../base/dom.js';
+import { draw, h, icon } from '../base/dom.js';
 import { all, can, isRead, known, need, one, tasks } from '../base/state.js';
-import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plural, prose, shortImage, state, taskState, when } from '../base/words.js';
-import { appFiles } from '../data/files.js';
+import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plural, prose, readyText, shortImage, state, taskState, when } from '../base/words.js';
+import { appFiles, volumeLink } from '../data/files.js';
+import { backupCell, riskOf } from '../data/risks.js';
 import { newConfig, newSecret } from '../data/secrets.js';
 import { gitNotice } from '../deploy/plan.js';
 import { outdatedNote } from '../images/updates.js';
@@ -14,7 +15,7 @@ import { appRoutes } from '../network/routes.js';
 import { appCharts, usage } from '../widgets/chart.js';
 import { button, empty, facts, note, refused, small, tabs, waiting, why } from '../widgets/parts.js';
 import { buttons, loaded, onDemand } from '../widgets/views.js';
-import { appLink, portLinks, progress, remove, rename, restart, rollback, scale, start, stop } from './apps.js';
+import { addressOf, appLink, isDatabase, isOneShot, mainService, originOf, progress, remove, rename, restart, rollback, scale, start, stop } from './apps.js';
 import { autoscaling } from './autoscale.js';
 import { cronLink, newSchedule, runJob } from './jobs.js';
 import { replicaName, replicaView } from './replica.js';
@@ -22,7 +23,7 @@ import { shellOf, shellView } from './shell.js';
 import { sizing } from './sizing.js';
 import { editService } from './update.js';
 
-const sourceTab = onDemand('deploy/source.js', 'sourceTab'), projectTab = onDemand('apps/project.js', 'projectTab');
+const sourceTab = onDemand('deploy/source.js', 'sourceTab'), projectTab = onDemand('apps/project.js', 'projectTab'), variablesTab = onDemand('apps/variables.js', 'variablesTab');
 const canExec = () => can('POST /v1/sessions') && !known.me.without?.includes('exec');
 
 export function appView(namespace, name, tab = 'overview', more) {
@@ -30,21 +31,25 @@ export function appView(namespace, name, tab = 'overview', more) {
   if (!app) return { title: name, body: isRead('app') ? empty(`App \`${name}\` was not found in namespace \`${namespace}\`.`, h('a', { href: '#/apps' }, 'All apps')) : waiting() };
   const mine = tasks().of.get(`${namespace}/${name}`) ?? [];
   const task = tab === 'replica' && mine.find(other => other.id === more), isAlive = app.status !== 'deleting';
-  const pages = [
-    ['overview', 'Overview', () => overview(app, mine)], ['logs', 'Logs', () => logs(app, mine, more)], ['timeline', 'Timeline', () => history(app)],
-    ['releases', 'Releases', () => releases(app), app.release], ['files', 'Files', () => appFiles(app, more, volume => appLink(app, 'files', volume))],
-    isAlive && canExec() && ['shell', 'Shell', () => shellView(app, mine, more), shellOf(app) && '●'],
-    ['source', 'Source', () => sourceTab(app)], ['file', 'Compose file', () => projectTab(app)],
-    isAlive && editService.allowed(app) && ['settings', 'Settings', () => settings(app, more)],
-    tab === 'replica' && ['replica', `Replica ${task ? replicaName(task) : ''}`, () => replicaView(mine, more)],
+  const canEdit = isAlive && editService.allowed(app);
+  // A tab has one or more pages.
+  const groups = [
+    ['Overview', [['overview', '', () => overview(app, mine)]]], ['Logs', [['logs', '', () => logs(app, mine, more)]]],
+    canEdit && ['Variables', [['variables', '', () => variablesTab(app)]]],
+    ['Releases', [['releases', 'Releases', () => releases(app)], ['source', 'Git source', () => sourceTab(app)], ['timeline', 'Events', () => history(app)]], app.release],
+    ['Files', [['files', '', () => appFiles(app, more, volume => appLink(app, 'files', volume))]]],
+    isAlive && canExec() && ['Shell', [['shell', '', () => shellView(app, mine, more)]], shellOf(app) && '●'],
+    ['Settings', [canEdit && ['settings', 'Services', () => settings(app, more)], ['scaling', 'Scaling', () => h('div.pad', autoscaling(app), sizing(app))], ['file', 'Compose file', () => projectTab(app)]].filter(Boolean)],
+    tab === 'replica' && [`Replica ${task ? replicaName(task) : ''}`, [['replica', '', () => replicaView(mine, more)]]],
   ].filter(Boolean);
-  const [here, , body] = pages.find(([id]) => id === tab) ?? pages[0];
+  const [, pages] = groups.find(([, some]) => some.some(([id]) => id === tab)) ?? groups[0], [here, , body] = pages.find(([id]) => id === tab) ?? pages[0];
   const href = id => appLink(app, ...id === 'overview' ? [] : id === 'replica' ? [id, more] : [id]);
   return {
     title: name, label: `App ${name}`,
-    head: [state(appState(app)), namespace !== 'default' && h('span.dim', namespace)],
-    tools: [...portLinks(app).slice(0, 3), buttons([start, restart, stop], app), remove.button(app, { bare: true, kind: 'quiet' })],
-    tabs: tabs(pages.map(([id, title, , badge]) => [id, title, href(id), badge]), here, name),
+    head: [state(appState(app)), namespace !== 'default' && h('span.dim', namespace), h('span.address', addressOf(app))],
+    tools: [buttons([start, restart, stop], app), remove.button(app, { bare: true, kind: 'quiet' })],
+    tabs: [tabs(groups.map(([title, [[id]], badge]) => [id, title, href(id), badge]), pages[0][0], name),
+      pages.length > 1 && tabs(pages.map(([id, title]) => [`to-${id}`, title, href(id)]), `to-${here}`, 'Pages of this tab')],
     body: body(), isFull: here === 'logs' || here === 'shell',
   };
 }
@@ -66,7 +71,7 @@ function replicas(app, service) {
   const wanted = targets.get(key) ?? now;
   const set = value => { targets.set(key, Math.max(0, Math.min(1000, value))); draw(); };
   if (wanted === now) targets.delete(key);
-  if (!scale.allowed(app) || service.spec.mode === 'global' || service.stopped) return h('span.dim', service.stopped ? 'Stopped' : answering(service.replicas));
+  if (!scale.allowed(app) || service.spec.mode === 'global' || service.stopped || isOneShot(service) || isDatabase(service) && now > 0) return h('span.fixed', now);
   return h('div.stepper', button('Decrease replicas', { icon: 'minus', bare: true, 'data-test': 'less', disabled: wanted === 0, onclick: () => set(wanted - 1) }),
     h('input', { type: 'text', inputmode: 'numeric', 'aria-label': `Replicas of ${service.name}`, value: String(wanted), 'data-test': 'wanted', oninput: event => set(Number(event.target.value.replace(/\D/g, '')) || 0) }),
     button('Increase replicas', { icon: 'plus', bare: true, 'data-test': 'more', onclick: () => set(wanted + 1) }),
@@ -94,13 +99,13 @@ const CAUSES = 6;
 
 const commitLink = (app, commit) => h('a', { href: appLink(app, 'source'), title: commit, 'data-test': 'commit' }, h('code', commit.slice(0, 7)));
 
-const isDatabase = service => service.spec.labels?.['hivemind.operator'];
+const isManaged = service => service.spec.labels?.['hivemind.operator'];
 const databaseTones = { healthy: 'good', starting: 'busy', degraded: 'warn', unavailable: 'bad' };
 
 /** The databases in this app, and those whose password it has. */
 function databases(app) {
   const secrets = app.services.flatMap(service => service.spec.secrets ?? []).map(secret => secret.name);
-  if (!(secrets.length || app.services.some(isDatabase)) || !can('GET /v1/databases')) return null;
+  if (!(secrets.length || app.services.some(isManaged)) || !can('GET /v1/databases')) return null;
   const found = need(`databases/${app.namespace}`, () => get('/v1/databases', { namespace: app.namespace }), { stamp: `${app.name}/${app.version}/${app.status}`, every: 10_000 });
   const items = (found.value?.items ?? []).filter(item => item.app === app.name || secrets.includes(item.secret) || secrets.includes(item.app_secret));
   return items.length > 0 && h('section', { key: 'databases', 'data-test': 'app-databases' }, h('h3', 'Databases'), small(['Database', 'State', 'Host', 'Backups'], items.map(item => ({ key: item.name, cells: [
@@ -112,43 +117,72 @@ function databases(app) {
 /** The schedules that have the settings of one of the app's services. */
 function schedules(app) {
   const mine = all('cron').filter(cron => cron.namespace === app.namespace && cron.spec.service.labels?.['hivemind.run-of']?.startsWith(`${app.name}/`));
-  const usable = app.services.filter(other => !isDatabase(other)), service = usable.find(other => other.name === app.name) ?? usable[0];
+  const usable = app.services.filter(other => !isManaged(other)), service = mainService({ name: app.name, services: usable });
   const tools = service ? buttons([runJob, newSchedule], { namespace: app.namespace, from: `${app.name}/${service.name}` }, { kind: 'quiet' }).filter(Boolean) : [];
   return mine.length + tools.length > 0 && h('section', { key: 'jobs', 'data-test': 'app-jobs' }, h('header.split', h('h3', 'Jobs'), h('div.tools', tools)),
     mine.length ? small(['Schedule', 'Runs at', 'Next run'], mine.map(cron => ({ key: cron.name, cells: [h('a', { href: cronLink(cron) }, cron.name), h('code', cron.schedule), cron.paused ? 'Paused' : when(cron.next_at)] })), { label: 'Schedules' })
       : h('p.dim', 'A job runs a command, such as a migration, with the settings of this app.'));
 }
 
+const iconLink = (href, name, title, sign) => h('a.icon-link', { href, 'aria-label': name, title }, icon(sign));
+const nodeLinks = some => [...new Set(some.map(task => task.node))].sort().slice(0, 3).map((node, index) => [index > 0 && ', ', h('a', { href: `#/nodes/${encodeURIComponent(node)}` }, node)]);
+const taskLinks = (app, task, name) => [iconLink(appLink(app, 'logs', task.id), `Logs of ${name}`, 'Logs', 'logs'), canExec() && iconLink(appLink(app, 'shell', task.id), `Shell in ${name}`, 'Shell', 'shell')];
+
+function useCells(used, some) {
+  const measured = some.map(task => used.get(task.id)).filter(Boolean), sum = key => measured.reduce((total, now) => total + now[key], 0);
+  return measured.length ? [percent(sum('cpu_percent')), bytes(sum('memory_bytes'))] : ['–', '–'];
+}
+
+function serviceState(app, service) {
+  const { ready, desired, completed } = service.replicas;
+  if (app.stopped || service.stopped) return { tone: 'idle', word: 'Stopped' };
+  if (completed >= desired && desired > 0) return { tone: 'idle', word: 'Completed' };
+  if (!desired) return { tone: 'idle', word: 'Scaled to zero' };
+  return { tone: ready + (completed ?? 0) >= desired ? 'good' : app.status === 'deploying' ? 'busy' : ready ? 'warn' : 'bad', word: `${readyText(service.replicas)} ready` };
+}
+
+/** One row for each service. Their replicas are folded away, unless the app has only one service. */
+function services(app, mine, causes) {
+  const used = usage(app), isMany = app.services.length > 1, isExplained = name => causes.some(cause => cause.object.service === name);
+  const rows = app.services.map(service => {
+    const own = mine.filter(task => task.service === service.name), { name, reason } = service;
+    return { key: name, 'data-row': name, cells: [[h('b', name), h('small.mono', { title: service.image }, shortImage(service.image).replace(/@.*/, ''))],
+      [state(serviceState(app, service)), isMany && reason && reason.code !== 'completed' && !isExplained(name) && h('small', prose(reason.message))],
+      replicas(app, service), nodeLinks(own), ...useCells(used, own), h('span.tools', isMany && own[0] && taskLinks(app, own[0], name), serviceTools(app, service))] };
+  });
+  const replicaRows = mine.map(task => ({ key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, replicaName(task)),
+    [state(taskState(task)), task.reason && !task.ready && !isExplained(task.service) && h('small', prose(task.reason.message))], nodeLinks([task]), ...useCells(used, [task]),
+    h('span', { title: (task.incidents ?? []).map(incident => `${incident.at}: ${incident.reason?.message ?? incident.exit_code}`).join('\n') }, task.restarts), when(task.started_at ?? task.created_at),
+    h('span.tools', taskLinks(app, task, `replica ${replicaName(task)}`))] }));
+  return h('section.services', { key: 'services', 'data-test': 'services' }, h('h3', 'Services'), small(['Service', 'State', 'Replicas', 'Nodes', 'CPU', 'Memory', ''], rows, { label: 'Services' }),
+    mine.length > 0 && h('details', { open: !isMany }, h('summary', { 'data-test': 'show-replicas' }, plural(mine.length, 'replica')), small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], replicaRows, { label: 'Replicas' })));
+}
+
+/** The volumes of a managed database appear as that database. */
+function volumes(app) {
+  const mine = all('volume').filter(volume => volume.namespace === app.namespace && volume.used_by.includes(app.name) && riskOf(volume)?.kind !== 'database');
+  return mine.length > 0 && h('section', { key: 'volumes', 'data-test': 'app-volumes' }, h('h3', 'Volumes'), small(['Volume', 'Node', 'Backup'], mine.map(volume => ({
+    key: volume.name, cells: [h('a', { href: volumeLink(volume) }, volume.name), volume.node ? nodeLinks([volume]) : '–', backupCell(volume)] })), { label: 'Volumes' }));
+}
+
 function overview(app, mine) {
-  const used = usage(app), isBad = needsLook(app) || app.status === 'deploying';
+  const isBad = needsLook(app) || app.status === 'deploying';
   const reasons = need(`why/${app.namespace}/${app.name}`, () => get(at('why/app', app), { namespace: app.namespace }), { every: isBad ? 5000 : 30_000, stamp: `${app.status}/${app.rollout?.id}/${app.rollout?.state}` }).value;
   // The progress of the rollout already shows what it waits for.
   const causes = (reasons?.findings ?? []).filter(cause => (isBad || cause.severity !== 'note') && cause.message !== app.rollout?.waits_for?.message);
-  const isMany = app.services.length > 1, images = imagesOf(app), commit = currentRelease(releasesOf(app).value?.items ?? [])?.commit;
+  const isMany = app.services.length > 1, images = imagesOf(app), { commit, subject } = originOf(app);
   return h('div.pad',
-    h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'The app is stopped.' : app.asleep ? 'The app is scaled to zero until it receives a request.' : `${answering(app.replicas)}.`, commit && h('small', ' Deployed from commit ', commitLink(app, commit), '.')),
+    h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'The app is stopped.' : app.asleep ? 'The app is scaled to zero until it receives a request.' : `${answering(app.replicas)}.`, commit && h('small', ' Deployed from commit ', commitLink(app, commit), subject ? `: ${subject}` : '.')),
     progress(app),
-    causes.slice(0, CAUSES).map(cause => findingCard(cause, cause.failed_release && cause.failed_release === app.rollout?.release && outcome(app))), causes.length > CAUSES && h('p.dim', prose(`Run \`hivemind why ${app.name}\` to see all ${causes.length} causes.`)),
+    causes.slice(0, CAUSES).map(cause => findingCard(cause, cause.failed_release && cause.failed_release === app.rollout?.release && outcome(app))),
+    causes.length > CAUSES && h('details', h('summary', `${causes.length - CAUSES} more`), causes.slice(CAUSES).map(cause => findingCard(cause))),
     !causes.length && app.reason && why(app.reason, appState(app).tone), app.asleep && wake(app),
     (app.warnings ?? []).filter(reason => !causes.some(cause => cause.message.includes(reason.message))).map(reason => why(reason)),
     !causes.some(cause => cause.failed_release) && failure(app),
-    outdatedNote(app), appRoutes(app), databases(app),
-    app.services.map(service => h('section', { key: service.name },
-      h('header.split', h('h3', isMany ? service.name : 'Replicas', isMany && h('small.mono', shortImage(service.image))), h('div.tools', replicas(app, service), serviceTools(app, service))),
-      service.reason && isMany && !causes.some(cause => cause.object.service === service.name) && why(service.reason, service.reason.code === 'completed' ? 'idle' : 'warn'),
-      !mine.some(task => task.service === service.name) ? h('p.dim', 'No replicas.') : small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], mine.filter(task => task.service === service.name).map(task => {
-        const now = used.get(task.id);
-        return { key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, task.replica ?? task.id.slice(0, 6)), [state(taskState(task)), task.reason && !task.ready && !causes.some(cause => cause.object.service === service.name) && h('small', prose(task.reason.message))],
-          h('a', { href: `#/nodes/${encodeURIComponent(task.node)}` }, task.node), now ? percent(now.cpu_percent) : '–', now ? bytes(now.memory_bytes) : '–',
-          h('span', { title: (task.incidents ?? []).map(incident => `${incident.at}: ${incident.reason?.message ?? incident.exit_code}`).join('\n') }, task.restarts), when(task.started_at ?? task.created_at),
-          h('span.tools', h('a.icon-link', { href: appLink(app, 'logs', task.id), 'aria-label': `Logs of replica ${task.replica}`, title: 'Logs' }, h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: '#i-logs' }))),
-            canExec() && h('a.icon-link', { href: appLink(app, 'shell', task.id), 'aria-label': `Shell in replica ${task.replica}`, title: 'Shell' }, h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: '#i-shell' }))))] };
-      }), { label: `Replicas of ${service.name}` }))),
-    autoscaling(app), schedules(app),
+    outdatedNote(app), services(app, mine, causes), h('div.halves', { key: 'parts' }, appRoutes(app), databases(app), volumes(app), schedules(app)),
     h('section', h('h3', 'Resource usage'), appCharts(app)),
-    sizing(app),
     h('section', h('header.split', h('h3', 'Details'), rename.button(app)), facts([
-      [images.length > 1 ? 'Images' : 'Image', images.map(image => h('div', h('code', image)))], ['Release', wentBack(app) ? `previous (rolled back from ${app.release}), ` : `${app.release}, `, when(app.updated_at)],
+      images.length === 1 && ['Image', h('code', images[0])], ['Release', wentBack(app) ? `previous (rolled back from ${app.release}), ` : `${app.release}, `, when(app.updated_at)],
       app.ports.length > 0 && ['Published ports', app.ports.map(port => h('div', `${port.host_address ? `${hostText(port.host_address)}:` : ''}${port.host_port ?? 'pending'} → ${isMany ? `${port.service}:` : ''}${port.container_port}/${port.protocol}`))],
       app.vip && ['Virtual IP', h('code', app.vip)], ['Namespace', app.namespace], ['Created', when(app.created_at)],
     ])));
@@ -181,15 +215,15 @@ function releases(app) {
     return h('li', { key: release.release, class: release === current ? 'current' : '', 'data-test': `release-${release.release}` },
       h('header', h('b', `Release ${release.release}`), word && state({ tone, word }), release === current && h('span.tag', 'current'), when(release.created_at),
         !release.current && release !== current && rollback.button(app, { label: 'Roll back to this release', kind: 'quiet', preset: { to: release.release } })),
-      h('p.dim', h('span.mono', shortImage(release.image)), release.commit && [', commit ', commitLink(app, release.commit)], release.author && `, by ${release.author}`),
+      h('p', release.commit ? [commitLink(app, release.commit), ` ${release.subject ?? ''}`] : imagesOf(app).length === 1 && h('span.mono', shortImage(release.image)), release.author && h('span.dim', ` by ${release.author}`)),
       release.rollback_to && h('p', `Rollback to release ${release.rollback_to}`),
-      release.changes?.length > 0 && h('ul', release.changes.map(change => h('li', prose(change)))),
+      release.changes?.length > 0 && h('ul', release.changes.map(change => h('li', { title: change }, prose(change.replace(/sha256:([0-9a-f]{8})[0-9a-f]{56}/g, '$1…'))))),
       release.reason && why(release.reason, 'bad'));
   })));
 }
 
 function settings(app, chosen) {
-  const service = app.services.find(other => other.name === (chosen ?? app.name)) ?? app.services[0], place = { namespace: app.namespace };
+  const service = app.services.find(other => other.name === chosen) ?? mainService(app), place = { namespace: app.namespace };
   return h('div.pad.settings', gitNotice(app),
     h('div.split', h('div.chips', { role: 'group', 'aria-label': 'Service' }, app.services.length > 1 && app.services.map(other => h('button.chip', {
       key: other.name, type: 'button', 'aria-pressed': String(other === service), 'data-test': `service-${other.name}`, onclick: () => { location.hash = appLink(app, 'settings', other.name); } }, other.name))),

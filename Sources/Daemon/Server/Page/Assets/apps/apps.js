@@ -3,12 +3,12 @@
 import { action, flags, inNamespace } from '../actions/action.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, can, forget, isRead, keep, keyOf } from '../base/state.js';
+import { all, can, forget, isRead, keep, keyOf, need } from '../base/state.js';
 import { answering, appState, expected, hostText, imagesOf, needsLook, plural, readyText, shortImage, state, when } from '../base/words.js';
 import { gitNotice, planView } from '../deploy/plan.js';
-import { button, empty, facts, note, overtaken, why } from '../widgets/parts.js';
+import { button, empty, facts, link, note, overtaken, why } from '../widgets/parts.js';
 import { table } from '../widgets/table.js';
-import { buttons } from '../widgets/views.js';
+import { buttons, live } from '../widgets/views.js';
 
 export const appLink = (app, ...rest) => `#/apps/${[app.namespace ?? 'default', app.name, ...rest].map(encodeURIComponent).join('/')}`;
 
@@ -34,9 +34,41 @@ export const portLinks = app => app.ports.filter(port => port.host_port).map(por
   return href ? h('a.port', { key, href, target: '_blank', rel: 'noopener noreferrer', title: `Open port ${port.host_port}` }, `${port.host_port}`) : h('span.port', { key }, key);
 });
 
-function imageCell(app) {
-  const images = imagesOf(app);
-  return h('span', { title: images.join('\n') }, shortImage(app.image), images.length > 1 && ` (+${images.length - 1} more)`);
+const DATABASE_IMAGE = /(^|\/)(postgres|postgis|pgvector|timescaledb|mysql|mariadb|mongo|redis|valkey|clickhouse-server)([:@]|$)/, DATABASE_FILES = /^\/(var\/lib\/(postgresql|mysql)|data\/db)\b/;
+/** More replicas of such a service are not more of the same database. */
+export const isDatabase = ({ spec }) => Boolean(spec.labels?.['hivemind.operator'] || DATABASE_IMAGE.test(spec.image) || spec.mounts?.some(mount => DATABASE_FILES.test(mount.target)));
+export const isOneShot = ({ spec, replicas, reason }) => spec.restart === 'no' && !replicas.running || replicas.completed > 0 || reason?.code === 'completed';
+
+/** The service that a team means by its app. */
+export const mainService = ({ name, services }) => [name, 'web', 'app'].map(wanted => services.find(service => service.name === wanted)).find(Boolean)
+  ?? services.find(service => !isDatabase(service) && !isOneShot(service)) ?? services[0];
+
+let indexed = {};
+/** The domains and the commit of each app, by its key. */
+function origins() {
+  const routes = need('routes', () => get('/v1/routes'), { every: 10_000, isLive: true }).value, sources = live('/v1/sources').value;
+  if (indexed.routes === routes && indexed.sources === sources && indexed.byApp) return indexed.byApp;
+  const byApp = new Map(), entry = ({ namespace, app }) => byApp.get(`${namespace}/${app}`) ?? byApp.set(`${namespace}/${app}`, { domains: [] }).get(`${namespace}/${app}`);
+  for (const route of routes?.items ?? []) if (!entry(route).domains.some(other => other.domain === route.domain)) entry(route).domains.push(route);
+  for (const { domains } of byApp.values()) domains.sort((a, b) => a.domain.length - b.domain.length);
+  for (const source of (sources?.items ?? []).flatMap(item => [item, ...item.previews])) {
+    Object.assign(entry(source), { commit: source.running_commit ?? source.commit, subject: source.running_commit ? source.running_subject : source.subject });
+  }
+  indexed = { routes, sources, byApp };
+  return byApp;
+}
+export const originOf = app => origins().get(keyOf(app)) ?? { domains: [] };
+
+/** Its first domain, or else its published ports. */
+export function addressOf(app) {
+  const [first, ...others] = originOf(app).domains;
+  return first ? [first.domain.startsWith('*') ? first.domain : link(first.url.split('#')[0], first.domain), others.length > 0 && h('small', `+${others.length}`)] : portLinks(app).slice(0, 3);
+}
+
+function versionCell(app) {
+  const images = imagesOf(app), { commit, subject } = originOf(app);
+  if (commit) return h('span', { title: commit }, h('code', commit.slice(0, 7)), ` ${subject ?? ''}`);
+  return h('span', { title: images.join('\n'), class: images.length > 1 ? 'dim' : 'mono' }, images.length > 1 ? plural(app.services.length, 'service') : shortImage(app.image));
 }
 
 const isAlive = app => app.status !== 'deleting';
@@ -102,7 +134,7 @@ const rolloutStep = (step, message, more) => action({
   label: step[0].toUpperCase() + step.slice(1), test: step, endpoint: 'POST /v1/apps/{name}/rollout', body: () => ({ step }), done: kept(() => message),
   command: (_, app) => ['rollout', step, app.name, inNamespace(app)], ...more });
 
-const rolloutSteps = [
+export const rolloutSteps = [
   rolloutStep('promote', 'Promoting the release to all replicas.', { icon: 'check', kind: 'primary', when: app => app.rollout.rest === 'canary' }),
   rolloutStep('resume', 'Rollout resumed.', { icon: 'play', kind: 'primary', when: app => app.rollout.rest === 'paused' }),
   rolloutStep('pause', 'Rollout paused.', { icon: 'pause', when: app => !app.rollout.rest }),
@@ -150,7 +182,7 @@ export const remove = action({
   loses: 'The app\'s replicas, releases and logs are deleted, and the backup schedules that it declares end. Its volumes are kept.', preview: deletedParts,
   done(_, __, app) {
     location.hash = '#/apps';
-    return `Deleting \`${app.name}\`.`;
+    return { text: `Deleting \`${app.name}\`.`, ...can('GET /v1/cluster/backup') && { action: 'Deleted apps', run: () => { location.hash = '#/deleted'; } } };
   },
   command: (_, app) => ['app', 'delete', app.name, inNamespace(app)],
 });
@@ -160,17 +192,17 @@ const newApp = test => can('PUT /v1/apps/{name}') && button('New app', { icon: '
 export function appList() {
   return table({
     id: 'apps', label: 'Apps', items: all('app'), isRead: isRead('app'), keyOf, href: app => appLink(app),
-    words: app => [app.name, app.namespace, app.image, appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
+    stamp: origins(), words: app => [app.name, app.namespace, ...originOf(app).domains.map(route => route.domain), originOf(app).commit, appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
     chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: needsLook }, { id: 'busy', name: 'In progress', fits: app => appState(app).tone === 'busy' }, { id: 'idle', name: 'Stopped', fits: app => app.stopped }, { id: 'asleep', name: 'Scaled to zero', fits: app => app.asleep }],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' && h('small', app.namespace)] },
+      { id: 'name', name: 'Name', width: 'minmax(140px, 1.3fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' && h('small', app.namespace)] },
       { id: 'state', name: 'State', width: '130px', narrow: '112px', by: app => ['bad', 'warn', 'busy', 'good', 'idle'].indexOf(appState(app).tone), cell: app => state(appState(app)) },
       { id: 'replicas', name: 'Replicas', width: '90px', narrow: '56px', class: 'number', by: app => expected(app.replicas), cell: app => h('span', { class: app.replicas.ready < expected(app.replicas) && !app.stopped ? 'short-of' : '', title: answering(app.replicas) }, readyText(app.replicas)) },
-      { id: 'image', name: 'Image', width: 'minmax(120px, 2fr)', class: 'mono', by: app => app.image, cell: imageCell },
-      { id: 'ports', name: 'Ports', width: 'minmax(80px, 1fr)', by: app => app.ports[0]?.host_port ?? 0, cell: app => portLinks(app) },
+      { id: 'address', name: 'Address', width: 'minmax(120px, 2fr)', by: app => originOf(app).domains[0]?.domain ?? `~${app.ports[0]?.host_port ?? ''}`, cell: addressOf },
+      { id: 'version', name: 'Version', width: 'minmax(120px, 2fr)', by: app => originOf(app).commit ?? app.image, cell: versionCell },
       { id: 'changed', name: 'Updated', width: '110px', by: app => app.updated_at, cell: app => when(app.updated_at) },
     ],
     tools: [button('Helm releases', { 'data-test': 'helm', onclick: () => { location.hash = '#/helm'; } }), newApp('deploy')],
-    none: empty('No apps yet.', h('p.dim', 'Deploy a git repository, a Compose file, an image or a template.'), newApp()),
+    none: empty('No apps yet.', h('p.dim', 'Deploy a git repository, a Compose file, an image or a template.'), newApp(), can('GET /v1/cluster/backup') && h('a', { href: '#/deleted' }, 'Bring back a deleted app')),
   });
 }

@@ -7,7 +7,7 @@ import { all, forget, isRead, keep, need, one } from '../base/state.js';
 import { ago, jobState, plural, prose, shortImage, span, state, when } from '../base/words.js';
 import { namespaceField } from '../data/secrets.js';
 import { logView } from '../monitoring/logs.js';
-import { empty, facts, note, small, tabs, waiting, why } from '../widgets/parts.js';
+import { empty, facts, note, small, waiting, why } from '../widgets/parts.js';
 import { table } from '../widgets/table.js';
 import { buttons } from '../widgets/views.js';
 import { join, ownHints, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
@@ -116,7 +116,7 @@ const editSchedule = action({
 const byID = (_, job) => ({ name: job.id });
 const parameters = { parameters: { label: 'Environment variables for this run', add: 'Add variable', hint: undefined } };
 
-const cancel = action({
+export const cancel = action({
   label: 'Cancel', title: job => `Cancel ${job.id}?`, submit: 'Cancel job', icon: 'stop', test: 'cancel', endpoint: 'POST /v1/jobs/{name}/cancel', path: byID, when: job => !isOver(job),
   loses: job => (isInstallation(job) ? 'The model and its downloaded files are deleted.' : 'The job\'s running tasks are stopped, and their unsaved work is lost. You can run it again from the start.'),
   done(ended, _, job) {
@@ -128,7 +128,7 @@ const cancel = action({
 
 const retrying = { endpoint: 'POST /v1/jobs/{name}/retry', path: byID, done: showJob('Running the job again as'),
   command: (values, job) => ['job', 'retry', job.id, flags({ param: values.parameters }), inNamespace(job)] };
-const retry = action({ ...retrying, label: 'Run again', icon: 'restart', test: 'retry', when: isOver, body: () => undefined });
+export const retry = action({ ...retrying, label: 'Run again', icon: 'restart', test: 'retry', when: isOver, body: () => undefined });
 const retryWith = action({ ...retrying, label: 'Run with changes', submit: 'Run', test: 'retry-with', fields: parameters, when: job => isOver(job) && !isInstallation(job) });
 
 const deleteJob = action({
@@ -184,7 +184,11 @@ function results(job) {
   return items.length > 0 && ['Result', items.slice(0, 20).map(item => h('div', items.length > 1 && `${item.copy}: `, h('code', item.result)))];
 }
 
-const head = here => tabs([['jobs', 'Jobs', '#/jobs'], ['schedules', 'Schedules', '#/schedules']], here, 'Jobs and schedules');
+/** One builder serves the builds of all of a user's apps. */
+export const isBuilder = job => Boolean(job.spec.service.labels?.['hivemind.build-cache']);
+const appOf = owner => originOf(owner)?.split('/')[0];
+const appColumn = { id: 'app', name: 'App', width: 'minmax(90px, 1fr)', by: owner => appOf(owner) ?? '~',
+  cell: owner => (appOf(owner) ? h('a', { href: `#/apps/${[owner.namespace, appOf(owner)].map(encodeURIComponent).join('/')}` }, appOf(owner)) : isBuilder(owner) && h('span.dim', 'image builds')) };
 const copies = job => `${job.copies.completed} / ${job.copies.total}`;
 const took = job => (job.started_at ? span((new Date(job.ended_at ?? Date.now()) - new Date(job.started_at)) / 1000) : '–');
 const bar = job => job.state === 'running' && job.progress !== null && job.progress !== undefined
@@ -205,12 +209,13 @@ const card = job => [ring(job), h('div', h('div', h('b', job.id), job.namespace 
   h('span', job.started_at && `${took(job)} · `, when(job.created_at)))];
 
 export function jobList() {
-  return [head('jobs'), table({
+  return table({
     id: 'jobs', label: 'Jobs', items: all('job'), isRead: isRead('job'), keyOf: idOf, href: jobLink, card, sort: 'made', down: true,
-    words: job => [job.id, job.namespace, job.cron, job.state, job.spec.service.image],
+    words: job => [job.id, job.namespace, appOf(job), job.cron, job.state, job.spec.service.image],
     chips: [{ id: '', name: 'All' }, { id: 'run', name: 'Active', fits: job => !isOver(job) }, { id: 'failed', name: 'Failed', fits: job => job.state === 'failed' }],
     columns: [
       { id: 'name', name: 'Job', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: job => job.id, cell: job => [h('a', { href: jobLink(job) }, job.id), job.namespace !== 'default' && h('small', job.namespace)] },
+      appColumn,
       { id: 'state', name: 'State', width: 'minmax(130px, 1fr)', narrow: '120px', by: job => job.state, cell: job => bar(job) || state(jobState(job)) },
       { id: 'copies', name: 'Completed', width: '80px', class: 'number', by: job => job.copies.completed, cell: copies },
       { id: 'cron', name: 'Schedule', width: 'minmax(90px, 1fr)', by: job => job.cron, cell: job => (job.cron ? h('a', { href: cronLink({ namespace: job.namespace, name: job.cron }) }, job.cron) : '') },
@@ -218,21 +223,22 @@ export function jobList() {
       { id: 'made', name: 'Created', width: '110px', narrow: '84px', by: job => job.created_at, cell: job => when(job.created_at) },
     ],
     tools: runJob.button(), none: empty('No jobs yet. A job runs a command once, such as a migration.', runJob.button()),
-  })];
+  });
 }
 
 export function cronList() {
-  return [head('schedules'), table({
+  return table({
     id: 'schedules', label: 'Schedules', items: all('cron'), isRead: isRead('cron'), keyOf: cron => `${cron.namespace}/${cron.name}`, href: cronLink,
     words: cron => [cron.name, cron.namespace, cron.schedule, cron.paused ? 'paused' : ''],
     columns: [
       { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: cron => cron.name, cell: cron => [h('a', { href: cronLink(cron) }, cron.name), cron.namespace !== 'default' && h('small', cron.namespace)] },
+      appColumn,
       { id: 'when', name: 'Schedule', width: 'minmax(110px, 1fr)', class: 'mono', by: cron => cron.schedule, cell: cron => cron.schedule },
       { id: 'next', name: 'Next run', width: '120px', narrow: '90px', by: cron => cron.next_at ?? '~', cell: cron => (cron.paused ? state({ tone: 'idle', word: 'Paused' }) : when(cron.next_at)) },
       { id: 'last', name: 'Last run', width: '130px', narrow: '110px', by: cron => cron.last_state, cell: cron => (cron.last_state ? state(jobState(cron.last_state)) : '') },
     ],
     tools: newSchedule.button(), none: empty('No schedules yet. A schedule runs a job at set times.', newSchedule.button()),
-  })];
+  });
 }
 
 export function jobView(namespace, id) {

@@ -14,7 +14,6 @@ const origins = { up: '`hivemind up`', upload: 'an upload', git: 'git', editor: 
 const keyFor = path => `file${[...path].map(letter => letter.codePointAt(0).toString(36)).join('_')}`;
 /** A file that was named by its absolute path is kept as one far above the project. */
 const shownPath = path => path.replace(/^(\.\.\/){16,}/, '/');
-const variablesOf = project => Object.fromEntries(project.variables.map(({ name, value }) => [name, value ?? '']));
 
 /** The faults of the last review, by app. */
 const faults = new Map();
@@ -27,27 +26,18 @@ function fileFields(app, { files, compose_files: [main] }) {
     language: /\.ya?ml$/.test(path) ? 'yaml' : 'text', marks: () => faults.get(keyOf(app))?.filter(fault => fault.file === path) }]));
 }
 
-/** A hidden value is empty in the form, and stays unless the user types another. */
-function editOf(values, { project, version }) {
-  const [before, after] = [variablesOf(project), values.variables ?? {}];
-  return { version, profiles: values.profiles ?? [], domains: values.domains ?? [],
-    files: project.files.map(({ path }) => ({ path, text: values[keyFor(path)] ?? '' })),
-    variables: Object.keys({ ...before, ...after }).filter(name => before[name] !== after[name]).map(name => ({ name, value: after[name] })) };
-}
-
-/** The daemon hides the values in a plan, but this form shows them anyway. */
-const variableChanges = (before, after = {}) => Object.keys({ ...before, ...after }).filter(name => before[name] !== after[name])
-  .map(name => ({ service: '-', field: `variable ${name}`, from: before[name], to: after[name] }));
+const editOf = (values, { project, version }) => ({ version, profiles: values.profiles ?? [], domains: values.domains ?? [],
+  files: project.files.map(({ path }) => ({ path, text: values[keyFor(path)] ?? '' })), variables: Object.entries(values.variables ?? {}).map(([name, value]) => ({ name, value })) });
 
 const edit = action({
   label: 'Deploy', submit: 'Deploy', test: 'project', endpoint: 'POST /v1/apps/{name}/project/edit', edits: app => at('apps', app, 'project'), renew: 'project/',
   // The form's values differ from the request's.
   schema: () => ({}),
   fields: (app, { project }) => ({ ...fileFields(app, project),
-    variables: { label: 'Variables', widget: 'map', add: 'Add variable', secret: true, item: { mono: true, placeholder: project.hides_variables ? 'unchanged' : undefined }, hint: 'They replace `${NAME}` in the files.' },
+    variables: { label: 'Variables that this edit needs', widget: 'map', add: 'Add variable', secret: true, advanced: true, item: { mono: true }, hint: 'The Variables tab has the others.' },
     domains: { label: 'Additional domains', add: 'Add domain', advanced: !project.domains.length, item: { mono: true, placeholder: 'shop.example.com=web:8080' } },
     profiles: { label: 'Profiles', add: 'Add profile', advanced: !project.profiles.length, item: {} } }),
-  values: (_, { project }) => ({ ...Object.fromEntries(project.files.map(({ path, text }) => [keyFor(path), text])), variables: variablesOf(project), domains: project.domains, profiles: project.profiles }),
+  values: (_, { project }) => ({ ...Object.fromEntries(project.files.map(({ path, text }) => [keyFor(path), text])), domains: project.domains, profiles: project.profiles }),
   async run(values, app, request, current) {
     const body = editOf(values, current);
     if (!request.isDryRun) {
@@ -59,7 +49,7 @@ const edit = action({
     faults.set(keyOf(app), inputs.faults);
     if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
     if (missing) throw Object.assign(new Error(`The secret \`${missing}\` does not exist.`), { hint: 'Create it under Secrets, then review again.' });
-    return { ...plan, changes: [...variableChanges(variablesOf(current.project), values.variables), ...plan.changes ?? []] };
+    return plan;
   },
   preview: plan => planView(plan),
   done(app) {
@@ -68,7 +58,7 @@ const edit = action({
     return app.rollout?.state === 'running' ? `Deploying \`${app.name}\`.` : 'Saved. No service has changed.';
   },
   command: (values, app, { project }) => ['up', inNamespace(app),
-    flags({ 'project-name': app.name, file: project.compose_files.map(shownPath), profile: values.profiles, 'env-file': Object.keys(values.variables ?? {}).length > 0 && '.env' }),
+    flags({ 'project-name': app.name, file: project.compose_files.map(shownPath), profile: values.profiles, 'env-file': project.variables.length + Object.keys(values.variables ?? {}).length > 0 && '.env' }),
     (values.domains ?? []).map(text => text.split(/[=:]/)).map(([domain, service, port]) => [then, 'route', 'create', domain, flags({ app: app.name, service, port }), inNamespace(app)])],
   example: { current: { project: { files: [{ path: 'compose.yaml', text: '' }], compose_files: ['compose.yaml'], variables: [], domains: ['shop.example.com=web:80'], profiles: [] } } },
 });

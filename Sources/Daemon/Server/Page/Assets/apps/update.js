@@ -7,12 +7,12 @@ import { all, keep, known, one } from '../base/state.js';
 import { gitNotice, planView } from '../deploy/plan.js';
 import { configFields, isSame, ownHints, secretFields, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 
-const PLAN = 'POST /v1/apps/{name}/plan';
-const readApp = app => get(at('apps', app), { namespace: app.namespace });
+export const PLAN = 'POST /v1/apps/{name}/plan';
+export const readApp = app => get(at('apps', app), { namespace: app.namespace });
 const specOf = (app, service) => app.services.find(other => other.name === service)?.spec;
 
 /** Plans or deploys the app with one service replaced. */
-function deploy(request, app, spec, { canary, isResize } = {}) {
+export function deploy(request, app, spec, { canary, isResize } = {}) {
   // The daemon does not accept a plan's ID with a canary.
   const options = { path: { name: app.name }, headers: { 'If-Match': `"${app.version}"` }, query: { exact_size: isResize || undefined, plan: canary ? undefined : request.plan?.id },
     body: { services: app.services.map(service => (service.name === spec.name ? spec : service.spec)), canary: request.isDryRun ? undefined : canary } };
@@ -25,7 +25,7 @@ function updateCommand(app, spec, old, canary) {
 }
 
 /** The daemon hides the values of variables in a plan, but this form shows them anyway. */
-function withValues(plan, { name, environment: from = {} }, { environment: to = {} }) {
+export function withValues(plan, { name, environment: from = {} }, { environment: to = {} }) {
   const reveal = change => {
     const variable = change.service === name && /^env (\S+)$/.exec(change.field)?.[1];
     return variable ? { ...change, from: from[variable], to: to[variable] } : change;
@@ -45,7 +45,7 @@ const exampleApp = { name: 'shop', namespace: 'team', service: 'db', services: [
 export const editService = action({
   label: 'Settings', formTest: 'settings', endpoint: 'PUT /v1/apps/{name}', also: [PLAN], edits: true, schema: appSchema('service'),
   path: (_, app) => ({ name: app.name }),
-  fields: (app, current) => ({ ...serviceFields({ isGlobal: specOf(current ?? app, app.service)?.mode === 'global' }),
+  fields: (app, current) => ({ ...serviceFields({ isGlobal: specOf(current ?? app, app.service)?.mode === 'global' }), environment: false,
     canary: { label: 'Canary', advanced: true, placeholder: 'None: update all replicas', options: ['10%', '25%', '50%'].map(share => [share, `${share} of the replicas`]),
       hint: 'The other replicas are updated when you promote the canary.', when: values => values.replicas > 1 } }),
   values: (app, current) => valuesOf(specOf(current ?? app, app.service)),
@@ -57,14 +57,14 @@ export const editService = action({
     if (!isScaled) spec.replicas = now.replicas;
     return deploy(request, app, spec, { canary: values.canary, isResize: !isSame(spec.resources ?? {}, base.resources ?? {}) });
   },
-  preview: (plan, values) => planView(withValues(plan, values.base, toSpec(values))),
+  preview: plan => planView(plan),
   done(app) {
     location.hash = location.hash.replace(/\/settings.*/, '');
     return deployed(app);
   },
   command: (values, app) => updateCommand(app, toSpec(values), values.base, values.canary),
   example: { subject: exampleApp, current: exampleApp, values: {
-    image: 'shop:2', command: 'serve --fast', environment: { LEVEL: 'a b' }, secrets: [{ name: 'key', variable: 'KEY' }], configs: [{ name: 'conf', target: '/etc/conf' }], canary: '10%',
+    image: 'shop:2', command: 'serve --fast', secrets: [{ name: 'key', variable: 'KEY' }], configs: [{ name: 'conf', target: '/etc/conf' }], canary: '10%',
     mounts: [{ type: 'volume', source: 'data', target: '/data' }], ports: [{ host_port: 8080, container_port: 80 }], resources: { memory_bytes: 1 << 30 }, probe: 'http', health: { http: { path: '/up' } } } },
 });
 

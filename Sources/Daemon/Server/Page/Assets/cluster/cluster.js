@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pages about the whole cluster: its backup and restore, its upgrade, and its state.
 import { action, flags, inNamespace, millisecondsText } from '../actions/action.js';
+import { appLink } from '../apps/apps.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, need } from '../base/state.js';
-import { bytes, moment, plural, prose, state, when } from '../base/words.js';
+import { all, can, need, one } from '../base/state.js';
+import { bytes, moment, plural, prose, span, state, when } from '../base/words.js';
 import { bucketFlags, bucketOf, createsField, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from '../data/buckets.js';
-import { facts, note, refused, save, small, why } from '../widgets/parts.js';
-import { buttons, loaded, section } from '../widgets/views.js';
+import { copyable, facts, note, refused, save, small, why } from '../widgets/parts.js';
+import { buttons, live, loaded, section } from '../widgets/views.js';
 import { membership, nodeTabs, recoveryCode } from './membership.js';
 
 const orNull = path => get(path).catch(error => { if (error.status !== 404) throw error; return null; });
@@ -16,12 +17,35 @@ const tones = { done: 'good', failed: 'bad', skipped: 'idle', waiting: 'idle' };
 const stateOf = word => state({ tone: tones[word] ?? 'busy', word });
 const reasonOf = ({ reason }) => reason && h('span.wrap', prose(reason.message));
 
+// MARK: The recovery code
+
+const CONFIRM_CODE = 'POST /v1/cluster/recovery-code/confirm';
+
+export const confirmCode = action({
+  label: 'Confirm the recovery code', submit: 'Confirm', test: 'confirm-code', endpoint: CONFIRM_CODE, renew: ['/v1/cluster/recovery-code', 'risks', 'findings'], done: 'The recovery code is correct.',
+  text: 'No backup can be restored onto new nodes without this code. Enter it from the place where you keep it, outside the cluster.',
+  fields: { recovery_code: { label: 'Recovery code', widget: 'secret', required: true, hint: '', test: 'code' } }, command: () => ['cluster', 'recovery-code', 'confirm'],
+});
+
+export const showCode = action({
+  label: 'Show the recovery code', submit: 'Show', test: 'show-code', endpoint: 'POST /v1/cluster/recovery-code/show', text: 'Anyone who has this code and a backup can read all secrets of the cluster.',
+  result: view => [h('p', 'Store this code outside the cluster, and not with the backups. Then confirm it.'), copyable(view.recovery_code, 'recovery-code'), h('div.tools', confirmCode.button())],
+  command: () => ['cluster', 'recovery-code', 'show'],
+});
+
+function codeView() {
+  const code = can(CONFIRM_CODE) && live('/v1/cluster/recovery-code').value;
+  return code && h('section', { key: 'code', 'data-test': 'code-state' }, h('header.split', h('h2', 'Recovery code'), h('div.tools', buttons([confirmCode, showCode]))),
+    code.confirmed_at ? h('p.dim', 'Confirmed ', when(code.confirmed_at), code.confirmed_by && ` by ${code.confirmed_by}`, '.')
+      : note('warn', h('p', 'Nobody has confirmed having the recovery code. Without it, no backup can be restored onto new nodes.')));
+}
+
 // MARK: Backup
 
-const backingUp = { endpoint: 'PUT /v1/cluster/backup', renew: 'cluster-backup' };
+const backingUp = { endpoint: 'PUT /v1/cluster/backup', renew: ['cluster-backup', '/v1/cluster/backup', 'risks'] };
 const isOn = view => view && !view.rule.is_off;
 
-const configure = action({
+export const configure = action({
   ...backingUp, label: view => (isOn(view) ? 'Edit' : 'Set up backups'), title: 'Cluster backup', submit: 'Save and back up', test: 'cluster-backup-settings', edits: true, sometimes: [PUT_SECRET], example: { current: {} },
   text: 'Backs up the state, the secrets, local images, volumes and databases to one target, encrypted.',
   values: (_, current) => ({ ...targetValues(current?.rule?.target.url, current?.rule?.target), schedule: current?.rule ? current.rule.schedule : '0 3 * * *', keep: current?.rule?.keep ?? 7, zone: current?.rule?.zone }),
@@ -32,15 +56,14 @@ const configure = action({
     const { to: url, endpoint, region, schedule, keep, zone, creates, take_over } = values, name = (await bucketOf(values, request))?.credentials;
     return request({ body: { target: { url, endpoint, region }, credentials: name && { namespace: 'default', name }, schedule, keep, zone, creates, take_over, now: true } });
   },
-  result: view => [h('p', 'The first backup has started.'), view.recovery_code ? recoveryCode(view.recovery_code)
-    : note('warn', h('p', 'A restore needs the recovery code that was shown when the cluster was created. Make sure that you have it outside the cluster.'))],
+  result: view => [h('p', 'The first backup has started.'), view.recovery_code ? [recoveryCode(view.recovery_code), h('div.tools', confirmCode.button())] : codeView()],
   command: values => [storeKeysCommand(values), 'cluster', 'backup',
     flags({ to: values.to, ...bucketFlags(values), schedule: values.schedule, keep: values.keep, zone: values.zone, init: values.creates, 'take-over': values.take_over, now: true })],
 });
 
 const isIdle = view => isOn(view) && !(view.run && !view.run.finished_at);
-const backUp = action({ ...backingUp, label: 'Back up now', icon: 'save', test: 'back-up', when: isIdle, body: () => ({ now: true }), done: 'The backup has started.', command: () => ['cluster', 'backup', '--now'] });
-const testBackup = action({ ...backingUp, label: 'Test', icon: 'check', test: 'test-backup', endpoint: 'POST /v1/cluster/backup/test', when: isIdle, done: 'The test has started.', command: () => ['cluster', 'backup', '--test'] });
+export const backUp = action({ ...backingUp, label: 'Back up now', icon: 'save', test: 'back-up', when: isIdle, body: () => ({ now: true }), done: 'The backup has started.', command: () => ['cluster', 'backup', '--now'] });
+export const testBackup = action({ ...backingUp, label: 'Test', icon: 'check', test: 'test-backup', endpoint: 'POST /v1/cluster/backup/test', when: isIdle, done: 'The test has started.', command: () => ['cluster', 'backup', '--test'] });
 const turnOff = action({
   ...backingUp, label: 'Turn off', title: 'Turn off the cluster\'s backups?', test: 'end-backups', endpoint: 'DELETE /v1/cluster/backup', when: isOn,
   loses: 'Later changes cannot be restored. The existing backups stay.', command: () => ['cluster', 'backup', '--off'],
@@ -69,16 +92,35 @@ const backupView = view => [
   h('section', { 'data-test': 'cluster-backup' }, h('header.split', h('h2', 'Backup'), h('div.tools', buttons([configure, backUp, testBackup, turnOff], view))), !isOn(view) && note('warn', h('p', 'The cluster is not backed up.')),
     view && [why(view.failure, 'bad'), why(view.test_failure, 'bad'), runNote(view), facts([['Target', h('code', view.rule.target.url)], isOn(view) && ['Schedule', view.rule.schedule ? h('code', view.rule.schedule) : 'none'],
       view.next_at && ['Next backup', when(view.next_at)], ['Newest state', when(view.backups[0]?.at)], ['Backups of the state', view.backups.length], ['Last test', when(view.tested_at)]])]),
-  view?.pieces.length > 0 && section({ title: 'Contents', test: 'pieces', items: view.pieces.map(pieceRow), rowActions: [exclude, include],
-    columns: [['Name', piece => piece.title], ['Kind', piece => piece.kind], ['Status', piece => [stateOf(piece.status), reasonOf(piece)]], ['Backed up', piece => when(piece.at)], ['Size', piece => bytes(piece.bytes)]] })];
+  view && codeView(),
+  contents(view?.pieces.map(pieceRow) ?? [])];
+
+const piecesView = (items, more) => section({ items, rowActions: [exclude, include], ...more,
+  columns: [['Name', piece => piece.title], ['Kind', piece => piece.kind], ['Status', piece => [stateOf(piece.status), reasonOf(piece)]], ['Backed up', piece => when(piece.at)], ['Size', piece => bytes(piece.bytes)]] });
+
+/** The data comes first. Images are many, and matter only if their backup fails. */
+function contents(pieces) {
+  const isRoutine = piece => piece.kind === 'image' && piece.status !== 'failed', images = pieces.filter(isRoutine);
+  return pieces.length > 0 && [piecesView(pieces.filter(piece => !isRoutine(piece)), { title: 'Contents', test: 'pieces', none: 'No volumes or databases.' }),
+    images.length > 0 && h('details', { key: 'images' }, h('summary', `Images (${images.length})`), piecesView(images, { label: 'Images' }))];
+}
 
 // MARK: Restore
 
 /** The name of the restore that the page follows. */
 let followed = 'cluster';
 
-const restoreItems = view => [why(view.reason, 'bad'), view.notes.map(message => why({ message }, 'idle')), view.items.length > 0 && small(['Name', 'Kind', 'Status', 'Data from'], view.items.map(item => ({
-  key: `${item.kind}/${item.namespace}/${item.name}`, cells: [[item.name, item.namespace && item.namespace !== 'default' && h('small', item.namespace)], item.kind, [stateOf(item.state), reasonOf(item)], moment(item.data_at)] })), { label: 'Restored items' })];
+const gapNote = ({ name, gap_seconds: gap, to_time: time }) => gap > 0 && note('warn', h('p', { 'data-test': 'gap' }, prose(`The data of \`${name}\` is from times that are ${span(gap)} apart, so its parts may not match.`),
+  time && ` To get one moment, choose the point in time ${moment(time)}.`));
+
+function restoreItems(view) {
+  const isRoutine = item => item.kind === 'image' && item.state !== 'failed', images = view.items.filter(isRoutine);
+  return [why(view.reason, 'bad'), view.apps?.map(gapNote), view.notes.map(message => why({ message }, 'idle')), itemTable(view.items.filter(item => !isRoutine(item)), 'Restored items'),
+    images.length > 0 && h('details', h('summary', `Images (${images.length})`), itemTable(images, 'Restored images'))];
+}
+
+const itemTable = (items, label) => items.length > 0 && small(['Name', 'Kind', 'Status', 'Data from'], items.map(item => ({
+  key: `${item.kind}/${item.namespace}/${item.name}`, cells: [[item.name, item.namespace && item.namespace !== 'default' && h('small', item.namespace)], item.kind, [stateOf(item.state), reasonOf(item)], moment(item.data_at)] })), { label });
 
 const restore = action({
   label: 'Restore', icon: 'undo', title: 'Restore from a cluster backup', submit: 'Restore', wide: true, test: 'restore-cluster', endpoint: 'POST /v1/cluster/restores', renew: ['cluster-restore', 'cluster-backup'],
@@ -101,9 +143,39 @@ const restore = action({
     region: values.region, backup: values.backup, 'to-time': values.to_time, app: values.app, 'into-namespace': values.into_namespace, force: values.force }), inNamespace(values)],
 });
 
+const undelete = action({
+  label: 'Bring back', icon: 'undo', title: app => `Bring back ${app.name}`, submit: 'Restore', wide: true, test: 'undelete', endpoint: 'POST /v1/cluster/restores', renew: ['cluster-restore', 'cluster-backup'],
+  text: 'The app returns from its last backup, with its data, secrets, domains, schedules and git source.',
+  fields: { to_time: { label: 'Point in time', widget: 'time', hint: 'In your time zone. Leave it empty for the newest data.' } },
+  run: ({ to_time }, app, request) => request({ query: { namespace: app.namespace, dry_run: undefined }, body: { app: app.name, to_time, dry_run: request.isDryRun } }),
+  preview: view => [h('p', `The app comes from the backup of ${moment(view.backup.at)}.`), restoreItems(view)],
+  done(view, _, app) {
+    returning = { name: view.name, app };
+    location.hash = '#/deleted';
+  },
+  command: ({ to_time }, app) => ['cluster', 'restore', flags({ app: app.name, 'to-time': to_time }), inNamespace(app)],
+});
+
+let returning = null;
+const readBackup = () => need('cluster-backup', () => orNull('/v1/cluster/backup'), { every: 3000 });
+const readRestore = name => need(`cluster-restore/${name}`, () => orNull(`/v1/cluster/restores/${encodeURIComponent(name)}`), { every: 2000 });
+
+function returnView({ name, app }) {
+  const { value: view, error } = readRestore(name), found = one('app', `${app.namespace}/${app.name}`);
+  return h('section', { key: 'returning', 'data-test': 'returning' }, h('h2', `Restore of ${app.name}`), refused(error), view && [
+    view.state === 'running' ? busy('The restore is running. You can close this page.')
+      : note(tones[view.state], h('p', view.state === 'done' ? [found ? h('a', { href: appLink(app) }, app.name) : app.name, ' is back.'] : 'The restore failed. Start it again to resume it.')),
+    view.state === 'failed' && h('div.tools', undelete.button(app)), restoreItems(view)]);
+}
+
+export const deletedPage = () => h('div.page', loaded(readBackup(), view => section({
+  title: 'Deleted apps', heading: 'h1', test: 'deleted-apps', items: view?.deleted_apps ?? [], rowActions: [undelete], text: 'The backups of the cluster still have these apps.',
+  none: view ? 'No backup has a deleted app.' : 'The cluster is not backed up, so a deleted app cannot be brought back.',
+  columns: [['App', app => [h('b', app.name), app.namespace !== 'default' && h('small', app.namespace)]], ['Deleted', app => when(app.deleted_at)], ['Last backup', app => when(app.at)]] })), returning && returnView(returning));
+
 function backupPage() {
-  const found = need('cluster-backup', () => orNull('/v1/cluster/backup'), { every: 3000 });
-  const { value: view, error } = need(`cluster-restore/${followed}`, () => orNull(`/v1/cluster/restores/${encodeURIComponent(followed)}`), { every: 2000 });
+  const found = readBackup();
+  const { value: view, error } = readRestore(followed);
   return [loaded(found, backupView), h('section', { 'data-test': 'cluster-restore' }, h('header.split', h('h2', 'Restore'), restore.button(found.value)), refused(error),
     !view ? h('p.dim', 'Restore a lost cluster onto an empty one, or a copy of one app for a drill.') : [
       view.state === 'running' ? busy('The restore is running. You can close this page.')
@@ -183,5 +255,5 @@ const statePage = () => section({
 
 export function clusterPage(tab) {
   const pages = { membership, backup: backupPage, upgrade: upgradePage, state: statePage }, here = Object.hasOwn(pages, tab) ? tab : 'backup';
-  return [nodeTabs(here), h('div.page', { key: here }, h('h1.unseen', 'Cluster'), pages[here]())];
+  return [here !== 'backup' && nodeTabs(here), h('div.page', { key: here }, h('h1.unseen', 'Cluster'), pages[here]())];
 }

@@ -6,7 +6,7 @@ import { draw, h } from '../base/dom.js';
 import { can, known, need, renew } from '../base/state.js';
 import { button, field, input, open } from '../widgets/parts.js';
 
-const CLUSTERS_MAX = 50, NAME_MAX = 63;
+const CLUSTERS_MAX = 50, NAME_MAX = 63, UNNAMED = 'This cluster';
 
 /** Null unless it is an http(s) URL without a user name or password. */
 function webURL(text) {
@@ -37,7 +37,7 @@ if (words.size) history.replaceState(null, '', location.pathname);
 
 const fleet = () => (can('GET /v1/fleet') && need('fleet', () => get('/v1/fleet')).value) || {};
 
-export const clusterName = () => saved().find(item => item.origin === location.origin)?.name ?? fleet().name ?? (known.cluster?.id ? `Cluster ${known.cluster.id.slice(0, 8)}` : 'This cluster');
+export const clusterName = () => saved().find(item => item.origin === location.origin)?.name ?? fleet().name ?? known.cluster?.domain ?? UNNAMED;
 
 function add(name, address) {
   const url = webURL(/^[a-z][a-z0-9+.-]*:(?!\d)/i.test(address) ? address : `https://${address}`);
@@ -48,7 +48,7 @@ function add(name, address) {
   save([...others, { name: name || url.host, origin: url.origin }]);
 }
 
-const link = ({ name, origin }) => h('div', h('a', { href: `${origin}/#${new URLSearchParams({ from: location.origin, name: clusterName() })}`, rel: 'noreferrer', 'data-test': 'other-cluster' }, name), h('small', origin));
+const link = ({ name, origin }) => h('div', h('a', { href: `${origin}/#${new URLSearchParams({ from: location.origin, name: clusterName() === UNNAMED ? location.host : clusterName() })}`, rel: 'noreferrer', 'data-test': 'other-cluster' }, name), h('small', origin));
 
 function entries(form) {
   const others = saved().filter(item => item.origin !== location.origin).sort((a, b) => a.name.localeCompare(b.name));

@@ -10,7 +10,7 @@ import { buttons, loaded, section } from '../widgets/views.js';
 
 const RESTART_MILLISECONDS = 60_000, INIT = 'POST /v1/cluster/init';
 
-export const nodeTabs = here => tabs([['nodes', 'Nodes', '#/nodes'], can('GET /v1/cluster/tokens') && ['membership', 'Membership', '#/cluster/membership'], can('GET /v1/cluster/backup') && ['backup', 'Cluster backup', '#/cluster/backup'],
+export const nodeTabs = here => tabs([['nodes', 'Nodes', '#/nodes'], can('GET /v1/cluster/tokens') && ['membership', 'Membership', '#/cluster/membership'],
   can('GET /v1/cluster/upgrade') && ['upgrade', 'Upgrade', '#/cluster/upgrade'], can('GET /v1/snapshots') && ['state', 'State', '#/cluster/state']], here, 'Nodes and cluster');
 
 const isStandalone = authority => !authority?.cluster_id;
@@ -25,7 +25,7 @@ async function afterRestart(request) {
   }
 }
 
-export const recoveryCode = code => [note('warn', h('p', 'Store this recovery code outside the cluster. It is shown only once, and no backup of the cluster can be restored without it.')), copyable(code, 'recovery-code')];
+export const recoveryCode = code => [note('warn', h('p', 'Store this recovery code outside the cluster. No backup of the cluster can be restored without it.')), copyable(code, 'recovery-code')];
 
 const joinLine = token => [h('p', 'Install Hivemind on the new machine, and run this there:'), copyable(`sudo hivemind cluster join ${token.token}`, 'join-line'),
   h('p.dim', 'This command is shown only once. Anyone who has it can join the cluster. It expires ', when(token.expires_at), '.')];

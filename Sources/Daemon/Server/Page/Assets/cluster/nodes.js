@@ -89,7 +89,7 @@ function losses(_, node) {
   return value ? value.items.filter(item => item.if_node_dies.amount !== 'nothing').map(item => note('warn', h('p', prose(`Of ${item.kind} \`${item.name}\`, you lose ${item.if_node_dies.text}.`)))) : refused(error) || waiting();
 }
 
-const remove = action({
+export const remove = action({
   label: 'Remove', icon: 'delete', title: node => `Remove node ${node.name}?`, test: 'remove-node', endpoint: 'DELETE /v1/nodes/{id}', when: hasOthers, view: losses, confirm: node => node.name,
   loses: 'The node is permanently removed from the cluster. If it still runs replicas, drain it first.',
   done: (_, __, node) => { forget('node', node.name); location.hash = '#/nodes'; }, command: (_, node) => ['node', 'rm', node.name],

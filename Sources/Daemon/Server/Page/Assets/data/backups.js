@@ -21,7 +21,7 @@ const shared = { renew: 'backups/', when: isIdle, example };
 const command = (volume, given, ...words) => ['volume', 'backup', volume.name, words, flags(given), inNamespace(volume)];
 
 function work(volume, label, run, done) {
-  inBackground(workKey(volume), label, count => run(count).finally(() => ['backups/', 'volume/', 'files/'].forEach(renew)), done);
+  inBackground(workKey(volume), label, count => run(count).finally(() => ['backups/', 'volume/', 'files/', 'risks'].forEach(renew)), done);
 }
 
 const placeFields = to => targetFields({ test: 'directory', placeholder: '/mnt/backup', hint: 'A directory on the volume\'s node (preferably on another disk), `s3://BUCKET/PREFIX`, or `restic:` followed by a repository.', ...to });
@@ -32,7 +32,7 @@ const orderValues = ({ rule }) => ({ ...targetValues(rule?.directory, rule?.buck
 const orderOf = async (values, request) => ({ directory: values.to, bucket: await bucketOf(values, request), creates: values.creates, before: values.before, after: values.after, freeze: values.freeze });
 const orderFlags = values => ({ to: values.to, ...bucketFlags(values), init: values.creates, before: values.before, after: values.after, freeze: values.freeze, 'no-freeze': values.freeze === false });
 
-const backUp = action({
+export const backUp = action({
   ...shared, label: 'Back up now', icon: 'save', title: volume => `Back up ${volume.name}`, submit: 'Back up', test: 'back-up', formTest: 'backup-form',
   endpoint: 'POST /v1/volumes/{name}/backups', sometimes: [PUT_SECRET], fields: orderFields, values: orderValues,
   async run(values, volume, request) {
@@ -65,7 +65,7 @@ const scheduling = {
   command: (values, volume) => [storeKeysCommand(values, volume), command(volume, { schedule: values.schedule, keep: values.keep, zone: values.zone, 'test-schedule': values.test_schedule, ...orderFlags(values) }),
     volume.rule && volume.rule.directory !== values.to && [then, command(volume, { off: true, to: volume.rule.directory })]],
 };
-const addSchedule = action({ ...scheduling, label: 'Add a schedule', icon: 'plus', test: 'schedule-backups' });
+export const addSchedule = action({ ...scheduling, label: 'Add a schedule', icon: 'plus', test: 'schedule-backups' });
 const editSchedule = action({ ...scheduling, label: 'Edit', test: 'edit-schedule', when: isOwnRule });
 
 const endSchedule = action({
@@ -84,7 +84,7 @@ const restoreBackup = action({
   run: async (_, volume, request) => restored(volume, await request({ body: { from: volume.file.path, stop: true } })), command: (_, volume) => restoreCommand(volume, { from: volume.file.path }),
 });
 
-const restoreOther = action({
+export const restoreOther = action({
   ...shared, label: 'Restore from…', icon: 'undo', title: volume => `Restore ${volume.name}`, submit: 'Restore', test: 'restore-other', endpoint: RESTORE, sometimes: [PUT_SECRET, REPLACE_FILES],
   values: () => ({ ...targetValues(), origin: 'latest' }),
   fields: volume => ({

@@ -51,15 +51,21 @@ export const create = action({
 const urlSecret = database => database.app_secret ?? database.secret;
 const clientsOf = (database, name) => (appOf(database, name)?.services ?? []).filter(service => name !== database.app || service.name !== database.service);
 
+function composeLines({ app, service, variable = 'DATABASE_URL' }, database) {
+  const secret = urlSecret(database), name = service ?? clientsOf(database, app)[0]?.name;
+  return h('div.field.command', h('small', 'If the app has a Compose file, add these lines to it, or its next deploy removes the variable:'),
+    copyable(`services:\n  ${name}:\n    x-hivemind:\n      secret_env: {${variable}: ${secret}}\nsecrets:\n  ${secret}: {external: true}`, 'compose-lines'));
+}
+
 const connect = action({
   ...shared, label: 'Connect an app', icon: 'plus', test: 'connect-database', submit: 'Connect', endpoint: 'PUT /v1/apps/{name}', when: database => database.app_secret && mayCopy(),
-  text: 'The app gets the database\'s URL in an environment variable, and is deployed again. If the app has a Compose file, add the secret there too, or its next deploy removes it.',
+  text: 'The app gets the database\'s URL in an environment variable, and is deployed again.',
   fields: {
     app: { label: 'App', required: true, options: (_, database) => all('app').filter(app => app.namespace === database.namespace && clientsOf(database, app.name).length).map(app => app.name).sort() },
     service: { label: 'Service', required: true, when: (values, database) => appOf(database, values.app)?.services.length > 1, options: (values, database) => clientsOf(database, values.app).map(service => service.name) },
     variable: { label: 'Environment variable', required: true, mono: true, value: 'DATABASE_URL', errorOf: 'secrets' },
   },
-  view: (values, database) => values.app && appOf(database, values.app) && gitNotice(appOf(database, values.app)),
+  view: (values, database) => values.app && appOf(database, values.app) && [gitNotice(appOf(database, values.app)), composeLines(values, database)],
   async run({ app: name, service, variable }, database, request) {
     const app = await get(at('apps', name), { namespace: database.namespace }), { spec } = app.services.find(other => other.name === service) ?? app.services[0];
     const secrets = [...(spec.secrets ?? []).filter(secret => secret.variable !== variable), { name: urlSecret(database), variable }];

@@ -9,7 +9,6 @@ import { prose, state, when } from '../base/words.js';
 import { button, empty, facts, note, refused, small, waiting } from '../widgets/parts.js';
 import { table } from '../widgets/table.js';
 import { buttons, section } from '../widgets/views.js';
-import { dataTabs } from './secrets.js';
 
 // Stands for the namespace of a resource with cluster scope. No namespace can have this name.
 const CLUSTER = '-', none = [];
@@ -114,14 +113,14 @@ const undefine = action({
 
 export function kindList() {
   const found = read();
-  return [dataTabs('resources'), h('div.page', refused(found.error), section({
+  return [h('div.page', refused(found.error), section({
     title: 'Kinds of custom resources', heading: 'h1', test: 'kinds', items: found.value?.kinds.filter(isUsers).map(kind => ({ id: kind.name, kind })), actions: [define], rowActions: [create, undefine], none: 'No kinds yet.',
     columns: [['Kind', ({ kind }) => h('b', kind.kind)], ['Name', ({ kind }) => h('code', kind.name)], ['Scope', ({ kind }) => kind.scope], ['Versions', ({ kind }) => kind.versions.join(', ')]] }))];
 }
 
 export function resourceList() {
   const found = read(), kinds = found.value?.kinds ?? none;
-  return [dataTabs('resources'), refused(found.error), table({
+  return [refused(found.error), table({
     id: 'resources', label: 'Custom resources', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf: item => item.uid, href: link,
     words: item => [item.name, item.namespace ?? '', item.kind.kind, ...labels(item)],
     columns: [

@@ -8,11 +8,9 @@ import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, keyOf, known, need } from '../base/state.js';
 import { bytes, plural, prose, state, when } from '../base/words.js';
-import { empty, facts, note, refused, small, tabs, waiting } from '../widgets/parts.js';
+import { empty, facts, note, refused, small, waiting } from '../widgets/parts.js';
 import { table } from '../widgets/table.js';
 import { buttons } from '../widgets/views.js';
-
-export const dataTabs = here => tabs([['volumes', 'Volumes', '#/volumes'], ['secrets', 'Secrets', '#/secrets'], ['configs', 'Configs', '#/configs'], ['resources', 'Resources', '#/resources'], ['risks', 'Risks', '#/risks']], here, 'Data');
 
 const none = [];
 export const link = (kind, object) => `#/${kind}/${encodeURIComponent(object.namespace)}/${encodeURIComponent(object.name)}`;
@@ -130,7 +128,7 @@ const usedBy = secret => (routesOf(secret).length ? [secret.used_by.length > 0 &
 
 export function secretList() {
   const found = read('secrets');
-  return [dataTabs('secrets'), refused(found.error), table({
+  return [refused(found.error), table({
     id: 'secrets', label: 'Secrets', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf, href: secret => link('secrets', secret),
     words: secret => [secret.name, secret.namespace, ...secret.used_by],
     chips: [{ id: '', name: 'All' }, { id: 'free', name: 'Unused', fits: secret => !secretUsers(secret).length }, { id: 'linked', name: 'Linked', fits: secret => secret.source }, { id: 'failing', name: 'Refresh failing', fits: secret => secret.source?.error }],
@@ -169,7 +167,7 @@ const usersOf = config => all('app').filter(app => app.namespace === config.name
 
 export function configList() {
   const found = read('configs');
-  return [dataTabs('configs'), refused(found.error), table({
+  return [refused(found.error), table({
     id: 'configs', label: 'Configs', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf, href: config => link('configs', config),
     words: config => [config.name, config.namespace],
     columns: [nameColumn('configs'),

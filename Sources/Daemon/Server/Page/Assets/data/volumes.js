@@ -6,14 +6,14 @@ import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { followLines, inBackground, isWorking, mayCopy } from '../base/session.js';
 import { all, forget, isRead, keep, keyOf, known, need, one } from '../base/state.js';
-import { bytes, moment, prose, span, state, when } from '../base/words.js';
+import { bytes, moment, span, state, when } from '../base/words.js';
 import { nodeLink } from '../cluster/usage.js';
 import { empty, facts, note, waiting, why } from '../widgets/parts.js';
 import { table } from '../widgets/table.js';
 import { buttons } from '../widgets/views.js';
 import { backups, workKey } from './backups.js';
 import { files, volumeLink } from './files.js';
-import { dataTabs } from './secrets.js';
+import { backupCell, riskOf } from './risks.js';
 
 const verb = (word, volume, ...rest) => ['volume', word, volume.name, rest, inNamespace(volume)];
 const otherNodes = (_, volume) => all('node').map(node => node.name).filter(name => name !== volume.node).sort();
@@ -74,7 +74,7 @@ const standbyOf = volume => standbys().find(item => item.volume === volume.name 
 const copyAge = status => (status.age_seconds === undefined ? 'no copy yet' : `${span(status.age_seconds)} old`);
 const standbyState = ({ status }) => state({ tone: status.reason ? 'warn' : status.state === 'current' ? 'good' : 'busy', word: [status.node, copyAge(status)].filter(Boolean).join(', ') });
 
-const setStandby = action({
+export const setStandby = action({
   label: volume => (standbyOf(volume) ? 'Edit' : 'Set up a standby'), title: volume => `Standby of ${volume.name}`, test: 'set-standby', endpoint: 'PUT /v1/volumes/{name}/standby', edits: true, renew: 'standbys',
   when: volume => !volume.lost, text: 'Another node keeps a copy of the volume. A failover loses the writes since the last copy.',
   values: (_, current) => ({ every_seconds: current?.rule?.every_seconds ?? 60, failover: current?.rule?.failover ?? 'manual', node: current?.rule?.node }),
@@ -91,7 +91,7 @@ const endStandby = action({
   when: volume => standbyOf(volume)?.inherited === false && !volume.lost, loses: 'The copy on the other node is deleted.', command: (_, volume) => verb('standby', volume, '--off'),
 });
 
-const failOver = action({
+export const failOver = action({
   label: 'Fail over', kind: 'primary', title: volume => `Fail over ${volume.name}?`, test: 'fail-over', endpoint: 'POST /v1/volumes/{name}/failover', renew: ['standbys', 'volume/'],
   when: volume => volume.lost && standbyOf(volume)?.status.copied_at,
   loses: volume => `The copy on \`${standbyOf(volume)?.status.node}\` becomes the volume, and its apps start there. It lacks all writes since ${moment(standbyOf(volume)?.status.copied_at)}. If \`${volume.node}\` returns, it keeps its files as an old copy.`,
@@ -111,18 +111,19 @@ function standby(volume) {
 
 const users = volume => (volume.used_by.length ? volume.used_by.map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: volume.namespace }) }, name)]) : h('span.dim', 'none'));
 
-export const volumeList = () => [dataTabs('volumes'), table({
+export const volumeList = () => [table({
   id: 'volumes', label: 'Volumes', items: all('volume'), isRead: isRead('volume'), keyOf, href: volumeLink,
   words: volume => [volume.name, volume.namespace, volume.node, ...volume.used_by],
   chips: [{ id: '', name: 'All' }, { id: 'free', name: 'Unused', fits: volume => !volume.used_by.length }],
   columns: [
     { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.name, cell: volume => [h('a', { href: volumeLink(volume) }, volume.name), volume.namespace !== 'default' && h('small', volume.namespace)] },
     { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.used_by[0] ?? '~', cell: users },
-    { id: 'node', name: 'Node', width: '130px', narrow: '80px', by: volume => volume.node, cell: volume => volume.node },
+    { id: 'node', name: 'Node', width: '130px', by: volume => volume.node, cell: volume => volume.node },
+    { id: 'backup', name: 'Backup', width: '150px', narrow: '110px', by: volume => riskOf(volume)?.if_all_die.seconds ?? Infinity, cell: backupCell },
     ...(standbys().length ? [{ id: 'standby', name: 'Standby', width: '190px', by: volume => standbyOf(volume)?.status.age_seconds ?? -1, cell: volume => (standbyOf(volume) ? standbyState(standbyOf(volume)) : h('span.dim', 'none')) }] : []),
     { id: 'made', name: 'Created', width: '110px', by: volume => volume.created_at, cell: volume => when(volume.created_at) },
   ],
-  tools: create.button(), none: empty('No volumes yet.', h('p.dim', prose('`hivemind app deploy db --image postgres --volume data:/var/lib/postgresql/data`'))),
+  tools: create.button(), none: empty('No volumes yet.', h('p.dim', 'Apps create the volumes that they mount.')),
 })];
 
 const phases = { copying: 'Copying files while the apps run', finishing: 'Apps stopped, copying the last changes', starting: 'Starting the apps on the new node', returning: 'The apps did not become healthy on the new node, rolling back', cleaning: 'Deleting the unused copy' };

@@ -6,7 +6,7 @@ import { appLink } from '../apps/apps.js';
 import { isSame, ownHints } from '../apps/spec.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { can, keyOf, known } from '../base/state.js';
+import { can, keyOf, known, one } from '../base/state.js';
 import { plural, prose, state, when } from '../base/words.js';
 import { originWarning, publicOrigin } from '../network/routes.js';
 import { button, copyable, empty, facts, link, note, why } from '../widgets/parts.js';
@@ -23,7 +23,7 @@ const stateOf = ({ state: name }) => state({ tone: states[name]?.[0] ?? 'idle', 
 const short = commit => commit && h('code', { title: commit }, commit.slice(0, 8));
 const setCommand = (source, values) => ['app', 'source', 'set', source.name, inNamespace(source), values];
 
-const sync = action({
+export const sync = action({
   label: 'Deploy now', icon: 'restart', kind: 'primary', test: 'sync', endpoint: `POST ${SOURCE}/sync`, renew, done: 'Deploying the newest commit.',
   command: (_, source) => ['app', 'source', 'sync', source.name, inNamespace(source)],
 });
@@ -36,7 +36,8 @@ const variableFlags = { variables: 'env', preview_variables: 'preview-env' };
 const settings = ownHints({
   git: { label: 'Repository URL', required: true, mono: true }, branch: { label: 'Branch', short: true, placeholder: 'the default branch' }, path: { label: 'Compose file or its folder', short: true, placeholder: 'compose.yaml' },
   domains: { label: 'Domains', add: 'Add domain', item: { mono: true, placeholder: 'shop.example.com=web:8080' }, hint: 'In addition to the routes of the Compose file. The service and the port are optional.' },
-  variables: variables('Variables'), env: envFile('Variables from a .env file'), credentials: { label: 'Secret with the token or SSH key', pick: 'secret' },
+  // An app has its variables in a tab of their own.
+  variables: { ...variables('Variables'), when: (_, source) => !one('app', keyOf(source)) }, env: envFile('Variables from a .env file'), credentials: { label: 'Secret with the token or SSH key', pick: 'secret' },
   previews: { label: 'Preview other branches below the cluster domain', when: () => known.cluster?.domain, hint: 'Each one becomes public at `APP-BRANCH.DOMAIN`.' },
   preview_domain: { when: values => !values.previews, label: 'Domain for previews', mono: true, placeholder: 'preview.example.com', hint: 'Deploys other branches at `BRANCH.DOMAIN`.' },
   preview_branches: { label: 'Branches to preview', add: 'Add pattern', item: { mono: true, placeholder: 'feature/*' }, when: hasPreviews },
@@ -81,7 +82,7 @@ const fileNames = { env: '.env', preview_env: 'preview.env', ca: 'ca.pem', known
 
 function flagOf([key, value]) {
   const flag = variableFlags[key];
-  if (flag) return flags({ [flag]: value.filter(one => one.value !== undefined).map(one => `${one.name}=${one.value}`), [`${flag}-rm`]: removedNames(value) });
+  if (flag) return flags({ [flag]: value.filter(item => item.value !== undefined).map(item => `${item.name}=${item.value}`), [`${flag}-rm`]: removedNames(value) });
   const name = flagNames[key] ?? key.replaceAll('_', '-');
   return value && value.length !== 0 ? flags({ [name]: fileNames[key] ?? sizeText(value) ?? value }) : `--${name}=`;
 }

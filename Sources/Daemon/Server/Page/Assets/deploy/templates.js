@@ -53,6 +53,12 @@ const sourceForm = {
 const addSource = action({ ...sourceForm, label: 'Add source', title: 'Add a source of templates', submit: 'Add', icon: 'plus', kind: 'primary', test: 'add-source', creates: true,
   fields: { name: { label: 'Name', placeholder: 'coolify' }, ...sourceFields }, values: () => ({ from: 'url' }) });
 
+const COOLIFY = 'https://github.com/coollabsio/coolify.git';
+
+const addCoolify = action({ ...sourceForm, label: 'Add the Coolify catalogue', icon: 'plus', kind: 'primary', test: 'add-coolify', creates: true, values: () => ({ name: 'coolify', location: COOLIFY }) });
+
+const noTemplates = () => empty(NO_TEMPLATES, addCoolify.allowed() && [addCoolify.button(), h('small', prose(`The cluster downloads it from \`${COOLIFY}\`. Its authors, not Hivemind, maintain the templates.`))]);
+
 const editSource = action({ ...sourceForm, label: 'Edit', title: source => `Source ${source.name}`, submit: 'Save', test: 'edit-source', edits: true, fields: sourceFields,
   values: (_, { kind, location, branch, path, credentials } = {}) => (kind === 'folder' ? { from: 'folder' } : { from: 'url', location, branch, path, credentials }) });
 
@@ -78,7 +84,7 @@ export const sourceList = () => [templateTabs('sources'), h('div.page', section(
 export function templateList() {
   const found = catalogue(), href = template => `#/templates/${pathOf(template)}`;
   return [templateTabs('templates'), found.error && !found.value ? h('div.page', loaded(found)) : listPage({
-    id: 'templates', title: 'Templates', items: found.value?.items, key: idOf, href, actions: [addSource], none: NO_TEMPLATES,
+    id: 'templates', title: 'Templates', items: found.value?.items, key: idOf, href, actions: [addSource], none: noTemplates(),
     columns: [['Name', template => template.title, { width: 'minmax(0, 1fr)' }],
       ['Description', template => h('span', { title: template.description }, template.description), { width: 'minmax(0, 4fr)', narrow: 'minmax(0, 1.5fr)' }],
       ['Category', template => template.categories.join(', ')], ['Source', template => template.source, { width: 'minmax(0, .7fr)' }]],
@@ -125,7 +131,7 @@ const card = (template, choose) => h('a.tile', { key: idOf(template), href: `#/n
 h('b', template.title), h('span', template.description), h('small.dim', [template.categories[0], template.source].filter(Boolean).join(' · ')));
 
 export const templatePicker = choose => loaded(catalogue(), ({ items }) => {
-  if (!items.length) return empty(NO_TEMPLATES, addSource.button());
+  if (!items.length) return [noTemplates(), h('div.empty', addSource.button(undefined, { kind: '' }))];
   const found = matches(items);
   return h('section', { key: 'picker', 'aria-label': 'Templates' },
     h('input', { type: 'search', 'aria-label': 'Search templates', placeholder: `Search ${plural(items.length, 'template')}`, 'data-test': 'template-search', value: picking.query,

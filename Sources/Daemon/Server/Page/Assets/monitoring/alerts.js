@@ -5,15 +5,19 @@ import { appLink } from '../apps/apps.js';
 import { jobLink } from '../apps/jobs.js';
 import { h } from '../base/dom.js';
 import { known } from '../base/state.js';
-import { dot, prose, when } from '../base/words.js';
+import { dot, plural, prose, when } from '../base/words.js';
 import { nodeLink } from '../cluster/usage.js';
-import { tabs } from '../widgets/parts.js';
+import { fixes, tabs } from '../widgets/parts.js';
 
 export const isOpenAlert = alert => !alert.ended_at && !alert.acked_by && !alert.silenced_until;
+const pageOf = (view, { namespace, name }) => `#/${view}/${encodeURIComponent(namespace ?? 'default')}/${encodeURIComponent(name)}`;
 /** Where what it is about can be looked at. */
-export const subject = alert => ({ app: () => appLink(alert), node: () => nodeLink(alert), job: () => jobLink({ namespace: alert.namespace, id: alert.name }), route: () => '#/routes', image: () => '#/scans' }[alert.kind]?.());
+export const subject = alert => ({ volume: () => pageOf('volumes', alert), database: () => pageOf('databases', alert), app: () => appLink(alert), node: () => nodeLink(alert), job: () => jobLink({ namespace: alert.namespace, id: alert.name }), route: () => '#/routes', image: () => '#/scans' }[alert.kind]?.());
 
-const openAlerts = () => (known.alerts ?? []).filter(isOpenAlert).length;
+/** The alerts that no other one in the list has caused. */
+export const causes = items => items.filter(alert => !alert.caused_by || !items.some(other => other.id === alert.caused_by));
+
+const openAlerts = () => causes(known.alerts ?? []).filter(isOpenAlert).length;
 export const overviewTabs = here => tabs([['overview', 'Overview', '#/'], ['alerts', 'Alerts', '#/alerts', openAlerts() || undefined], ['checkup', 'Checkup', '#/checkup'], ['logs', 'Logs', '#/logs']], here, 'Overview, alerts and logs');
 
 const HOUR = 3_600_000;
@@ -27,7 +31,23 @@ const silence = action({
   command: (values, alert) => ['alert', 'silence', alert.id, flags({ for: millisecondsText(values.silence_milliseconds) })],
 });
 
-export const alertItems = items => h('ul.alerts', { 'data-test': 'alerts' }, items.map(alert => h('li', { key: `${alert.id}/${alert.since}`, class: isOpenAlert(alert) ? '' : 'taken' },
-  dot(alert.ended_at ? 'good' : isOpenAlert(alert) ? 'bad' : 'idle'), h('div', h('p', subject(alert) ? h('a', { href: subject(alert) }, alert.name) : h('b', alert.name), ': ', prose(alert.message)),
-    h('p.dim', 'since ', when(alert.since), alert.ended_at && [', resolved ', when(alert.ended_at)], alert.acked_by && `, acknowledged by ${alert.acked_by}`, !alert.ended_at && alert.silenced_until && [', silence ends ', when(alert.silenced_until)], !alert.ended_at && alert.hint && [' · ', prose(alert.hint)])),
-  !alert.ended_at && h('div.tools', acknowledge.button(alert), silence.button(alert)))));
+const named = (object, name = object.name) => (subject(object) ? h('a', { href: subject(object) }, name) : h('b', name));
+const AFFECTED_MAX = 12;
+
+const affected = objects => objects?.length > 0 && h('p', { 'data-test': 'affected' }, 'Affected: ', objects.slice(0, AFFECTED_MAX).map((object, index) => [index > 0 && ', ',
+  object.kind !== 'app' && `${object.kind} `, named(object, object.service && object.service !== object.name ? `${object.name}/${object.service}` : object.name)]), objects.length > AFFECTED_MAX && ` and ${objects.length - AFFECTED_MAX} more`);
+
+/** First the cause, then what is down, then the fixes. */
+function incident(alert, consequences) {
+  const isActive = !alert.ended_at, actions = [...consequences, alert].flatMap(one => (one.actions ?? []).map(fix => ({ namespace: one.namespace, ...fix })));
+  // Advice is folded away where a button stands for it.
+  const isFolded = actions.length > 0 || consequences.length > 0, hint = isActive && alert.hint && h('p.dim', prose(alert.hint));
+  return h('li', { key: `${alert.id}/${alert.since}`, class: isOpenAlert(alert) ? '' : 'taken', 'data-test': 'incident' },
+    dot(!isActive ? 'good' : isOpenAlert(alert) ? 'bad' : 'idle'), h('div', h('p', named(alert), ': ', prose(alert.message)), isActive && [affected(alert.affects), fixes(actions)], !isFolded && hint,
+      h('p.dim', 'since ', when(alert.since), !isActive && [', resolved ', when(alert.ended_at)], alert.acked_by && `, acknowledged by ${alert.acked_by}`, isActive && alert.silenced_until && [', silence ends ', when(alert.silenced_until)]),
+      isFolded && (hint || consequences.length > 0) && h('details', h('summary', consequences.length ? `Details and ${plural(consequences.length, 'related alert')}` : 'Details'), hint,
+        consequences.map(other => h('p.dim', named(other), ': ', prose(other.message))))),
+    isActive && h('div.tools', acknowledge.button(alert), silence.button(alert)));
+}
+
+export const alertItems = items => h('ul.alerts', { 'data-test': 'alerts' }, causes(items).map(alert => incident(alert, items.filter(other => other.caused_by === alert.id))));

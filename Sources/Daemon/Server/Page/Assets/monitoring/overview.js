@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // How everything is, in one sentence and at one look.
 import { appLink } from '../apps/apps.js';
-import { jobLink } from '../apps/jobs.js';
+import { isBuilder, jobLink } from '../apps/jobs.js';
 import { h } from '../base/dom.js';
 import { all, can, isRead, keyOf, known, one, tasks } from '../base/state.js';
-import { ago, appState, count, dot, expected, needsLook, nodeState, plural, prose, taskState } from '../base/words.js';
+import { ago, appState, count, dot, needsLook, nodeState, plural, prose, span, taskState } from '../base/words.js';
 import { load, nodeLink } from '../cluster/usage.js';
+import { backupState, isData, readRisks } from '../data/risks.js';
 import { modelLink, served } from '../models/inventory.js';
 import { hubCache } from '../models/library.js';
 import { modelState } from '../models/models.js';
-import { button, note, waiting } from '../widgets/parts.js';
-import { alertItems, isOpenAlert, overviewTabs, subject } from './alerts.js';
+import { button, note, waiting, why } from '../widgets/parts.js';
+import { alertItems, causes, isOpenAlert, overviewTabs, subject } from './alerts.js';
 import { allLogs } from './logs.js';
 import { timeline } from './timeline.js';
 
@@ -25,6 +26,10 @@ function troubled() {
   return all('app').filter(app => needsLook(app) || alerted.has(keyOf(app)));
 }
 
+const storedData = () => (all('volume').length > 0 && readRisks().value?.items.filter(isData)) || [];
+const unprotected = () => storedData().filter(item => item.unprotected);
+const withoutBackup = items => `${plural(items.length, items.every(item => item.kind === 'database') ? 'database' : 'volume')} ${items.length === 1 ? 'has' : 'have'} no backup`;
+
 function sentence() {
   const apps = all('app'), nodes = all('node'), bad = troubled(), down = nodes.filter(node => nodeState(node).tone === 'bad');
   const { state, since } = known.link;
@@ -35,10 +40,11 @@ function sentence() {
   if (removed) return ['bad', 'This node was removed from the cluster. Open the web UI of another node.'];
   if (known.cluster && known.cluster.leader === null) return ['bad', 'The cluster has no leader. Apps keep running, but changes are rejected until a majority of the voters is back.'];
   if (down.length) return ['bad', [names(down.map(node => h('a', { href: nodeLink(node) }, node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} attention.`]];
-  if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs attention' : ' need attention', apps.length > bad.length * 2 ? '; everything else is healthy.' : '.']];
+  if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs attention' : ' need attention', apps.length > bad.length * 2 ? '; the other apps are healthy.' : '.']];
   if (!apps.length) return ['good', `${nodes.length === 1 ? 'This node is' : `${count(nodes.length)} nodes are`} ready. No apps are deployed yet.`];
-  const open = (known.alerts ?? []).filter(isOpenAlert);
+  const open = causes(known.alerts ?? []).filter(isOpenAlert);
   if (open.length) return ['warn', [names(open.map(alert => (subject(alert) ? h('a', { href: subject(alert) }, alert.name) : alert.name))), open.length === 1 ? ' needs attention' : ' need attention', '; all apps are healthy.']];
+  if (unprotected().length) return ['warn', ['All apps are healthy, but ', h('a', { href: '#/risks' }, withoutBackup(unprotected())), '.']];
   const busy = apps.filter(app => appState(app).tone === 'busy');
   return ['good', ['Everything is healthy', busy.length > 0 && [': ', names(busy.map(app => h('a', { href: appLink(app) }, app.name))), busy.length === 1 ? ' is' : ' are', ' being updated'], '.']];
 }
@@ -46,29 +52,35 @@ function sentence() {
 const tile = (href, name, value, text, tone) => h('a.tile', { key: name, href, 'data-test': `tile-${name.toLowerCase().replace(' ', '-')}` }, h('span', name), typeof value === 'number' ? h('b', count(value)) : h('b.word', { title: value }, value), h('small', tone && h('i.dot', { class: tone, 'aria-hidden': 'true' }), text));
 
 function modelTiles() {
-  const models = served().value?.items, active = models?.filter(model => model.state !== 'inactive') ?? [], cache = hubCache().value;
-  const unready = active.filter(model => model.state !== 'running'), first = active.length > 0 && modelState(unready[0] ?? active[0]);
+  const models = served().value?.items ?? [], active = models.filter(model => model.state !== 'inactive');
+  if (!models.length) return null;
+  const unready = active.filter(model => model.state !== 'running'), first = active.length > 0 && modelState(unready[0] ?? active[0]), cache = hubCache().value;
   return [active.length === 1 ? tile(modelLink(active[0]), 'Active model', active[0].name, first.word.toLowerCase(), first.tone)
     : active.length ? tile('#/models', 'Active models', active.length, unready.length ? `${unready.length} not running` : 'all running', first.tone)
-      : tile('#/models', 'Active model', models ? 'none' : '–', models && (models.length ? `${models.length} inactive` : 'none deployed')),
-  tile('#/library', 'Hub cache', cache?.count ?? '–', cache && (cache.refreshed_at ? `updated ${ago(cache.refreshed_at)}` : 'empty'))];
+      : tile('#/models', 'Active model', 'none', `${models.length} inactive`),
+  cache?.refreshed_at && tile('#/library', 'Hub cache', cache.count, `updated ${ago(cache.refreshed_at)}`)];
 }
 
+function backupTile() {
+  const items = storedData(), saved = items.filter(item => ['nothing', 'recent'].includes(item.if_all_die.amount)), doubtful = items.filter(item => backupState(item).tone === 'warn');
+  const oldest = Math.max(0, ...saved.map(item => item.if_all_die.seconds ?? 0));
+  const text = unprotected().length ? withoutBackup(unprotected()) : doubtful.length ? `${plural(doubtful.length, 'needs', 'need')} attention` : saved.length ? `the oldest is ${span(oldest)} old` : 'none needed';
+  return items.length > 0 && tile('#/risks', 'Backups', `${count(saved.length)} of ${count(items.length)}`, text, doubtful.length ? 'warn' : 'good');
+}
+
+/** A feature that the cluster does not use has no tile. */
 function tiles() {
-  const apps = all('app'), nodes = all('node'), jobs = all('job'), look = troubled().length;
-  const wanted = apps.reduce((sum, app) => sum + (app.stopped ? 0 : expected(app.replicas)), 0), ready = apps.reduce((sum, app) => sum + (app.stopped ? 0 : app.replicas.ready), 0);
+  const apps = all('app'), nodes = all('node'), jobs = all('job').filter(job => !isBuilder(job)), look = troubled().length;
   const away = nodes.filter(node => nodeState(node).tone !== 'good').length, running = jobs.filter(job => job.state === 'running').length, day = Date.now() - 86_400_000;
   const failed = jobs.filter(job => job.state === 'failed' && new Date(job.ended_at) > day).length;
   return h('div.tiles', tile('#/apps', 'Apps', apps.length, look ? `${plural(look, 'needs', 'need')} attention` : 'all healthy', look ? 'warn' : 'good'),
-    tile('#/apps', 'Replicas', ready, ready < wanted ? `of ${count(wanted)} ready` : 'all ready', ready < wanted ? 'warn' : 'good'),
-    tile('#/nodes', 'Nodes', nodes.length, away ? `${away} not ready` : 'all ready', away ? 'warn' : 'good'),
-    tile('#/jobs', 'Jobs', running, failed ? `running; ${failed} failed in 24 h` : 'running', failed ? 'warn' : 'good'),
-    tile('#/volumes', 'Volumes', all('volume').length, `${all('volume').filter(volume => volume.used_by.length).length} in use`), modelTiles());
+    tile('#/nodes', 'Nodes', nodes.length, away ? `${away} not ready` : 'all ready', away ? 'warn' : 'good'), backupTile(),
+    jobs.length > 0 && tile('#/jobs', 'Jobs', running, failed ? `running; ${failed} failed in 24 h` : 'running', failed ? 'warn' : 'good'), modelTiles());
 }
 
 function alerts() {
   const items = known.alerts ?? [];
-  return items.length > 0 && h('section', { 'aria-label': 'Alerts' }, h('h2', 'Alerts'), alertItems(items));
+  return items.length > 0 && h('section', { 'aria-label': 'Alerts' }, h('h2.unseen', 'Alerts'), alertItems(items));
 }
 
 const SHOWN = 160;
@@ -93,6 +105,9 @@ function lately() {
   return h('section.lately', { 'aria-label': 'Recent events' }, h('h2', 'Recent events'), known.timeline ? known.timeline.length ? timeline(known.timeline) : h('p.dim', 'No events yet.') : waiting());
 }
 
+/** Every other check passes while nobody has the code that opens the backups. */
+const codeNote = () => why(all('app').length > 0 && readRisks().value?.warnings?.find(warning => warning.code === 'recovery_code_unconfirmed'));
+
 const welcome = () => can('PUT /v1/apps/{name}') && h('section.welcome', h('h2', 'Deploy your first app'),
   h('p.dim', 'Start from a git repository, a Compose file, an image or a template.'),
   button('New app', { kind: 'primary', icon: 'plus', 'data-test': 'first-app', onclick: () => { location.hash = '#/new'; } }));
@@ -102,7 +117,7 @@ export const logPage = () => [overviewTabs('logs'), h('h1.unseen', 'Logs'), allL
 export function overview() {
   if (!isRead('app') || !isRead('node')) return waiting();
   const [tone, text] = sentence();
-  return [overviewTabs('overview'), h('div.page.overview', h('h1.health', { 'data-test': 'health' }, dot(tone), h('span', text)), all('app').length === 0 && welcome(), tiles(),
-    h('div.two', h('div', alerts(), map()), lately()),
+  return [overviewTabs('overview'), h('div.page.overview', h('h1.health', { 'data-test': 'health' }, dot(tone), h('span', text)), all('app').length === 0 && welcome(), alerts(), tiles(), codeNote(),
+    h('div.two', map(), lately()),
     known.status?.obstacles?.length > 0 && known.status.obstacles.map(reason => note('warn', h('p', prose(reason.message)), reason.hint && h('p.dim', prose(reason.hint)))))];
 }

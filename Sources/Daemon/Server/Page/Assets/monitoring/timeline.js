@@ -3,7 +3,7 @@
 import { appLink } from '../apps/apps.js';
 import { h } from '../base/dom.js';
 import { deed, deedTone, dot, plural, prose, sessions, when } from '../base/words.js';
-import { copyable, note } from '../widgets/parts.js';
+import { copyable, fixes, note } from '../widgets/parts.js';
 import { bare } from './logs.js';
 
 /** A task that is named by its id, not as `web.2`. */
@@ -14,17 +14,19 @@ export const timeline = (entries, isOfOne) => h('ol.timeline', { 'data-test': 't
   dot(deedTone(entry)), h('div', h('p',
     isOfOne && entry.kind === 'app' ? null : entry.app && entry.kind === 'app' ? h('a', { href: appLink({ name: entry.app, namespace: entry.namespace }) }, entry.name)
       : entry.kind === 'node' ? h('a', { href: `#/nodes/${encodeURIComponent(entry.name)}` }, entry.name)
-        : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind} `), h('b', entry.name || entry.kind), !isOfOne && lacksApp(entry) && h('span.dim', ` of ${entry.app}`)],
-    ` ${deed(entry)}`, entry.times > 1 && ` ${entry.times} times`, entry.actor && h('span.dim', ` by ${entry.actor}`)),
+        : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind.replaceAll('_', ' ')} `), h('b', entry.name || entry.kind.replaceAll('_', ' ')), !isOfOne && lacksApp(entry) && h('span.dim', ` of ${entry.app}`)],
+    ` ${deed(entry)}`, entry.times > 1 && ` ${entry.times} times`, entry.actor && entry.actor !== 'database-operator' && h('span.dim', ` by ${entry.actor}`)),
   entry.detail && h('p.dim', prose(entry.detail))), when(entry.at))));
 
 export const logLink = (app, task) => h('p', h('a', { href: appLink(app, 'logs', task), 'data-test': 'failed-logs' }, 'View logs'));
 
 /** One card for a finding, however many replicas it affects. */
 export function findingCard(finding, head) {
-  const { object, log, task } = finding;
+  const { object, log, task, consequences = [] } = finding, actions = [finding, ...consequences].flatMap(one => one.actions ?? []);
   return note({ error: 'bad', warning: 'warn' }[finding.severity] ?? 'idle', head,
     h('p', { 'data-test': 'cause' }, h('b', prose(finding.about ?? (object.service ? `service ${object.service}` : `${object.kind} ${object.name}`.trim()))), finding.replicas && ` (${plural(finding.replicas, 'replica')})`, finding.at && [', ', when(finding.at)], finding.guess ? ', probably: ' : ': ', prose(finding.message)),
     finding.evidence.map(line => h('p.dim', prose(line))), log?.length > 0 && h('pre', { 'data-test': 'cause-log' }, log.map(bare).join('\n')),
-    finding.fix && h('p', 'Fix: ', prose(finding.fix)), finding.command && copyable(finding.command, 'fix-command'), task && object.kind === 'app' && logLink(object, task));
+    finding.fix && h('p', 'Fix: ', prose(finding.fix)), fixes(actions, object.namespace),
+    finding.command && !actions.some(fix => fix.command === finding.command) && copyable(finding.command, 'fix-command'),
+    consequences.length > 0 && h('details', h('summary', plural(consequences.length, 'consequence')), consequences.map(other => h('p.dim', h('b', prose(other.about ?? other.object.name)), ': ', prose(other.message)))), task && object.kind === 'app' && logLink(object, task));
 }

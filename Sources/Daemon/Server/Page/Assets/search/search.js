@@ -25,12 +25,12 @@ const DEPLOY = 'PUT /v1/apps/{name}';
 const views = [
   ['Overview', '', 'overview'], ['Apps', 'apps', 'apps'], ['Templates', 'templates', 'templates'], ['Databases', 'databases', 'databases'],
   ['Alerts', 'alerts', 'alert'], ['Checkup', 'checkup', 'alert'], ['Logs of all apps', 'logs', 'logs'], ['Jobs', 'jobs', 'jobs'], ['Schedules', 'schedules', 'jobs'],
-  ['Volumes', 'volumes', 'volumes'], ['Secrets', 'secrets', 'security'], ['Configs', 'configs', 'logs'], ['Custom resources', 'resources', 'volumes'], ['Risks', 'risks', 'alert'],
+  ['Volumes', 'volumes', 'volumes'], ['Secrets', 'secrets', 'security'], ['Configs', 'configs', 'logs'], ['Custom resources', 'resources', 'volumes'], ['Backups and risks', 'risks', 'alert'],
   ['Images', 'images', 'images', 'GET /v1/images'], ['Registries', 'registries', 'images', 'GET /v1/registries'], ['Scans', 'scans', 'images'], ['Outdated images', 'updates', 'images'],
   ['Models', 'models', 'models'], ['Weights', 'weights', 'weights'], ['Library', 'library', 'library'], ['Model hub', 'settings/hub', 'settings'],
   ['Network', 'network', 'network'], ['Routes', 'routes', 'network'], ['HTTPS, Let\'s Encrypt and proxies', 'https', 'network'], ['Nodes', 'nodes', 'nodes'],
   ['Cluster backup and restore', 'cluster/backup', 'nodes', 'GET /v1/cluster/backup'], ['Upgrade the cluster', 'cluster/upgrade', 'nodes', 'GET /v1/cluster/upgrade'],
-  ['Security', 'security', 'security'], ['Tokens', 'security/tokens', 'security', 'GET /v1/tokens'], ['Certificates', 'security/certificates', 'security', 'GET /v1/security/certificates'],
+  ['Deleted apps', 'deleted', 'undo', 'GET /v1/cluster/backup'], ['Security', 'security', 'security'], ['Tokens', 'security/tokens', 'security', 'GET /v1/tokens'], ['Certificates', 'security/certificates', 'security', 'GET /v1/security/certificates'],
   ['Audit log', 'security/audit', 'security', 'GET /v1/audit'], ['Compliance', 'security/compliance', 'security', 'GET /v1/compliance'],
   ['Settings', 'settings', 'settings'], ['Quotas', 'settings/quotas', 'settings'], ['Log targets', 'settings/logs', 'logs', 'GET /v1/log-targets'],
   ['Single sign-on', 'settings/sso', 'user', 'GET /v1/oidc/provider'], ['Theme', 'settings/browser', 'theme'], ['Alert rules', 'alerts', 'alert'],
@@ -85,6 +85,7 @@ export function choices(query) {
     if (app.services.length > 1) for (const service of app.services) add(`${name}/${service.name}`, 'Service', to(appLink(app)), { sign: 'apps' });
     add(`${name} logs`, 'App', to(appLink(app, 'logs')), { sign: 'logs' });
     if (canExec) add(`${name} shell`, 'App', to(appLink(app, 'shell')), { sign: 'shell' });
+    if (canDeploy) add(`${name} variables`, 'App', to(appLink(app, 'variables')), { sign: 'apps' });
     if (canDeploy) add(`${name} settings`, 'App', to(appLink(app, 'settings')), { sign: 'apps' });
     for (const action of [start, restart, stop, remove]) offer(`${action.description.label} ${name}`, action, app, { bonus: action === remove ? -5 : 0 });
   }

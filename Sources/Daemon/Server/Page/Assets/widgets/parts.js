@@ -106,10 +106,27 @@ export const link = (url, text = url) => (/^https?:\/\//i.test(url ?? '') ? h('a
 
 export const note = (tone, ...kids) => h('div.note', { class: tone, role: tone === 'bad' ? 'alert' : undefined }, h('i.dot', { class: tone, 'aria-hidden': 'true' }), h('div', kids));
 
-/** Why something is not as it should be, and what helps. */
-export const why = (reason, tone = 'warn') => reason && note(tone, h('p', prose(reason.message)), reason.hint && h('p.dim', prose(reason.hint)));
+let fixView = null, isLoadingFixes = false;
 
-export const refused = error => error && note('bad', h('p', prose(error.message)), error.hint && h('p.dim', prose(error.hint)));
+/** The buttons for the `actions` of the API, or for the commands in a hint. They need most other views, so they load on demand. */
+export function fixes(given, namespace) {
+  if (!(typeof given === 'string' ? given.includes('hivemind ') : given?.length)) return null;
+  if (!isLoadingFixes) import('../monitoring/fixes.js').then(module => { fixView = module.fixView; }, () => { fixView = all => typeof all !== 'string' && all.map(fix => copyable(fix.command)); }).then(draw);
+  isLoadingFixes = true;
+  return fixView?.(given, namespace);
+}
+
+const fieldNames = { credentials: 'the token or key', path: 'the path of the Compose file', 'deploy-timeout': 'the time limit of a deploy', 'build-memory': 'memory for builds' };
+/** Names the field of a form where a hint names a flag of the CLI. A whole command stays as it is. */
+export const hintText = hint => hint.replace(/hivemind [^`;]*|`?--(credentials|path|deploy-timeout|build-memory)(?![\w-])(?: [A-Z]+)?`?/g, (all, flag) => fieldNames[flag] ?? all);
+
+/** Why something is not as it should be, and what helps. */
+export const why = (reason, tone = 'warn') => reason && note(tone, h('p', prose(reason.message)), reason.hint && h('p.dim', prose(hintText(reason.hint))), fixes(reason.problem?.actions ?? reason.hint, placeNamespace()));
+
+export const refused = error => why(error, 'bad');
+
+/** A command without `--namespace` is meant for the object that is open. */
+const placeNamespace = () => /^#\/(?:apps|volumes|databases|jobs|schedules|new\/source|new\/progress)\/([a-z0-9-]+)\//.exec(location.hash)?.[1];
 
 export const waiting = () => h('div.wait', { role: 'status', 'aria-label': 'Loading' }, h('i.w2'), h('i.w3'), h('i.w3'));
 

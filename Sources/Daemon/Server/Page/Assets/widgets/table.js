@@ -8,7 +8,7 @@ import { button, empty, waiting } from './parts.js';
 export const isNarrow = matchMedia('(max-width: 760px)');
 isNarrow.addEventListener('change', draw);
 const order = new Intl.Collator('en', { numeric: true }).compare;
-const places = new Map(), texts = new WeakMap();
+const places = new Map();
 /** Rows are drawn so many at a time, and as many before and after those that are seen: most steps of scrolling draw nothing. */
 const BLOCK = 8;
 const CARDS = 48;
@@ -18,18 +18,19 @@ export const place = id => {
   return places.get(id);
 };
 
-const textOf = (item, words) => {
+const textOf = (texts, item, words) => {
   if (!texts.has(item)) texts.set(item, words(item).filter(Boolean).join(' ').toLowerCase());
   return texts.get(item);
 };
 
-function pick(here, { items, words, columns, chips = [] }) {
-  const memo = [items, here.query, here.sort, here.down, here.chip];
+function pick(here, { items, words, columns, chips = [], stamp }) {
+  if (!here.texts || here.stamp !== stamp) Object.assign(here, { texts: new WeakMap(), stamp });
+  const memo = [items, stamp, here.query, here.sort, here.down, here.chip];
   if (here.memo?.every((value, at) => value === memo[at])) return here.shown;
   here.memo = memo;
   const parts = here.query.toLowerCase().split(/\s+/).filter(Boolean);
   const fits = chips.find(chip => chip.id === here.chip)?.fits;
-  let shown = items.filter(item => (!fits || fits(item)) && parts.every(part => textOf(item, words).includes(part)));
+  let shown = items.filter(item => (!fits || fits(item)) && parts.every(part => textOf(here.texts, item, words).includes(part)));
   const column = columns.find(one => one.id === here.sort) ?? columns[0];
   const values = new Map(shown.map(item => [item, column.by(item) ?? '']));
   shown = shown.sort((a, b) => {
@@ -45,7 +46,7 @@ const passed = cell => (Array.isArray(cell) ? cell.map(passed) : !cell?.tag ? ce
   : { ...cell, props: cell.tag === 'a' || cell.tag === 'button' ? { ...cell.props, tabindex: '-1' } : cell.props, kids: cell.kids.map(passed) });
 
 function storedLayout(id) {
-  try { return localStorage.getItem(`layout-${id}`) ?? 'cards'; } catch { return 'cards'; }
+  try { return localStorage.getItem(`layout-${id}`) ?? 'list'; } catch { return 'list'; }
 }
 
 function layoutChoice(id, here) {
@@ -54,7 +55,7 @@ function layoutChoice(id, here) {
     try { localStorage.setItem(`layout-${id}`, layout); } catch { /* The choice lasts until the page is closed. */ }
     draw();
   };
-  return h('div.chips', { role: 'group', 'aria-label': 'Layout' }, [['cards', 'Cards'], ['list', 'List']].map(([layout, name]) =>
+  return h('div.chips', { role: 'group', 'aria-label': 'Layout' }, [['list', 'List'], ['cards', 'Cards']].map(([layout, name]) =>
     button(name, { kind: 'chip', 'aria-pressed': String(here.layout === layout), 'data-test': `layout-${layout}`, onclick: () => choose(layout) })));
 }
 
@@ -68,6 +69,7 @@ const noMatch = here => h('p.none', { role: 'status' }, 'Nothing matches the fil
 /**
  * @param columns `{id, name, width, by(item), cell(item), narrow}`; `narrow` is its width on a phone, without it it is left out there.
  * @param words texts of an item that the filter looks at.
+ * @param stamp changes when those texts change although the items do not.
  * @param chips `{id, name, fits(item)}`, each a filter with a count.
  * @param card the content of an item's card. With it, the user chooses between cards and rows.
  */

@@ -62,7 +62,7 @@ export function listPage(description) {
   const { id, title, columns, actions, href, none } = description, found = sourceOf(description);
   if (found.error && !found.value) return h('div.page', h('h1', title), refused(found.error));
   return table({ label: title, ...description, items: found.value?.items ?? NO_ITEMS, isRead: Boolean(found.value), keyOf: keyFor(description), tools: buttons(actions),
-    words: description.words ?? (item => columns.map(([, cell]) => textOf(cell(item)))), none: empty(none ?? `No ${title.toLowerCase()}.`),
+    words: description.words ?? (item => columns.map(([, cell]) => textOf(cell(item)))), none: none?.tag ? none : empty(none ?? `No ${title.toLowerCase()}.`),
     columns: columns.map(([name, cell, options], at) => ({ id: `${id}-${at}`, name, width: `minmax(0, ${at ? 1 : 1.5}fr)`, narrow: at < 2 && 'minmax(0, 1fr)',
       by: item => textOf(cell(item)), cell: at === 0 && href ? item => h('a', { href: href(item) }, cell(item)) : cell, ...options })) });
 }

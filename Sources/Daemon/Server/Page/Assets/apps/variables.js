@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+// The Variables tab of an app. A change goes to the place that the next deploy reads: the git source, the kept Compose file, or a service.
+import { action, flags, inNamespace } from '../actions/action.js';
+import { at, get } from '../base/api.js';
+import { draw, h } from '../base/dom.js';
+import { can, keep, keyOf, need } from '../base/state.js';
+import { prose } from '../base/words.js';
+import { link } from '../data/secrets.js';
+import { planView, sourceOf, sourcesFor } from '../deploy/plan.js';
+import { button, note, refused, waiting, why } from '../widgets/parts.js';
+import { live, section } from '../widgets/views.js';
+import { isDatabase, mainService } from './apps.js';
+import { deploy, PLAN, readApp, withValues } from './update.js';
+
+const SOURCE = '/v1/apps/{name}/source';
+
+// The subject of these actions is a row: the app's `name` and `namespace`, and a `variable` with its `value`. A new variable has neither.
+const fields = row => ({
+  service: row.services?.length > 1 && { label: 'Service', options: row.services, required: true },
+  variable: !row.variable && { label: 'Name', required: true, mono: true, placeholder: 'LOG_LEVEL', check: name => /[\s=]/.test(name) && 'A name cannot contain spaces or `=`.' },
+  value: { label: 'Value', widget: row.value?.includes('\n') ? 'area' : 'secret', generate: true, required: row.isHidden, hint: row.isHidden ? 'The stored value is never shown. This one replaces it.' : undefined },
+});
+
+/** `place` has the endpoints, `run` and `command` of one place. The values have no `value` if the variable is deleted. */
+function changesOf({ run, command, preview = plan => planView(plan), ...place }) {
+  const shared = { ...place, wide: true, formTest: 'variable-form', submit: 'Deploy', schema: () => ({}), path: (_, row) => ({ name: row.name }), renew: ['/v1/apps/', '/v1/sources', 'project/', 'source/'], preview,
+    values: ({ variable, value, service }) => ({ variable, value, service }), done: (_, __, row) => `Deploying \`${row.name}\`.`,
+    example: { subject: { name: 'shop', namespace: 'team', service: 'web', variable: 'LEVEL' } } };
+  const using = complete => ({ run: (values, row, request) => run(complete(values), row, request), command: (values, row) => command(complete(values), row) });
+  const setting = { ...shared, ...using(values => ({ ...values, value: values.value ?? '' })), fields };
+  return {
+    add: action({ ...setting, label: 'Add variable', icon: 'plus', kind: 'primary', test: 'add-variable' }),
+    edit: action({ ...setting, label: 'Edit', title: row => `Change ${row.variable}`, test: 'edit-variable' }),
+    remove: action({ ...shared, ...using(values => ({ ...values, value: undefined })), label: 'Delete', title: row => `Delete ${row.variable}?`, submit: 'Delete and deploy', test: 'delete-variable',
+      when: row => row.isSet, loses: row => `The value of \`${row.variable}\` is deleted.` }),
+  };
+}
+
+/** The plan of a project's review, with a warning if no file uses the variable. */
+function reviewed({ inputs, plan, problem }, { variable, value }) {
+  if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
+  const isUnused = value !== undefined && !inputs.variables.some(({ name }) => name === variable);
+  return { ...plan, warnings: [...isUnused ? [{ message: `The Compose file does not use \`${variable}\`, so no service gets it yet.`, hint: `Add \`${variable}: \${${variable}}\` to the \`environment\` of a service.` }] : [], ...plan.warnings ?? []] };
+}
+
+const envFlags = ({ variable, value }) => flags(value === undefined ? { 'env-rm': variable } : { env: `${variable}=${value}` });
+
+const inSource = changesOf({
+  endpoint: `PUT ${SOURCE}`, also: [`POST ${SOURCE}/plan`],
+  async run(change, _, request) {
+    const body = { variables: [{ name: change.variable, value: change.value }] };
+    return request.isDryRun ? reviewed(await request({ endpoint: `POST ${SOURCE}/plan`, query: { dry_run: undefined }, body }), change) : request({ body });
+  },
+  command: (change, row) => ['app', 'source', 'set', row.name, inNamespace(row), envFlags(change)],
+});
+
+const inProject = changesOf({
+  endpoint: 'POST /v1/apps/{name}/project/edit',
+  async run(change, row, request) {
+    const body = { version: row.version, variables: [{ name: change.variable, value: change.value }] };
+    if (!request.isDryRun) return keep('app', await request({ body, query: { plan: request.plan.id } }));
+    const plan = reviewed(await request({ body, query: { inputs: true } }), change);
+    return { ...plan, changes: [{ service: '-', field: `variable ${change.variable}`, from: row.value, to: change.value }, ...plan.changes ?? []] };
+  },
+  command: (_, row) => ['up', inNamespace(row), flags({ 'project-name': row.name, 'env-file': '.env' })],
+});
+
+const inService = changesOf({
+  endpoint: 'PUT /v1/apps/{name}', also: [PLAN],
+  async run({ service, variable, value }, row, request) {
+    const app = await readApp(row), old = app.services.find(other => other.name === service)?.spec;
+    if (!old) throw new Error('This service no longer exists.');
+    const spec = { ...old, environment: { ...old.environment, [variable]: value } }, reply = await deploy(request, app, spec);
+    return request.isDryRun ? withValues(reply, old, spec) : keep('app', reply);
+  },
+  command: (change, row) => ['app', 'update', row.name, flags({ service: change.service !== row.name && change.service }), inNamespace(row), envFlags(change)],
+});
+
+let areShown = false;
+addEventListener('hashchange', () => { areShown = false; });
+
+function valueCell(row) {
+  if (row.secret) return ['secret ', h('a', { href: link('secrets', { namespace: row.namespace, name: row.secret }) }, row.secret)];
+  if (!row.isSet) return h('span.dim', 'not set');
+  return areShown && !row.isHidden ? h('span.value.mono', row.value) : h('span.dim', { title: row.isHidden ? 'The stored value is never shown' : undefined }, '••••••••');
+}
+
+const nameColumn = ['Name', row => h('code', row.variable)], valueColumn = ['Value', valueCell];
+
+/** The names after `$` in the files, so that a variable with a default can be set too. */
+const usedNames = files => files.flatMap(({ text }) => [...text.replace(/^\s*#.*$/gm, '').matchAll(/\$\$|\$\{?([A-Za-z_]\w*)/g)].map(([, name]) => name)).filter(name => name && !/^(HIVEMIND|SERVICE)_/.test(name));
+
+function projectVariables(app, source, kept) {
+  const place = source ? inSource : inProject, { variables = [], files = [], hides_variables: isHidden } = kept?.project ?? {};
+  const stored = new Map(source ? (source.variables ?? []).map(name => [name]) : variables.map(({ name, value }) => [name, value]));
+  const subject = { name: app.name, namespace: app.namespace, version: kept?.version };
+  const items = [...new Set([...stored.keys(), ...usedNames(files)])].sort().map(variable => ({
+    ...subject, id: variable, variable, value: stored.get(variable), isSet: stored.has(variable), isHidden: Boolean(source || isHidden) && stored.has(variable) }));
+  return section({ title: 'Variables of the app', heading: 'h3', test: 'app-variables', items, subject, actions: [place.add], rowActions: [place.edit, place.remove], columns: [nameColumn, valueColumn], none: 'No variables yet.',
+    text: `They replace \`\${NAME}\` in the Compose file${source ? ', and stay for every later commit' : ''}.` });
+}
+
+function serviceVariables(app, hasProject, isFromGit) {
+  const subject = { name: app.name, namespace: app.namespace }, isMany = app.services.length > 1;
+  const own = app.services.filter(service => !service.spec.labels?.['hivemind.operator']).sort((a, b) => isDatabase(a) - isDatabase(b));
+  const items = own.flatMap(({ name: service, spec }) => [
+    ...Object.entries(spec.environment ?? {}).sort().map(([variable, value]) => ({ variable, value })),
+    ...(spec.secrets ?? []).filter(secret => secret.variable).map(({ variable, name }) => ({ variable, secret: name }))]
+    .map(row => ({ ...subject, ...row, id: `${service}/${row.variable}`, service, isSet: true })));
+  const onPlain = one => ({ allowed: row => !row.secret && one.allowed(row), button: (row, props) => !row.secret && one.button(row, props) });
+  return section({ title: hasProject ? 'What the services get' : 'Variables', heading: 'h3', test: 'service-variables', items, none: 'No variables yet.',
+    text: isFromGit ? 'The repository sets these. To change one here, write `NAME: ${NAME}` in its Compose file.' : hasProject && 'A change here lasts until the Compose file is deployed again.',
+    subject: { ...subject, service: mainService(app)?.name, services: own.map(service => service.name) },
+    actions: hasProject || !own.length ? undefined : [inService.add], rowActions: isFromGit ? [] : [inService.edit, inService.remove].map(onPlain),
+    columns: [nameColumn, valueColumn, ...isMany ? [['Service', row => row.service]] : []] });
+}
+
+export function variablesTab(app) {
+  const sources = sourcesFor(app), parent = sourceOf(app), isOwn = parent?.namespace === app.namespace;
+  const source = isOwn ? live(at('apps', app, 'source'), { namespace: app.namespace }) : { value: null };
+  const read = () => get(at('apps', app, 'project'), { namespace: app.namespace }).catch(error => { if (error.status !== 404) throw error; return null; });
+  const kept = can('GET /v1/apps/{name}/project') ? need(`project/variables/${keyOf(app)}`, read, { stamp: app.version, every: 15_000 }) : { value: null };
+  // Without all three, a change could go to a place that the next deploy overwrites.
+  const missing = [sources, source, kept].find(found => found.value === undefined);
+  if (missing) return h('div.pad', refused(missing.error) || waiting());
+  const hasProject = Boolean(parent || kept.value), isDeploying = ['pending', 'deploying'].includes(source.value?.state);
+  return h('div.pad', { 'data-test': 'variables' },
+    h('div.split', h('p.dim', 'Each change shows its plan first.'), button(areShown ? 'Hide values' : 'Show values', { kind: 'quiet', 'data-test': 'show-values', onclick: () => { areShown = !areShown; draw(); } })),
+    isDeploying && note('busy', h('p', { role: 'status' }, 'Deploying from git…')), why(source.value?.error, 'bad'),
+    parent && !isOwn ? note('idle', h('p', prose(`This preview gets its variables from the git source of \`${parent.app}\`.`))) : hasProject && projectVariables(app, source.value, kept.value),
+    serviceVariables(app, hasProject, Boolean(parent)));
+}
