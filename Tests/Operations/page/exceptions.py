@@ -64,6 +64,7 @@ UNUSED: dict[str, list[str]] = {
         "POST /v1/compose/check"
     ],
     "A step of a deploy from the CLI. The UI sends the whole project in one request.": ["POST /v1/apps/{name}/files"],
+    "It connects the CLI's buildx to the builder. The UI uploads the files.": ["POST /v1/images/builder/sessions"],
     "The operator of a custom resource reports its status and its apps with it.": [
         "PUT /v1/resources/{kind}/{name}/status",
         "PATCH /v1/resources/{kind}/{name}/status",
