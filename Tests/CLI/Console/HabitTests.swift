@@ -37,6 +37,8 @@ struct HabitTests {
     private static let verbExceptions: Set<String> = [
         // As in Docker, Helm and kubectl.
         "context show", "helm get", "resource get",
+        // It prints a value that `info` must never reveal.
+        "cluster recovery-code show",
         // It prints the contents, and it installs and joins a machine.
         "config get", "node add",
         // `add` is a documented second name of these, so it stays visible.

@@ -76,9 +76,8 @@ import Testing
 
     @Test(arguments: zip(["0 3 * * *", "*/5 * * * *", "0 3 * * 1-5", "0 0 1 * *"], [86_400, 300, 259_200, 2_678_400]))
     func `the worst loss is the longest pause of the schedule`(schedule: String, seconds: Int) throws {
-        let zone = try #require(ZoneRule("UTC0"))
         var data = volume(.init(place: .remote, seconds: 2, label: "backup"))
-        data.backupSeconds = RiskFacts.longestPause(of: try Schedule(schedule), in: zone, from: facts.now)
+        data.backupSeconds = RiskFacts.longestPause(of: try Schedule(schedule), in: .utc, from: facts.now)
         expectEqual(data.risk(of: [], down: [])?.worstSeconds, Int64(seconds))
     }
 

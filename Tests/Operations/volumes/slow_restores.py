@@ -195,6 +195,36 @@ class Bucket(RestoreTest):
         self.assertIn("its own bucket", items(report)["database", "db"]["reason"]["message"])
         self.assertEqual((note(third).read_text(), sql(third, "TABLE steps")), ("first", "1\n2"))
 
+    def test_a_deleted_app_returns_with_its_database_at_one_moment(self):
+        node = self.first_machine(has_database=True)
+        node.cli("deploy", "web", "--image", FILES_IMAGE, "--volume", "data:/data", "--secret", "db.url", "--yes")
+        back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
+        # The advised time is a whole second, and the gap must be long enough to count.
+        time.sleep(4)
+        sql(node, "INSERT INTO steps VALUES (2); SELECT pg_switch_wal()")
+
+        def delete(*, volumes):
+            node.cli("app", "rm", "web", "db", "--yes", timeout=LONG)
+            if volumes:
+                node.cli("volume", "rm", *[volume["name"] for volume in node.json("volume", "ls")["items"]], "--yes")
+                eventually(lambda: not node.json("volume", "ls")["items"], "the deletion of the volumes")
+
+        delete(volumes=True)
+        restore = ["cluster", "restore", "--app", "web"]
+        [web] = [app for app in node.json(*restore, "--dry-run", timeout=LONG)["apps"] if app["name"] == "web"]
+        self.assertGreaterEqual(web["gap_seconds"], 4)
+        self.assertIn(f"--to-time {web['to_time']}", node.cli(*restore, "--dry-run", timeout=LONG).stderr)
+        node.cli(*restore, "--to-time", web["to_time"], timeout=LONG)
+        self.assertEqual((note(node).read_text(), sql(node, "TABLE steps")), ("first", "1"))
+
+        # Volumes that were not deleted keep their newer data.
+        note(node).write_text("second")
+        sql(node, "INSERT INTO steps VALUES (3)")
+        delete(volumes=False)
+        node.cli(*restore, timeout=LONG)
+        self.assertEqual(note(node).read_text(), "second")
+        self.assertEqual(eventually(lambda: sql(node, "TABLE steps")), "1\n3")
+
     def test_the_keys_of_the_restore_replace_those_of_the_old_cluster(self):
         first, target = self.first_machine(has_database=False), "s3://backups/prod"
         code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The recovery code and the restore of a deleted app, on a simulated node."""
+
+import json
+
+from disasters import volume_path
+from git_servers import Repository
+from nodes import NodeTest, eventually
+from projects import RARELY
+
+
+class DeletedApp(NodeTest):
+    def test_one_command_brings_back_its_data_secrets_routes_schedules_and_source(self):
+        node, repository = self.node("--min-healthy", "0s"), self.keep(Repository())
+        web = {"image": "web:1", "volumes": ["data:/data"], "secrets": ["word", "shared"]}
+        web["x-hivemind"] = {"schedules": {"tidy": {"schedule": RARELY, "command": "true"}}}
+        secrets = {"word": {"file": "word"}, "shared": {"external": True}}
+        project = {"services": {"web": web}, "volumes": {"data": {}}, "secrets": secrets}
+        repository.push({"compose.yaml": json.dumps(project), "word": "swordfish"})
+        node.cli("secret", "set", "shared", stdin="one")
+        node.cli("app", "source", "set", "shop", "--git", repository.url, "--every", "1h", "--env", "LEVEL=debug")
+        node.cli("route", "create", "shop.test", "--app", "shop", "--port", "80", "--https", "off", "--no-wait")
+        (volume_path([node], "shop-data") / "note").write_text("the only copy")
+        code = node.json("cluster", "backup", "--to", node.directory / "target", "--keep", 1, "--schedule", "@daily", "--now")["recovery_code"]
+
+        self.assertIn("recovery code is not confirmed", node.cli("cluster", "risks").stdout)
+        self.assertIn("recovery code is not confirmed", " ".join(node.cli("doctor", code=None).stdout.split()))
+        self.assertEqual(node.cli("cluster", "recovery-code", "show").stdout, f"{code}\n")
+        node.cli("cluster", "recovery-code", "confirm", stdin=("B" if code[0] == "A" else "A") + code[1:], code=7)
+        node.cli("cluster", "recovery-code", "confirm", stdin=code)
+        risks = node.json("cluster", "risks")
+        self.assertEqual(risks["warnings"], [])
+        self.assertEqual([(app["name"], app["worst_seconds"]) for app in risks["apps"]], [("shop", 86400)])
+        audit = node.cli("audit", "export").stdout
+        self.assertIn("show-recovery-code", audit)
+        self.assertNotIn(code, audit + node.log)
+
+        node.cli("cluster", "restore", "--app", "shop", code=7)
+        node.cli("app", "source", "rm", "shop", "--yes")
+        node.cli("app", "rm", "shop", "--yes")
+        node.cli("volume", "rm", "shop-data", "--yes")
+        node.cli("secret", "rm", "shop.word", "--yes")
+        eventually(lambda: not node.json("volume", "ls")["items"], "the deletion of the volume")
+        # With --keep 1, this backup would push the first one out.
+        deleted = node.json("cluster", "backup")["deleted_apps"]
+        self.assertEqual([app["name"] for app in deleted], ["shop"])
+
+        shared = node.json("secret", "info", "shared")
+        self.assertRegex(node.cli("cluster", "restore", "--app", "shop").stdout, r"\nshop +running")
+        self.assertEqual((volume_path([node], "shop-data") / "note").read_text(), "the only copy")
+        self.assertEqual([secret["name"] for secret in node.json("secret", "ls")["items"]], ["shared", "shop.word"])
+        self.assertEqual(node.json("secret", "info", "shared")["version"], shared["version"])
+        self.assertEqual([route["domain"] for route in node.json("route", "ls")["items"]], ["shop.test"])
+        self.assertTrue(node.api("GET", "/v1/crons/shop-tidy")["next_at"])
+        self.assertEqual(node.json("app", "source", "info", "shop")["variables"], ["LEVEL"])
+        self.assertEqual(node.json("cluster", "backup", "ls")["deleted_apps"], [])
