@@ -333,17 +333,78 @@ def python_clients(tables: Tables) -> None:
         shutil.rmtree(some.directory)
 
 
+class Payments(Tables):
+    """A year of payments, each with windows over the earlier payments of its key."""
+
+    def __init__(self, rows: int, keys: int, days: list[int], functions: list[str]) -> None:
+        self.directory = Path(DIRECTORY, f"hops-payments-{rows}-{keys}")
+        self.directory.mkdir()
+        self.command = [f"{BINARIES}/hops", "--store", str(self.directory / "store")]
+        self.columns = {f"{function}_x_{period}d": (function, period) for period in days for function in functions}
+        self.duckdb(f"""
+            COPY (SELECT i AS id, (hash(i, 'key') % {keys})::BIGINT AS key, hash(i, 'x') % 10000 / 100 AS x,
+                    TIMESTAMP '2024-01-01' + to_seconds((hash(i, 'time') % 31536000)::BIGINT) AS ts
+                FROM range({rows}) numbers(i)) TO 'payments.parquet'""")
+        schema = (
+            "--primary-key",
+            "id",
+            "--event-time",
+            "ts",
+            "--features",
+            "id:bigint,key:bigint,x:double,ts:timestamp",
+        )
+        self.hops("fg", "create", "payments", *schema)
+        self.hops("fg", "insert", "payments", "--file", "payments.parquet")
+        window = f"payments key {','.join(f'{n}d' for n in days)} {','.join(f'{name}:x' for name in functions)} w_"
+        self.hops("fv", "create", "training", "--feature-group", "payments", "--window", window)
+
+    def join_bare(self) -> None:
+        frame = "PARTITION BY key ORDER BY epoch_us(ts) RANGE BETWEEN %d PRECEDING AND 1 PRECEDING"
+        cells = ", ".join(
+            f"{function}(x) OVER ({frame % (period * 86_400_000_000)}) AS {name}"
+            for name, (function, period) in self.columns.items()
+        )
+        self.duckdb(f"COPY (SELECT *, {cells} FROM 'payments.parquet') TO 'bare.parquet'")
+
+    def require_close(self) -> None:
+        """The sums of bare DuckDB have rounding errors."""
+        close = (
+            f"abs(coalesce(w_{name}, 0) - coalesce({name}, 0)) <= 1e-9 * coalesce({name}, 0)" for name in self.columns
+        )
+        tables = "'view.parquet' FULL JOIN 'bare.parquet' USING (id)"
+        if self.duckdb(f"SELECT bool_and({' AND '.join(close)}) FROM {tables}").strip() != "true":
+            sys.exit("error: the windows differ from those of bare DuckDB")
+
+
+def windows() -> None:
+    rows = ROWS // 25
+    for keys, days, functions in [(max(rows // 200, 2), [1, 7, 30], ["count", "sum", "mean"]), (1, [30], ["sum"])]:
+        large, small = Payments(rows, keys, days, functions), Payments(rows // 10, keys, days, functions)
+        times = take_turns({"hops": large.join, "bare": large.join_bare, "small": small.join})
+        large.require_close()
+        what = f"windows over {rows:,} rows; keys: {keys:,}, columns: {len(large.columns)}"
+        row(what, UNIT, times["hops"], ("bare DuckDB", times["bare"]), "≤ 1.5")
+        row("with ten times the rows", UNIT, times["hops"], ("a tenth", times["small"]), "≤ 12")
+        for some in (large, small):
+            shutil.rmtree(some.directory)
+
+
 def main() -> None:
     parts = {"hops-join": joins, "hops-memory": memory, "hops-online": online, "hops-scaling": scaling}
     parts["hops-python"] = python_clients
-    chosen = [word for word in sys.argv[1:] if word != "hops"] or list(parts)
-    if not DUCKDB or not (FEAST_TOOLS / "feast").exists():
+    chosen = [word for word in sys.argv[1:] if word != "hops"] or ["hops-windows", *parts]
+    with_feast = [word for word in chosen if word != "hops-windows"]
+    if not DUCKDB or (with_feast and not (FEAST_TOOLS / "feast").exists()):
         sys.exit("error: DuckDB or Feast is missing\nhint: run scripts/setup hops-slow")
     os.environ["HOPS_DUCKDB"] = str(DUCKDB)
+    begin_table()
+    if "hops-windows" in chosen:
+        windows()
+    if not with_feast:
+        return
     tables = Tables(ROWS)
     tables.feast("apply", f"history={TTL_SECONDS}")
-    begin_table()
-    for word in chosen:
+    for word in with_feast:
         parts[word](tables)
     shutil.rmtree(tables.directory)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts real Hadoop, OpenSearch, Airflow, Consul and registry servers on loopback (`scripts/setup hops-services`)."""
+"""Starts real Hadoop, OpenSearch, Airflow, Consul, MinIO and registry servers on loopback (`scripts/setup hops-services`)."""
 
 import contextlib
 import json
@@ -233,3 +233,22 @@ class Registry(Servers):
         self.start(installed("/usr/bin/docker-registry"), "serve", f"{port}.yml")
         self.wait_for(lambda: call(f"http://127.0.0.1:{port}/"), "the registry is ready")
         return f"http://127.0.0.1:{port}"
+
+
+class MinIO(Servers):
+    USER, PASSWORD = "ann", "p@ss/word+1"
+
+    def prepare(self):
+        address = f"127.0.0.1:{free_port()}"
+        self.url = f"http://{address}"
+        self.env |= {"MINIO_ROOT_USER": self.USER, "MINIO_ROOT_PASSWORD": self.PASSWORD}
+        # Otherwise it looks for a newer release on the internet.
+        self.env |= {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off"}
+        self.start(installed(CACHE / "minio/bin/minio"), "server", "--address", address, self.directory / "data")
+        self.wait_for(lambda: call(f"{self.url}/minio/health/cluster"), "MinIO is ready")
+
+    def put(self, path, content=""):
+        """Creates a bucket or an object. curl expands ranges such as `[1-9]` in the path."""
+        signing = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", f"{self.USER}:{self.PASSWORD}"]
+        body = ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "Content-Type: text/plain", "--data-raw", content]
+        self.run("curl", "-sS", "--fail-with-body", "--fail-early", "-X", "PUT", *signing, *body, f"{self.url}/{path}")

@@ -71,6 +71,13 @@ class OnlineContract:
         self.insert("g", [{"id": "new", "at": now - 3600, "v": "a"}, {"id": "old", "at": now - 86401, "v": "b"}])
         self.assertEqual(self.get("new", "old"), ["a", None])
 
+    def test_a_new_ttl_applies_to_the_stored_rows(self):
+        self.create("--ttl=1h")
+        self.insert("g", [{"id": "a", "at": int(time.time()) - 86400, "v": "a"}])
+        for ttl, value in [("2d", "a"), ("2h", None), ("none", "a")]:
+            self.hops("fg", "update", "g", "--ttl", ttl)
+            self.assertEqual(self.get("a"), [value])
+
     def test_a_future_row_is_served_from_its_time(self):
         self.create("--ttl=1d")
         now = int(time.time())

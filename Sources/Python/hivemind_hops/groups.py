@@ -4,8 +4,10 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from typing import Any, Literal
 
 from . import conversions, tables
@@ -21,6 +23,17 @@ def fields(features: Mapping[str, str]) -> list[Record]:
 def rules(checks: Sequence[str], warnings: Sequence[str]) -> list[Record] | None:
     actions = {"reject": names(checks), "warn": names(warnings)}
     return [{"rule": rule, "action": action} for action in actions for rule in actions[action] or ()] or None
+
+
+def seconds(ttl: timedelta | str | int) -> int:
+    if isinstance(ttl, timedelta):
+        return int(ttl.total_seconds())
+    if isinstance(ttl, int):
+        return ttl
+    if not re.fullmatch(r"([0-9]+[smhdw])+", str(ttl)):
+        raise HopsError("invalid", f"invalid `ttl`: {ttl}", 'give a timedelta, whole seconds, or a text such as "2h"')
+    units = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
+    return sum(int(count) * units[unit] for count, unit in re.findall(r"([0-9]+)(.)", ttl))
 
 
 class FeatureGroup:
@@ -98,8 +111,21 @@ class FeatureGroup:
         )
 
     def append_features(self, features: Mapping[str, str]) -> None:
-        """Existing rows get nulls."""
+        """Existing rows have null there until `fill` sets a value."""
         self._update(addFeatures=fields(features))
+
+    def widen_features(self, features: Mapping[str, str]) -> None:
+        """Gives features larger types, as `{"clicks": "bigint"}`. Existing views follow."""
+        self._update(widenFeatures=fields(features))
+
+    def fill(self, features: Source, write_options: InputOptions | None = None) -> Record:
+        """Sets some features of existing rows. Each row has the primary key, the event time and those features."""
+        file = tables.upload(self._connection, features, self.features.get)
+        return self._call("POST", "fill", file=file, input=tables.input_options(write_options))
+
+    def set_ttl(self, ttl: timedelta | str | int | None) -> None:
+        """None removes the TTL."""
+        self._update(ttlSeconds=None if ttl is None else seconds(ttl), removeTtl=ttl is None)
 
     def add_checks(self, checks: Sequence[str] = (), *, warn: Sequence[str] = ()) -> None:
         """Adds rules such as `age between 0 and 120`. Those in `warn` do not reject an insert."""
@@ -110,6 +136,10 @@ class FeatureGroup:
 
     def enable_online(self) -> None:
         self._update(onlineEnabled=True)
+
+    def materialize(self) -> Record:
+        """Commits the online-only rows, so that windows and training data have them."""
+        return self._call("POST", "materialize")
 
     def materialize_online(self) -> Record:
         """Loads the online store again. Inserts do not need this."""

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any
@@ -12,7 +11,7 @@ from typing import Any
 from .connection import Connection, Record, route
 from .deployments import ModelServing
 from .errors import HopsError, warn
-from .groups import FeatureGroup, Query, fields, rules
+from .groups import FeatureGroup, Query, fields, rules, seconds
 from .models import ModelRegistry
 from .program import Program
 from .tables import folded, names
@@ -37,17 +36,6 @@ def login(
         connection.close()
         raise
     return Project(connection)
-
-
-def seconds(ttl: timedelta | str | int) -> int:
-    if isinstance(ttl, timedelta):
-        return int(ttl.total_seconds())
-    if isinstance(ttl, int):
-        return ttl
-    if not re.fullmatch(r"([0-9]+[smhdw])+", str(ttl)):
-        raise HopsError("invalid", f"invalid `ttl`: {ttl}", 'give a timedelta, whole seconds, or a text such as "2h"')
-    units = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
-    return sum(int(count) * units[unit] for count, unit in re.findall(r"([0-9]+)(.)", ttl))
 
 
 class Project:

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Moves tables between Python and the store, as Parquet."""
 
+import contextlib
 import importlib
 import io
 import os
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Literal, Protocol, TypeAlias, TypedDict
+from typing import IO, Any, Literal, Protocol, TypeAlias, TypedDict
 
 import pyarrow as pa
 from pyarrow import parquet
@@ -59,8 +60,10 @@ def upload(connection: Connection, source: Source | None, type_of: Callable[[str
     if source is None:
         return None
     if isinstance(source, str | os.PathLike):
-        with open(source, "rb") as file:
-            return connection.upload(file, os.path.basename(source))
+        with open(source, "rb") as file, tempfile.TemporaryFile() as scratch:
+            is_converted = conform_parquet(file, scratch, type_of)
+            file.seek(0)
+            return connection.upload(scratch if is_converted else file, os.path.basename(source))
     table = conversions.conform(conversions.to_arrow(source), type_of)
     if not table.num_columns:
         # Parquet needs a column.
@@ -72,6 +75,30 @@ def upload(connection: Connection, source: Source | None, type_of: Callable[[str
         # The store needs the memory next.
         pa.default_memory_pool().release_unused()
         return connection.upload(scratch, type(source).__name__)
+
+
+def conform_parquet(file: IO[bytes], copy: IO[bytes], type_of: Callable[[str], str | None]) -> bool:
+    """Converts a Parquet file like a table, a part at a time. The store reads and judges all other files itself."""
+    try:
+        source = parquet.ParquetFile(file)
+    except (pa.ArrowException, OSError):
+        return False
+    # pandas saves the row labels of a filtered table under this name.
+    columns = [name for name in source.schema_arrow.names if not name.startswith("__index_level_")]
+    if not source.metadata.num_rows or len(set(columns)) < len(columns):
+        return False
+    with contextlib.ExitStack() as stack:
+        writer = None
+        try:
+            for batch in source.iter_batches(columns=columns):
+                table = conversions.conform(pa.Table.from_batches([batch]), type_of)
+                if writer is None:
+                    writer = parquet.ParquetWriter(copy, table.schema, use_dictionary=False, store_schema=False)
+                    stack.enter_context(writer)
+                writer.write_table(table)
+        except (pa.ArrowException, OSError) as error:
+            raise HopsError("invalid", f"cannot read `{file.name}`: {error}", "check that it is complete") from error
+    return writer is not None
 
 
 def download(connection: Connection, result: Record) -> Any:

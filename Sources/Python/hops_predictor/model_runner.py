@@ -212,6 +212,21 @@ class Features:
         self.types: dict[str, str] = {column["name"]: column["type"] for column in features["columns"]}
         self.names: list[str] = features.get("inputColumns", list(self.types))
         self.warnings: list[str] = []
+        types = self.types | {value["name"]: value["type"] for value in features.get("requestValues", [])}
+        self.real_keys = [name for name in self.keys if types.get(name) in ("float", "double")]
+
+    def exact(self, entry: Any) -> Any:
+        """One null makes pandas hold integers as floats, and 10115.0 must find the string key `10115`."""
+        if not isinstance(entry, dict):
+            return entry
+        entry = dict(entry)
+        for name, value in entry.items():
+            if name in self.real_keys or not isinstance(value, float) or not value.is_integer():
+                continue
+            if abs(value) >= 2**53:
+                raise Failure(400, f"`{name}` is a float that may have lost digits; send an integer or a string")
+            entry[name] = int(value)
+        return entry
 
     def get(
         self, entries: list[dict[str, Any]], replacements: list[dict[str, Any]] | None = None
@@ -223,7 +238,7 @@ class Features:
         rows = []
         for start in range(0, len(entries), LOOKUP_ENTRIES_MAX):
             part = slice(start, start + LOOKUP_ENTRIES_MAX)
-            request = {**self.request, "entries": entries[part]}
+            request = {**self.request, "entries": [self.exact(entry) for entry in entries[part]]}
             if replacements and any(replacements[part]):
                 request["replacements"] = replacements[part]
             # A double cannot hold all digits of a decimal.

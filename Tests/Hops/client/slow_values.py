@@ -128,6 +128,42 @@ class ValuesTest(ClientTest):
         with self.assertWarnsRegex(HopsWarning, "`at`.*text"):
             view.get_batch_data(spine={"id": [1], "at": [dt.time(1)]})
 
+    def test_a_parquet_file_is_converted_like_a_table(self):
+        types = {"id": "string", "x": "bigint"}
+        group, path = self.fs.create_feature_group("g", primary_key="id", features=types), self.directory / "t.parquet"
+        for values, hint in [([dt.timedelta(hours=1)], "total_seconds"), ([2.0**53], "Int64")]:
+            pd.DataFrame({"id": ["a"], "x": values}).to_parquet(path)
+            self.raises("invalid", f"(?s)`x`.*{hint}", group.insert, path)
+        pd.DataFrame({"id": [10115.0, 1.5], "x": [None, 2]}, index=[7, 3]).to_parquet(path)
+        group.insert(path)
+        self.hops("fg", "insert", "g", "--file", path)
+        self.assertEqual(group.read(dataframe_type="arrow").to_pydict(), {"id": ["1.5", "10115"], "x": [2, None]})
+        self.raises("invalid", "not a valid Parquet", group.insert, self.write("cut.parquet", path.read_bytes()[:-9]))
+
+    def test_a_deployment_finds_a_string_key_by_a_float(self):
+        view = self.fs.create_feature_view("v", self.group("g", [{"id": "10115", "x": 21}]).select("x"))
+        (self.directory / "model").mkdir()
+        self.write("model/mine.py", "class Double:\n    def predict(self, rows): return [2 * row[0] for row in rows]")
+        self.write("model/model.pkl", "cmine\nDouble\n(tR.")
+        deployment = self.registry.python.create_model("m", feature_view=view).save(self.directory / "model").deploy()
+        self.addCleanup(deployment.delete)
+        for inputs in (pd.DataFrame({"id": [10115.0]}), [{"id": 10115.0}]):
+            self.assertEqual(deployment.predict(inputs=inputs)["predictions"], [42])
+        self.raises("invalid", "lost digits", deployment.predict, inputs=[{"id": 2.0**53}])
+
+    def test_a_group_changes_without_a_new_version(self):
+        row = {"id": 1, "at": dt.datetime(2024, 1, 1)}
+        group = self.group("g", [row], event_time="at")
+        group.append_features({"x": "int"})
+        group.widen_features({"x": "bigint"})
+        group.fill(pd.DataFrame([row | {"x": 2**40}]))
+        for ttl, seconds in [("2h", 7200), (None, None)]:
+            group.set_ttl(ttl)
+            self.assertEqual(group.info.get("ttlSeconds"), seconds)
+        group.insert([row | {"id": 2, "x": 5}], online_only=True)
+        group.materialize()
+        self.assertEqual(group.read().x.tolist(), [2**40, 5])
+
     def test_the_first_decimals_leave_room_for_later_ones(self):
         for index, first in enumerate(["9.99", "5", "0.00", "1E+3", "-0.001"]):
             group = self.group(f"g{index}", [{"id": 1, "x": Decimal(first), "xs": [Decimal(first)]}])

@@ -46,8 +46,8 @@ JOINS = [
     "empty LEFT user e_",
 ]
 WINDOWS = [
-    "clicks user 1h,1d count,sum:x,mean:x,min:x,max:at",
-    "visits user 6h count:y,mean:y,sum:user",
+    "clicks user 1h,1d count,sum:x,mean:x,min:x,max:at,stddev:x,last:device,count_distinct:device",
+    "visits user 6h count:y,mean:y,sum:user,last:y,stddev:user",
     "orders user,region 2d sum:amount",
     "empty user 1d count",
 ]

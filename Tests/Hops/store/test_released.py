@@ -29,6 +29,10 @@ class ReleasedStores(HopsTest):
                 self.assertNotEqual(self.json("fv", "get", "sales", "--entry", "id=2"), before)
                 if folder.name != "0.3.0":
                     self.check_format_2(folder)
+                self.hops("fg", "update", "orders", "--add-features=stars:int", "--ttl=36500d")
+                self.hops("fg", "update", "orders", "--widen=stars:bigint")
+                self.hops("fg", "fill", "orders", stdin=f"id,at,stars\n2,2024-03-01,{2**40}\n")
+                self.assertEqual([row["amount"] for row in self.rows("orders") if row["stars"] == 2**40], [5])
 
     def check_format_2(self, folder):
         """Stored checks, windows, deletions and deleted model versions still apply to new writes."""

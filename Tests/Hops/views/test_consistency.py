@@ -6,6 +6,7 @@ import json
 import math
 import os
 import random
+import statistics
 import urllib.request
 
 from support import HopsTest
@@ -82,6 +83,10 @@ class Group:
         values["mean_amount"] = values["sum_amount"] / len(amounts) if amounts else None
         values |= {"min_amount": min(amounts, default=None), "sum_items": sum(row["items"] for row in rows)}
         values["max_price"] = max((row["price"] for row in rows), default=None)
+        values["stddev_amount"] = statistics.stdev(amounts) if len(amounts) > 1 else None
+        values["count_distinct_price"] = len({row["price"] for row in rows})
+        present = [row for row in rows if row["amount"] not in (None, "NaN")]
+        values["last_amount"] = max(present, key=lambda row: (row["when"], row["id"]), default={}).get("amount")
         return {f"w_{name}_{hours}h": value for name, value in values.items()}
 
 
@@ -127,6 +132,7 @@ class Consistency(HopsTest):
     def create_view(self):
         self.kind, self.periods = self.random.choice(["LEFT", "INNER"]), self.random.sample([1, 5, 24, 48], 2)
         functions = "count,count:amount,sum:amount,mean:amount,min:amount,sum:items,max:price"
+        functions += ",stddev:amount,count_distinct:price,last:amount"
         options = [f"--join=profiles {self.kind} user p_", "--join=shops LEFT p_shop=shop s_", "--labels=y"]
         options += [f"--window=payments user {self.periods[0]}h,{self.periods[1]}h {functions} w_", "--request=spent"]
         transforms = ["hours_since:at,p_at", "mixed:p_level,p_flag", "label_encoder:mixed_p_level_p_flag_0"]

@@ -70,7 +70,8 @@ struct ViewCreate: ParsableCommand {
     @Option(
         help: .init(
             "Aggregate a group's recent rows: \"GROUP KEY[=RIGHT_KEY][,...] PERIOD[,...] FUNCTION[:FEATURE][,...] [PREFIX]\", "
-                + "such as \"payments user_id 1h,7d count,sum:amount\". The functions are count, sum, mean, min and max.",
+                + "such as \"payments user_id 1h,7d count,sum:amount\". "
+                + "The functions are count, count_distinct, sum, mean, stddev, min, max and last.",
             valueName: "spec"))
     var window: [String] = []
     @Option(
