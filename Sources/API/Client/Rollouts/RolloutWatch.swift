@@ -245,6 +245,10 @@ package struct RolloutWatch: Sendable {
                 }
             }
             await limit.update(at: terminal.elapsed(), app: app, client)
+            if let reason = await limit.downNode(at: terminal.elapsed(), app: app, client) {
+                throw CLIError(
+                    .timeout, "stopped waiting for `\(app)`: \(reason.message.printable)", hint: reason.hint?.printable)
+            }
             guard terminal.elapsed() < limit.end else {
                 let reason: Reason? = await reason()
                 let remedy: String? = reason?.code == .nodeLost ? reason?.hint?.printable : nil

@@ -24,6 +24,8 @@ public struct FixAction: Hashable, Codable, Sendable {
         "app.source.sync": "Deploy the latest commit of ", "app.update": "Update ",
         "auth.grant.take": "Take over ",
         "cluster.backup": "Back up the cluster", "cluster.recover": "Recover the cluster",
+        "cluster.recovery-code.confirm": "Confirm the recovery code",
+        "cluster.recovery-code.show": "Show the recovery code",
         "database.backup": "Back up database ", "database.restore": "Restore database ",
         "job.cancel": "Cancel job ", "job.retry": "Retry job ",
         "node.rm": "Remove node ", "node.uncordon": "Uncordon node ",

@@ -35,6 +35,9 @@ package struct Apps: Sendable {
                 guard let picture = try AppPicture(state, key) else { return nil }
                 var view = Views.app(picture, placement: try reasons.reason(for: picture, state))
                 view.warnings = try PlacementReasons.idle(picture, state)
+                if let wait = try NodeWait.warning(for: picture, state) {
+                    view.warnings = (view.warnings ?? []) + [wait]
+                }
                 view.reason = try Self.delayOfDeletion(of: key, in: state) ?? view.reason
                 let former = try state.formerNames(of: key)
                 if !former.isEmpty { view.formerNames = former }

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// Tells a client that an app cannot become ready until a node is back, so that the client stops waiting.
+enum NodeWait {
+    static func warning(for app: AppPicture, _ state: StateView) throws -> Reason? {
+        guard app.job == nil, !app.isStopped, !app.app.deleting else { return nil }
+        let nodes: [NodeRow] = try state.nodes()
+        guard nodes.contains(where: { $0.liveness == .down }) else { return nil }
+        for service in app.services where !service.removed && !app.stoppedServices.contains(service.name) {
+            // These services converge without the replicas of a node that is down.
+            guard !service.spec.isGlobal, !service.spec.hasReplicaVolumes else { continue }
+            let tasks: [TaskRow] = app.tasks.filter { task in
+                guard task.service == service.name, task.goal == .run else { return false }
+                // A release that leaves a service unchanged does not wait for it.
+                if app.rollout?.state == .running { return task.generation == service.generation }
+                return task.hasEndedWell || app.silent[task.node] == nil
+            }
+            guard tasks.count < service.replicas, let node = try awaitedNode(of: service, among: nodes, state)
+            else { continue }
+            return Reason(
+                .nodeLost, "service `\(service.name)` needs node `\(node.name)`, which is down",
+                hint: "hivemind why app \(app.app.key.name)\(app.app.key.namespaceFlag)")
+        }
+        return nil
+    }
+
+    /// The node with one of its volumes, or else the first node that suits it if all such nodes are down.
+    private static func awaitedNode(of service: ServiceRow, among nodes: [NodeRow], _ state: StateView) throws
+        -> NodeRow?
+    {
+        for name in service.spec.volumes(of: [Int]()) {
+            let key = ObjectKey(namespace: service.app.namespace, name: name)
+            let home: NodeID? = try state.volume(key)?.node
+            if let node = nodes.first(where: { $0.id == home && $0.liveness == .down }) { return node }
+        }
+        let suitable: [NodeRow] = nodes.filter { Scheduler.suits(service.spec, $0) }
+        return suitable.allSatisfy { $0.liveness == .down } ? suitable.first : nil
+    }
+}
