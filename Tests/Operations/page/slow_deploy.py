@@ -207,7 +207,7 @@ class Flows(IsolatedPageTest):
         page.press("tab-variables")
         page.shows("app-variables", "PASSWORD")
         page.press("add-variable")
-        page.fill_in({"variable": "GREETING", "value": "hi"})
+        page.fill_in({"variables.0.key": "GREETING", "variables.0": "hi"})
         page.press("confirm")
         page.shows("plan", "does not use GREETING")
         page.press("confirm")

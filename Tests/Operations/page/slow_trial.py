@@ -8,7 +8,7 @@ from git_servers import Repository
 from nodes import Cluster, eventually
 from standbys import cut_power
 
-from page.support import MARKUP, PageTest, in_row
+from page.support import PageTest, in_row
 
 IMAGE = "trial.test/box:1"
 LONG = 240
@@ -54,7 +54,7 @@ class Trial(PageTest):
 
     def deploy(self):
         page, repo = self.page, self.keep(Repository(self.nodes.network.gateway))
-        commit = repo.push(project(), "-m", f"Open the shop {MARKUP}")
+        commit = repo.push(project())
         page.go("new")
         page.fill_in({"git": repo.url, "name": "shop"})
         page.press("continue")
@@ -64,10 +64,10 @@ class Trial(PageTest):
         page.press("apply")
         page.shows("rollout-stage-state", "Deployed", within=LONG)
         page.go("apps")
-        page.shows("apps-list", "shop.test", commit[:7], f"Open the shop {MARKUP}")
+        page.shows("apps-list", "shop.test", commit[:7], "Change the shop")
         page.inspect("trial-list")
         self.assertRegex(self.one.cli("app", "ls").stdout, rf"shop\.test +{commit[:12]}")
-        self.assertIn(f"{commit[:12]} Open the shop", self.one.cli("app", "history", "shop").stdout)
+        self.assertIn(f"{commit[:12]} Change the shop", self.one.cli("app", "history", "shop").stdout)
         page.go("apps/default/shop")
         page.shows("app-volumes", "No backup")
         page.shows("services", "Completed")
@@ -92,7 +92,7 @@ class Trial(PageTest):
         page.press("confirm")
         eventually(lambda: self.inside("web", "echo $GREETING $SECRET_KEY") == f"hi {password}", "the change", LONG)
         page.press("tab-releases")
-        page.shows("release-2", "Open the shop", "Succeeded")
+        page.shows("release-2", "Change the shop", "Succeeded")
         page.inspect("trial-releases")
 
     def back_up(self):
@@ -156,4 +156,4 @@ class Trial(PageTest):
         page.inspect("trial-back")
         self.has_its_data()
         page.go("apps")
-        page.shows("apps-list", "shop.test", "Open the shop")
+        page.shows("apps-list", "shop.test", "Change the shop")

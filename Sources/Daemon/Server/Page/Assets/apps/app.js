@@ -121,7 +121,7 @@ function schedules(app) {
   const tools = service ? buttons([runJob, newSchedule], { namespace: app.namespace, from: `${app.name}/${service.name}` }, { kind: 'quiet' }).filter(Boolean) : [];
   return mine.length + tools.length > 0 && h('section', { key: 'jobs', 'data-test': 'app-jobs' }, h('header.split', h('h3', 'Jobs'), h('div.tools', tools)),
     mine.length ? small(['Schedule', 'Runs at', 'Next run'], mine.map(cron => ({ key: cron.name, cells: [h('a', { href: cronLink(cron) }, cron.name), h('code', cron.schedule), cron.paused ? 'Paused' : when(cron.next_at)] })), { label: 'Schedules' })
-      : h('p.dim', 'A job runs a command, such as a migration, with the settings of this app.'));
+      : h('p.dim', 'A job runs a command with the settings of this app.'));
 }
 
 const iconLink = (href, name, title, sign) => h('a.icon-link', { href, 'aria-label': name, title }, icon(sign));

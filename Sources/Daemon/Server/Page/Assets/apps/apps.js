@@ -7,7 +7,7 @@ import { all, can, forget, isRead, keep, keyOf, need } from '../base/state.js';
 import { answering, appState, expected, hostText, imagesOf, needsLook, plural, readyText, shortImage, state, when } from '../base/words.js';
 import { gitNotice, planView } from '../deploy/plan.js';
 import { button, empty, facts, link, note, overtaken, why } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
+import { isNarrow, table } from '../widgets/table.js';
 import { buttons, live } from '../widgets/views.js';
 
 export const appLink = (app, ...rest) => `#/apps/${[app.namespace ?? 'default', app.name, ...rest].map(encodeURIComponent).join('/')}`;
@@ -195,7 +195,7 @@ export function appList() {
     stamp: origins(), words: app => [app.name, app.namespace, ...originOf(app).domains.map(route => route.domain), originOf(app).commit, appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
     chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: needsLook }, { id: 'busy', name: 'In progress', fits: app => appState(app).tone === 'busy' }, { id: 'idle', name: 'Stopped', fits: app => app.stopped }, { id: 'asleep', name: 'Scaled to zero', fits: app => app.asleep }],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(140px, 1.3fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' && h('small', app.namespace)] },
+      { id: 'name', name: 'Name', width: 'minmax(140px, 1.3fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' ? h('small', app.namespace) : isNarrow.matches && h('small', originOf(app).domains[0]?.domain)] },
       { id: 'state', name: 'State', width: '130px', narrow: '112px', by: app => ['bad', 'warn', 'busy', 'good', 'idle'].indexOf(appState(app).tone), cell: app => state(appState(app)) },
       { id: 'replicas', name: 'Replicas', width: '90px', narrow: '56px', class: 'number', by: app => expected(app.replicas), cell: app => h('span', { class: app.replicas.ready < expected(app.replicas) && !app.stopped ? 'short-of' : '', title: answering(app.replicas) }, readyText(app.replicas)) },
       { id: 'address', name: 'Address', width: 'minmax(120px, 2fr)', by: app => originOf(app).domains[0]?.domain ?? `~${app.ports[0]?.host_port ?? ''}`, cell: addressOf },

@@ -15,65 +15,68 @@ import { deploy, PLAN, readApp, withValues } from './update.js';
 const SOURCE = '/v1/apps/{name}/source';
 
 // The subject of these actions is a row: the app's `name` and `namespace`, and a `variable` with its `value`. A new variable has neither.
-const fields = row => ({
+const newFields = row => ({
   service: row.services?.length > 1 && { label: 'Service', options: row.services, required: true },
-  variable: !row.variable && { label: 'Name', required: true, mono: true, placeholder: 'LOG_LEVEL', check: name => /[\s=]/.test(name) && 'A name cannot contain spaces or `=`.' },
-  value: { label: 'Value', widget: row.value?.includes('\n') ? 'area' : 'secret', generate: true, required: row.isHidden, hint: row.isHidden ? 'The stored value is never shown. This one replaces it.' : undefined },
+  variables: { label: 'Variables', widget: 'map', add: 'Add another', required: true, secret: true, item: { widget: 'text', mono: true }, hint: 'Paste a `.env` file into a name to add all its lines.' },
 });
+const valueField = row => ({ value: { label: 'Value', widget: row.value?.includes('\n') ? 'area' : 'secret', secret: true, generate: true, required: row.isHidden,
+  hint: row.isHidden ? 'The stored value is never shown. This one replaces it.' : undefined } });
 
-/** `place` has the endpoints, `run` and `command` of one place. The values have no `value` if the variable is deleted. */
-function changesOf({ run, command, preview = plan => planView(plan), ...place }) {
-  const shared = { ...place, wide: true, formTest: 'variable-form', submit: 'Deploy', schema: () => ({}), path: (_, row) => ({ name: row.name }), renew: ['/v1/apps/', '/v1/sources', 'project/', 'source/'], preview,
-    values: ({ variable, value, service }) => ({ variable, value, service }), done: (_, __, row) => `Deploying \`${row.name}\`.`,
+/** `place` has the endpoints, `run` and `command` of one place. These get a `service` and `variables`, where one without a value is deleted. */
+function changesOf({ run, command, ...place }) {
+  const shared = { ...place, wide: true, formTest: 'variable-form', submit: 'Deploy', schema: () => ({}), path: (_, row) => ({ name: row.name }), renew: ['/v1/apps/', '/v1/sources', 'project/', 'source/'],
+    preview: plan => planView(plan), values: ({ variable, value, service }) => ({ variable, value, service }), done: (_, __, row) => `Deploying \`${row.name}\`.`,
     example: { subject: { name: 'shop', namespace: 'team', service: 'web', variable: 'LEVEL' } } };
-  const using = complete => ({ run: (values, row, request) => run(complete(values), row, request), command: (values, row) => command(complete(values), row) });
-  const setting = { ...shared, ...using(values => ({ ...values, value: values.value ?? '' })), fields };
+  const using = listOf => ({ ...shared, run: (values, row, request) => run({ service: values.service, variables: listOf(values) }, row, request),
+    command: (values, row) => command({ service: values.service, variables: listOf(values) }, row) });
   return {
-    add: action({ ...setting, label: 'Add variable', icon: 'plus', kind: 'primary', test: 'add-variable' }),
-    edit: action({ ...setting, label: 'Edit', title: row => `Change ${row.variable}`, test: 'edit-variable' }),
-    remove: action({ ...shared, ...using(values => ({ ...values, value: undefined })), label: 'Delete', title: row => `Delete ${row.variable}?`, submit: 'Delete and deploy', test: 'delete-variable',
+    add: action({ ...using(({ variables = {} }) => Object.entries(variables).map(([name, value]) => ({ name, value: value ?? '' }))), label: 'Add variables', icon: 'plus', kind: 'primary', test: 'add-variable',
+      fields: newFields, values: ({ service }) => ({ service, variables: { '': '' } }), example: { ...shared.example, values: { variables: undefined } } }),
+    edit: action({ ...using(({ variable, value }) => [{ name: variable, value: value ?? '' }]), label: 'Edit', title: row => `Change ${row.variable}`, test: 'edit-variable', fields: valueField }),
+    remove: action({ ...using(({ variable }) => [{ name: variable }]), label: 'Delete', title: row => `Delete ${row.variable}?`, submit: 'Delete and deploy', test: 'delete-variable',
       when: row => row.isSet, loses: row => `The value of \`${row.variable}\` is deleted.` }),
   };
 }
 
-/** The plan of a project's review, with a warning if no file uses the variable. */
-function reviewed({ inputs, plan, problem }, { variable, value }) {
+/** The plan of a project's review, with a warning for each variable that no file uses. */
+function reviewed({ inputs, plan, problem }, variables) {
   if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
-  const isUnused = value !== undefined && !inputs.variables.some(({ name }) => name === variable);
-  return { ...plan, warnings: [...isUnused ? [{ message: `The Compose file does not use \`${variable}\`, so no service gets it yet.`, hint: `Add \`${variable}: \${${variable}}\` to the \`environment\` of a service.` }] : [], ...plan.warnings ?? []] };
+  const unused = variables.filter(({ name, value }) => value !== undefined && !inputs.variables.some(used => used.name === name));
+  return { ...plan, warnings: [...unused.map(({ name }) => ({ message: `The Compose file does not use \`${name}\`, so no service gets it yet.`,
+    hint: `Add \`${name}: \${${name}}\` to the \`environment\` of a service.` })), ...plan.warnings ?? []] };
 }
 
-const envFlags = ({ variable, value }) => flags(value === undefined ? { 'env-rm': variable } : { env: `${variable}=${value}` });
+const envFlags = variables => variables.map(({ name, value }) => flags(value === undefined ? { 'env-rm': name } : { env: `${name}=${value}` }));
 
 const inSource = changesOf({
   endpoint: `PUT ${SOURCE}`, also: [`POST ${SOURCE}/plan`],
-  async run(change, _, request) {
-    const body = { variables: [{ name: change.variable, value: change.value }] };
-    return request.isDryRun ? reviewed(await request({ endpoint: `POST ${SOURCE}/plan`, query: { dry_run: undefined }, body }), change) : request({ body });
+  async run({ variables }, _, request) {
+    const body = { variables };
+    return request.isDryRun ? reviewed(await request({ endpoint: `POST ${SOURCE}/plan`, query: { dry_run: undefined }, body }), variables) : request({ body });
   },
-  command: (change, row) => ['app', 'source', 'set', row.name, inNamespace(row), envFlags(change)],
+  command: ({ variables }, row) => ['app', 'source', 'set', row.name, inNamespace(row), envFlags(variables)],
 });
 
 const inProject = changesOf({
   endpoint: 'POST /v1/apps/{name}/project/edit',
-  async run(change, row, request) {
-    const body = { version: row.version, variables: [{ name: change.variable, value: change.value }] };
+  async run({ variables }, row, request) {
+    const body = { version: row.version, variables };
     if (!request.isDryRun) return keep('app', await request({ body, query: { plan: request.plan.id } }));
-    const plan = reviewed(await request({ body, query: { inputs: true } }), change);
-    return { ...plan, changes: [{ service: '-', field: `variable ${change.variable}`, from: row.value, to: change.value }, ...plan.changes ?? []] };
+    const plan = reviewed(await request({ body, query: { inputs: true } }), variables);
+    return { ...plan, changes: [...variables.map(({ name, value }) => ({ service: '-', field: `variable ${name}`, from: row.value, to: value })), ...plan.changes ?? []] };
   },
   command: (_, row) => ['up', inNamespace(row), flags({ 'project-name': row.name, 'env-file': '.env' })],
 });
 
 const inService = changesOf({
   endpoint: 'PUT /v1/apps/{name}', also: [PLAN],
-  async run({ service, variable, value }, row, request) {
+  async run({ service, variables }, row, request) {
     const app = await readApp(row), old = app.services.find(other => other.name === service)?.spec;
     if (!old) throw new Error('This service no longer exists.');
-    const spec = { ...old, environment: { ...old.environment, [variable]: value } }, reply = await deploy(request, app, spec);
+    const spec = { ...old, environment: { ...old.environment, ...Object.fromEntries(variables.map(({ name, value }) => [name, value])) } }, reply = await deploy(request, app, spec);
     return request.isDryRun ? withValues(reply, old, spec) : keep('app', reply);
   },
-  command: (change, row) => ['app', 'update', row.name, flags({ service: change.service !== row.name && change.service }), inNamespace(row), envFlags(change)],
+  command: ({ service, variables }, row) => ['app', 'update', row.name, flags({ service: service !== row.name && service }), inNamespace(row), envFlags(variables)],
 });
 
 let areShown = false;
@@ -109,7 +112,7 @@ function serviceVariables(app, hasProject, isFromGit) {
     .map(row => ({ ...subject, ...row, id: `${service}/${row.variable}`, service, isSet: true })));
   const onPlain = one => ({ allowed: row => !row.secret && one.allowed(row), button: (row, props) => !row.secret && one.button(row, props) });
   return section({ title: hasProject ? 'What the services get' : 'Variables', heading: 'h3', test: 'service-variables', items, none: 'No variables yet.',
-    text: isFromGit ? 'The repository sets these. To change one here, write `NAME: ${NAME}` in its Compose file.' : hasProject && 'A change here lasts until the Compose file is deployed again.',
+    text: isFromGit ? 'The Compose file sets these. To manage one above, write `NAME: ${NAME}` there.' : hasProject && 'A change here lasts until the Compose file is deployed again.',
     subject: { ...subject, service: mainService(app)?.name, services: own.map(service => service.name) },
     actions: hasProject || !own.length ? undefined : [inService.add], rowActions: isFromGit ? [] : [inService.edit, inService.remove].map(onPlain),
     columns: [nameColumn, valueColumn, ...isMany ? [['Service', row => row.service]] : []] });
@@ -118,14 +121,15 @@ function serviceVariables(app, hasProject, isFromGit) {
 export function variablesTab(app) {
   const sources = sourcesFor(app), parent = sourceOf(app), isOwn = parent?.namespace === app.namespace;
   const source = isOwn ? live(at('apps', app, 'source'), { namespace: app.namespace }) : { value: null };
+  // Each read of the files is an entry in the audit log, so they are not polled.
   const read = () => get(at('apps', app, 'project'), { namespace: app.namespace }).catch(error => { if (error.status !== 404) throw error; return null; });
-  const kept = can('GET /v1/apps/{name}/project') ? need(`project/variables/${keyOf(app)}`, read, { stamp: app.version, every: 15_000 }) : { value: null };
+  const kept = can('GET /v1/apps/{name}/project') ? need(`project/variables/${keyOf(app)}`, read, { stamp: app.version }) : { value: null };
   // Without all three, a change could go to a place that the next deploy overwrites.
   const missing = [sources, source, kept].find(found => found.value === undefined);
   if (missing) return h('div.pad', refused(missing.error) || waiting());
   const hasProject = Boolean(parent || kept.value), isDeploying = ['pending', 'deploying'].includes(source.value?.state);
   return h('div.pad', { 'data-test': 'variables' },
-    h('div.split', h('p.dim', 'Each change shows its plan first.'), button(areShown ? 'Hide values' : 'Show values', { kind: 'quiet', 'data-test': 'show-values', onclick: () => { areShown = !areShown; draw(); } })),
+    h('div.split', h('p.dim', 'You see the plan first.'), button(areShown ? 'Hide values' : 'Show values', { kind: 'quiet', 'data-test': 'show-values', onclick: () => { areShown = !areShown; draw(); } })),
     isDeploying && note('busy', h('p', { role: 'status' }, 'Deploying from git…')), why(source.value?.error, 'bad'),
     parent && !isOwn ? note('idle', h('p', prose(`This preview gets its variables from the git source of \`${parent.app}\`.`))) : hasProject && projectVariables(app, source.value, kept.value),
     serviceVariables(app, hasProject, Boolean(parent)));

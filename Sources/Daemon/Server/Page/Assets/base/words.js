@@ -113,7 +113,7 @@ export function deed(entry) {
       'resized by a rollout': 'was resized by a rollout', 'resize limited': 'cannot get its recommended size' }[what] ?? what.replaceAll('_', ' ');
   }
   if (what === 'refused') return 'was denied';
-  return sessions[kind] ?? { put: kind === 'app' ? 'was deployed' : 'was saved', create: 'was created', delete: 'was deleted', change: 'was changed',
+  return sessions[kind] ?? sessions[what] ?? { put: kind === 'app' ? 'was deployed' : 'was saved', create: 'was created', delete: 'was deleted', change: 'was changed',
     scale: 'was scaled', restart: 'was restarted', stop: 'was stopped', start: 'was started', rollback: 'was rolled back',
     cancel: 'was cancelled', retry: 'was retried', trigger: 'was triggered', pause: 'was paused', resume: 'was resumed',
     unpause: 'was resumed', kill: 'received a signal', signal: 'received a signal', pull: 'was pulled', push: 'was pushed',
@@ -121,10 +121,10 @@ export function deed(entry) {
     backup: 'was backed up', backups: 'was backed up', restore: 'was restored', prune: 'was pruned',
     rotate: 'had its keys rotated', renew: 'was renewed', test: 'was tested', verify: 'was verified', autoscale: 'had its autoscaling changed',
     autosize: 'had its vertical autoscaling changed', failover: kind === 'app' ? 'got a new primary after a failure' : 'failed over to its standby', switchover: 'got a new primary',
-    deploy: 'was deployed', build: 'was built', sync: 'was synchronised', run: 'was run', scan: 'was scanned', refresh: 'was refreshed', link: 'was linked', unlink: 'was unlinked',
+    label: 'had its labels changed', connect: 'was connected', disconnect: 'was disconnected', login: 'logged in', deploy: 'was deployed', build: 'was built', sync: 'was synchronised', run: 'was run', scan: 'was scanned', refresh: 'was refreshed', link: 'was linked', unlink: 'was unlinked',
     'set-source': 'had its git source changed', 'plan-source': 'had its git source checked', 'delete-source': 'was disconnected from git', 'read-project': 'had its Compose file read',
     'put-file': 'had a file written', 'delete-file': 'had a file deleted', 'delete-data': 'had its data deleted', 'end-backups': 'is no longer backed up', 'take-over': 'was taken over',
-  }[what] ?? `was changed: ${what.replaceAll(/[_-]/g, ' ')}`;
+  }[what] ?? `(${what.replaceAll(/[_-]/g, ' ')})`;
 }
 export const deedTone = entry => ({ failed: 'bad', down: 'bad', out_of_memory: 'bad', rolled_back: 'warn', suspect: 'warn',
   released: 'good', ready: 'good', completed: 'good' }[entry.what] ?? 'idle');

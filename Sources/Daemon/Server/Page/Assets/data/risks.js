@@ -27,8 +27,8 @@ const name = item => (pages[item.kind] ? h('a', { href: `#/${pages[item.kind]}/$
 const subject = item => (item.kind === 'cluster' ? 'Cluster state' : [h('span.value', name(item)), h('small', [item.kind + (item.apps?.length ? ` of ${item.apps.join(', ')}` : ''), item.namespace !== 'default' && item.namespace].filter(Boolean).join(', '))]);
 
 const riskTable = (items, label) => h('div.risks', small(['Data', 'If one node dies', 'If all nodes die', 'Fix'], items.map(item => ({ key: `${item.kind}/${item.namespace}/${item.name}/${item.node}`, cells: [
-  subject(item), [loss(item.if_node_dies, item.warning), item.node && h('small', `node ${item.node}`)],
-  [loss(item.if_all_die, item.warning), item.worst_seconds > 0 && h('small', `up to ${span(item.worst_seconds)} by its schedule`)],
+  subject(item), [h('small.narrow', 'If one node dies'), loss(item.if_node_dies, item.warning), item.node && h('small', `node ${item.node}`)],
+  [h('small.narrow', 'If all nodes die'), loss(item.if_all_die, item.warning), item.worst_seconds > 0 && h('small', `up to ${span(item.worst_seconds)} by its schedule`)],
   h('div.wrap', item.warning && h('p', prose(item.warning)), fixes(item.actions ?? item.hint, item.namespace))] })), { label }));
 
 export function riskList() {

@@ -102,7 +102,7 @@ function map() {
 }
 
 function lately() {
-  return h('section.lately', { 'aria-label': 'Recent events' }, h('h2', 'Recent events'), known.timeline ? known.timeline.length ? timeline(known.timeline) : h('p.dim', 'No events yet.') : waiting());
+  return h('section.lately', { 'aria-label': 'Recent events' }, h('h2', 'Recent events'), known.timeline ? known.timeline.length ? timeline(known.timeline.filter(entry => !['read-project', 'plan-source'].includes(entry.what))) : h('p.dim', 'No events yet.') : waiting());
 }
 
 /** Every other check passes while nobody has the code that opens the backups. */
