@@ -36,12 +36,8 @@ struct AppSummaryTests {
         #expect(!AppText.apps([Sample.app()], now: FakeTerminal.now).rendered(.plain).contains("more"))
     }
 
-    @Test func `a list names an app by its domain and its commit, not by its database`() {
-        var app = Sample.app(
-            of: ServiceSpec(name: "migrate", image: "flyway", restart: .no), ServiceSpec(name: "store", image: "shop:1")
-        )
-        app.name = "shop"
-        #expect(AppText.apps([app], now: FakeTerminal.now).rendered(.plain).contains("shop:1 (+1 more)"))
+    @Test func `a list names an app by its domain and its commit`() {
+        var app = Self.shop()
         (app.domains, app.commit) = (["www.shop.test", "shop.test"], "0123456789abcdef")
         let text = AppText.apps([app], now: FakeTerminal.now).rendered(.plain)
         #expect(text.contains(" shop.test (+1 more)") && text.contains("0123456789ab "), "\(text)")

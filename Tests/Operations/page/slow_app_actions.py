@@ -84,10 +84,10 @@ class AppActions(PageTest):
         page.press("tab-settings")
         page.fill("replicas", "2")
         page.press("review")
-        page.press("apply")
         page.shows("form-error", "PostgreSQL files in volume plain")
         self.assertEqual(self.app("plain")["replicas"]["desired"], 1)
         page.press("accept-risk")
+        page.press("review")
         page.press("apply")
         page.shows("sentence", "2 of 2")
 

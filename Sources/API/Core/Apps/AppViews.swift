@@ -134,17 +134,6 @@ public struct AppView: Hashable, Codable, Sendable {
     }
 }
 
-extension [ServiceSpec] {
-    /// The image that stands for an app: that of its own code rather than that of its database or its migration.
-    public func mainImage(ofApp name: String) -> String? {
-        let staying = filter { $0.restart != .no }
-        let main =
-            first { $0.name == name } ?? first { ["web", "app"].contains($0.name) }
-            ?? staying.first { !$0.ports.isEmpty && $0.mounts.isEmpty } ?? staying.first { $0.mounts.isEmpty }
-        return (main ?? first)?.image
-    }
-}
-
 public struct ReplicaCounts: Hashable, Codable, Sendable {
     public var desired: Int
     public var running: Int

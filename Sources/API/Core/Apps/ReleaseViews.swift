@@ -28,8 +28,6 @@ public struct ReleaseView: Hashable, Codable, Sendable {
     public var commit: String?
     /// The first line of that commit's message.
     public var subject: String?
-    /// The image that stands for the app, if that is not `image`.
-    public var mainImage: String?
     public var createdAt: Timestamp
     public var endedAt: Timestamp?
     /// As they were deployed; left out unless asked for with `?specs=true`, as they hold the environment.

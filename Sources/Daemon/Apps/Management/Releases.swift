@@ -156,7 +156,6 @@ package struct Releases: Sendable {
             rollbackTo: row.rollbackTo, state: row.rollout?.state, reason: row.rollout?.reason,
             createdAt: row.createdAt, endedAt: row.rollout?.endedAt)
         view.author = row.author
-        view.mainImage = row.services.mainImage(ofApp: key.name).flatMap { $0 == view.image ? nil : $0 }
         return view
     }
 }

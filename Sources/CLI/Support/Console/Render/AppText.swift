@@ -38,8 +38,7 @@ package enum AppText {
     /// `nginx:1.27`, `nginx:1.27 (+4 more)`
     private static func imageCell(of app: AppView) -> Cell {
         let others = images(of: app).count - 1
-        guard others > 0 else { return Cell(app.image) }
-        return Cell("\(app.services.map(\.spec).mainImage(ofApp: app.name) ?? app.image) (+\(others) more)")
+        return Cell(others > 0 ? "\(app.image) (+\(others) more)" : app.image)
     }
 
     /// `shop.example.com`, `shop.example.com (+1 more)`
