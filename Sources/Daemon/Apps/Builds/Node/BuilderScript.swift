@@ -59,7 +59,7 @@ enum BuilderScript {
         version = 3
         disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.cri.v1.images", "io.containerd.cri.v1.runtime"]
         END
-        # Their warnings would show the steps of builds to everybody who can read the job's log.
+        # Their warnings would show the steps of builds to all readers of the job's log.
         containerd --config /work/containerd.toml --root /cache/buildkit/containerd --log-level fatal 8<&- &
         containerd=$!
         until [ -S /run/containerd/containerd.sock ]; do kill -0 $containerd && sleep 0.005 || exit 1; done
