@@ -96,7 +96,7 @@ touch stop
 wait $from_outside || fail "a request from outside failed"
 wait $between_containers || fail "a request between containers failed"
 ip netns exec hivedev-2 nft list table ip count | has 'counter packets 0 '
-ip netns exec hivedev-2 nft list set inet hivemind overlay_nodes | { ! has elements; }
+if ip netns exec hivedev-2 nft list set inet hivemind overlay_nodes | has elements; then fail "unencrypted packets are accepted"; fi
 ip netns exec hivedev-2 ss -Huln | has ':4486 '
 inside "$far" ip link show eth0 | has 'mtu 1390'
 [[ $(tables) == "$before" ]] || fail "the nftables table was replaced"

@@ -22,6 +22,13 @@ class Encryption(NodeTest):
         cluster.settled()
         cluster[0].cli("cluster", "set", "--encrypt")
 
+    def test_nothing_changes_if_a_real_node_lacks_wireguard_or_its_port(self):
+        cluster = self.real_cluster(2)
+        cluster[1].run("ip", "link", "add", "other", "up", "type", "vxlan", "id", "7", "dstport", "4486")
+        failed = cluster[0].cli("cluster", "set", "--encrypt", "--down-after", "9s", code=7)
+        self.assertRegex(failed.stderr, "nothing was changed: .*(does not support WireGuard|`node2`: UDP port 4486)")
+        self.assertEqual((state(cluster[0]), cluster[0].api("GET", "/v1/cluster")["down_after"]), ("none", "5s"))
+
     def test_it_continues_after_a_crash_of_all_nodes_and_a_join_waits_for_it(self):
         cluster = self.cluster()
         late = cluster.new_node().start()
