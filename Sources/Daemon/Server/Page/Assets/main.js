@@ -26,7 +26,7 @@ const sections = {
   apps: [['apps', 'Apps'], ['jobs', 'Jobs'], ['schedules', 'Schedules'], ['templates', 'Templates'], ['images', 'Images', 'GET /v1/images']],
   volumes: [['volumes', 'Volumes'], ['databases', 'Databases'], ['configs', 'Configs'], ['resources', 'Resources']],
   risks: [['risks', 'Risks'], ['cluster/backup', 'Cluster backup', 'GET /v1/cluster/backup'], ['deleted', 'Deleted apps', 'GET /v1/cluster/backup']],
-  secrets: [['secrets', 'Secrets'], ['security', 'Access and policies']],
+  security: [['security', 'Access and policies'], ['secrets', 'Secrets', 'GET /v1/secrets']],
 };
 const sectionOf = place => Object.keys(sections).find(entry => sections[entry].some(([id]) => id === place));
 
@@ -134,6 +134,7 @@ function paint() {
   document.body.className = me === false ? 'out' : me ? '' : 'starting';
   drawTop(me);
   if (me === false) {
+    Object.assign(main, { hidden: false, inert: false });
     patch(main, [entry()]);
     patch(side, []);
     patch(over, []);
@@ -142,7 +143,7 @@ function paint() {
   }
   if (!me) return;
   const panel = drawer(view, here);
-  const place = here.name === 'cluster' && here.rest[0] === 'backup' ? 'cluster/backup' : view.nav ?? (here.name || 'overview'), current = sectionOf(place) ?? place;
+  const place = here.name === 'cluster' && !['membership', 'upgrade', 'state'].includes(here.rest[0]) ? 'cluster/backup' : view.nav ?? (here.name || 'overview'), current = sectionOf(place) ?? place;
   const bar = !view.isBare && sections[current] && tabs(sections[current].map(([id, name, needs]) => (!needs || can(needs)) && [`to-${id}`, name, `#/${id}`]), `to-${place}`, 'Section');
   main.hidden = Boolean(panel && view.isWhole);
   patch(main, [!main.hidden && h('div.view', { key: here.name, class: panel ? 'behind' : '' }, bar, view.list(...(view.detail ? [] : here.rest)))]);

@@ -128,7 +128,7 @@ function summary(items) {
   return `${plural(items.length - caches, 'image')}${caches ? ` and ${plural(caches, 'build cache')}` : ''} (${bytes(size)})`;
 }
 
-const prune = action({
+export const prune = action({
   label: 'Prune', title: 'Prune unused images and build cache?', submit: 'Delete', test: 'prune', wide: true, endpoint: 'POST /v1/system/prune', renew: 'images',
   values: async () => ({ unused: (await get('/v1/system/prune', { build_cache: true })).items }),
   fields: { imported: { label: 'Also delete imported and built images, which cannot be pulled again', widget: 'check', when: values => values.unused.some(isLocal) } },

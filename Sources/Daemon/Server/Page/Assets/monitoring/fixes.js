@@ -7,10 +7,14 @@ import { can, one } from '../base/state.js';
 import { backUp as backUpCluster, configure, confirmCode, showCode, testBackup } from '../cluster/cluster.js';
 import { activate, remove } from '../cluster/nodes.js';
 import { addSchedule, backUp, restoreOther } from '../data/backups.js';
+import { newSecret } from '../data/secrets.js';
 import { failOver, move, setStandby } from '../data/volumes.js';
 import { sync } from '../deploy/source.js';
+import { prune } from '../images/images.js';
+import { renewCertificates } from '../security/security.js';
 import { button, copyable } from '../widgets/parts.js';
 import { live } from '../widgets/views.js';
+import { testTarget } from './notify.js';
 
 const isPlaceholder = word => /^[A-Z_]+$/.test(word ?? 'NONE');
 const given = word => (isPlaceholder(word) ? undefined : word);
@@ -56,6 +60,9 @@ const kinds = {
   'app.update': ['Change', toPage('PUT /v1/apps/{name}', ({ namespace, name, options }) => ['apps', namespace, name.split('/')[0], 'settings', options.service ?? name.split('/')[1] ?? ''])],
   'app.source.sync': ['Deploy the newest commit of', ({ namespace, name, label }) => sync.button({ namespace, name }, { label, kind: '' })],
   'rollout.abort': ['Abort the rollout of', rolloutStep('abort')], 'rollout.resume': ['Resume the rollout of', rolloutStep('resume')],
+  'secret.set': ['Set secret', ({ namespace, name, label }) => newSecret.button({ namespace }, { label, kind: '', preset: { name } })],
+  'security.certs.renew': ['Renew the certificates', () => renewCertificates.button(undefined, { label: 'Renew the certificates of all nodes' })],
+  'system.prune': ['Free disk space', ({ label }) => prune.button(undefined, { label })], 'notify.test': ['Test target', ({ name, label }) => testTarget.button({ name }, { label })],
   'job.retry': ['Run again', onJob(retry)], 'job.cancel': ['Cancel', onJob(cancel)],
   'cluster.backup': ['Back up the cluster', clusterBackup],
   'cluster.recovery-code.show': ['Show the recovery code', () => showCode.button()], 'cluster.recovery-code.confirm': ['Confirm the recovery code', () => confirmCode.button()],
@@ -78,10 +85,10 @@ function buttonOf(fix, namespace) {
   return kinds[fix.action][1]({ arguments: [], options: {}, ...fix, name, namespace: fix.namespace || namespace || 'default' });
 }
 
-/** @param fixes the `actions` of the API, or a hint. */
-export function fixView(fixes, namespace) {
+/** @param fixes the `actions` of the API, or a hint. `otherwise` is drawn if a hint has no button. */
+export function fixView(fixes, namespace, otherwise) {
   const listed = typeof fixes === 'string' ? fixesIn(fixes) : fixes, seen = new Set();
   const drawn = listed.map(fix => [fix, buttonOf(fix, namespace)]).filter(([fix]) => !seen.has(fix.command ?? fix.label) && seen.add(fix.command ?? fix.label));
-  return [drawn.some(([, view]) => view) && h('div.tools.fixes', { 'data-test': 'fixes' }, drawn.map(([, view]) => view)),
+  return [drawn.some(([, view]) => view) ? h('div.tools.fixes', { 'data-test': 'fixes' }, drawn.map(([, view]) => view)) : typeof fixes === 'string' && otherwise,
     drawn.map(([fix, view]) => !view && fix.command && copyable(fix.command, 'fix-command'))];
 }

@@ -29,7 +29,7 @@ const addTarget = action({
     tls: given.encryption, user: given.user, 'password-file': given.password && 'password.txt' } })],
 });
 
-const testTarget = action({
+export const testTarget = action({
   label: 'Test', test: 'test-notify', endpoint: 'POST /v1/notify/{name}/test', command: (_, target) => ['notify', 'test', target.name],
   done: ({ name, status, answer, milliseconds }) => `\`${name}\` accepted the test message in ${milliseconds} ms${answer || status ? `: ${answer || status}` : ''}.`,
 });

@@ -12,7 +12,7 @@ import { admissionPolicies } from './admission.js';
 import { auditExport, compliance } from './compliance.js';
 import { roles, tokens } from './tokens.js';
 
-const renewCertificates = action({ label: 'Renew all now', icon: 'restart', test: 'renew-certificates', endpoint: 'POST /v1/security/certificates/renew', renew: 'certificates',
+export const renewCertificates = action({ label: 'Renew all now', icon: 'restart', test: 'renew-certificates', endpoint: 'POST /v1/security/certificates/renew', renew: 'certificates',
   done: 'Renewing the certificates of all nodes.', command: () => ['security', 'certs', 'renew'] });
 
 const rotateAuthority = action({
@@ -58,5 +58,5 @@ export function security(tab) {
   const parts = [can('GET /v1/tokens') ? ['tokens', 'Tokens', tokens] : ['access', 'Your access', access], can('GET /v1/security/certificates') && ['certificates', 'Certificates', certificates],
     ['policies', 'Admission policies', admissionPolicies], ['grants', 'Stored work', grants], can('GET /v1/audit') && ['audit', 'Audit log', audit], can('GET /v1/compliance') && ['compliance', 'Compliance', compliance]].filter(Boolean);
   const [here, , body] = parts.find(([id]) => id === tab) ?? parts[0];
-  return h('div.page', h('h1', 'Security'), tabs(parts.map(([id, name]) => [id, name, `#/security/${id}`]), here, 'Security'), h('section', { key: here }, body()));
+  return h('div.page', h('h1.unseen', 'Security'), tabs(parts.map(([id, name]) => [id, name, `#/security/${id}`]), here, 'Security'), h('section', { key: here }, body()));
 }

@@ -109,11 +109,11 @@ export const note = (tone, ...kids) => h('div.note', { class: tone, role: tone =
 let fixView = null, isLoadingFixes = false;
 
 /** The buttons for the `actions` of the API, or for the commands in a hint. They need most other views, so they load on demand. */
-export function fixes(given, namespace) {
-  if (!(typeof given === 'string' ? given.includes('hivemind ') : given?.length)) return null;
+export function fixes(given, namespace, otherwise) {
+  if (!(typeof given === 'string' ? given.includes('hivemind ') : given?.length)) return otherwise;
   if (!isLoadingFixes) import('../monitoring/fixes.js').then(module => { fixView = module.fixView; }, () => { fixView = all => typeof all !== 'string' && all.map(fix => copyable(fix.command)); }).then(draw);
   isLoadingFixes = true;
-  return fixView?.(given, namespace);
+  return fixView?.(given, namespace, otherwise);
 }
 
 const fieldNames = { credentials: 'the token or key', path: 'the path of the Compose file', 'deploy-timeout': 'the time limit of a deploy', 'build-memory': 'memory for builds' };
