@@ -19,7 +19,7 @@ class DeletedApp(NodeTest):
         repository.push({"compose.yaml": json.dumps(project), "word": "swordfish"})
         node.cli("secret", "set", "shared", stdin="one")
         node.cli("app", "source", "set", "shop", "--git", repository.url, "--every", "1h", "--env", "LEVEL=debug")
-        node.cli("route", "create", "shop.test", "--app", "shop", "--port", "80", "--https", "off", "--no-wait")
+        node.cli("route", "create", "shop.test", "--app", "shop", "--port", "80", "--https", "off")
         (volume_path([node], "shop-data") / "note").write_text("the only copy")
         code = node.json("cluster", "backup", "--to", node.directory / "target", "--keep", 1, "--schedule", "@daily", "--now")["recovery_code"]
 
