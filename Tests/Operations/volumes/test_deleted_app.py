@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The recovery code and the restore of a deleted app, on a simulated node."""
+"""The recovery code and the restore of a deleted app, on one real node."""
 
 import json
 
-from disasters import volume_path
+from disasters import FILES_IMAGE, import_files_image, volume_path
 from git_servers import Repository
 from nodes import NodeTest, eventually
 from projects import RARELY
@@ -11,15 +11,17 @@ from projects import RARELY
 
 class DeletedApp(NodeTest):
     def test_one_command_brings_back_its_data_secrets_routes_schedules_and_source(self):
-        node, repository = self.node("--min-healthy", "0s"), self.keep(Repository())
-        web = {"image": "web:1", "volumes": ["data:/data"], "secrets": ["word", "shared"]}
+        network = self.network()
+        node, repository = network.node("--min-healthy", "0s").start(), self.keep(Repository(network.gateway))
+        import_files_image(node)
+        web = {"image": FILES_IMAGE, "volumes": ["data:/data"], "secrets": ["word", "shared"]}
         web["x-hivemind"] = {"schedules": {"tidy": {"schedule": RARELY, "command": "true"}}}
         secrets = {"word": {"file": "word"}, "shared": {"external": True}}
         project = {"services": {"web": web}, "volumes": {"data": {}}, "secrets": secrets}
         repository.push({"compose.yaml": json.dumps(project), "word": "swordfish"})
         node.cli("secret", "set", "shared", stdin="one")
         node.cli("app", "source", "set", "shop", "--git", repository.url, "--every", "1h", "--env", "LEVEL=debug")
-        node.cli("route", "create", "shop.test", "--app", "shop", "--port", "80", "--https", "off")
+        node.cli("route", "create", "shop.test", "--app", "shop", "--port", "8080", "--https", "off")
         (volume_path([node], "shop-data") / "note").write_text("the only copy")
         code = node.json("cluster", "backup", "--to", node.directory / "target", "--keep", 1, "--schedule", "@daily", "--now")["recovery_code"]
 
@@ -48,7 +50,8 @@ class DeletedApp(NodeTest):
         shared = node.json("secret", "info", "shared")
         self.assertRegex(node.cli("cluster", "restore", "--app", "shop").stdout, r"\nshop +running")
         self.assertEqual((volume_path([node], "shop-data") / "note").read_text(), "the only copy")
-        self.assertEqual([secret["name"] for secret in node.json("secret", "ls")["items"]], ["shared", "shop.word"])
+        files = node.cli("exec", "shop", "--", "cat", "/run/secrets/word", "/run/secrets/shared").stdout
+        self.assertEqual(files, "swordfishone")
         self.assertEqual(node.json("secret", "info", "shared")["version"], shared["version"])
         self.assertEqual([route["domain"] for route in node.json("route", "ls")["items"]], ["shop.test"])
         self.assertTrue(node.api("GET", "/v1/crons/shop-tidy")["next_at"])
