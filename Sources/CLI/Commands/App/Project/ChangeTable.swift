@@ -32,7 +32,8 @@ struct ChangeTable {
                 removed.append([Cell(name), Cell("removed", .bad), Cell(image.from)])
             } else if let image, !present.contains(name) {
                 let main: [SpecChange] = own.filter { change in
-                    ["port ", "volume ", "route "].contains(where: change.field.hasPrefix)
+                    let words: [Substring] = change.field.split(separator: " ")
+                    return words.count == 2 && ["port", "volume", "route"].contains(words[0])
                 }
                 created.append([Cell(name), "created", Self.list([image.to ?? ""] + main.map(\.field))])
             } else {
