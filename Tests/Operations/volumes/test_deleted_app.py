@@ -23,7 +23,9 @@ class DeletedApp(NodeTest):
         node.cli("app", "source", "set", "shop", "--git", repository.url, "--every", "1h", "--env", "LEVEL=debug")
         node.cli("route", "create", "shop.test", "--app", "shop", "--port", "8080", "--https", "off")
         (volume_path([node], "shop-data") / "note").write_text("the only copy")
-        code = node.json("cluster", "backup", "--to", node.directory / "target", "--keep", 1, "--schedule", "@daily", "--now")["recovery_code"]
+        code = node.json(
+            "cluster", "backup", "--to", node.directory / "target", "--keep", 1, "--schedule", "@daily", "--now"
+        )["recovery_code"]
 
         self.assertIn("recovery code is not confirmed", node.cli("cluster", "risks").stdout)
         self.assertIn("recovery code is not confirmed", " ".join(node.cli("doctor", code=None).stdout.split()))

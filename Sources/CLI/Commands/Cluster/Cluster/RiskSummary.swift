@@ -27,7 +27,8 @@ struct RiskSummary {
         let subject: String = dying.map { "\($0.printable) \($0.contains(",") ? "DIE" : "DIES")" } ?? "ONE NODE DIES"
         // With --node the report has only the data on that node, so it cannot tell what an app loses with all nodes.
         let ofAll: [Table.Column] = ["IF ALL DIE", "AT WORST"].map { Table.Column($0, wide: dying != nil) }
-        let table = Table(["APP", .namespace(apps.map(\.namespace)), .init("LOSS IF \(subject)")] + ofAll, all.map(row))
+        let table = Table(
+            ["APP", .namespace(apps.map(\.namespace)), .init("LOSS IF \(subject)")] + ofAll, all.map(row))
         // The state's own warning repeats those of the cluster.
         let repeated: Set<String> = Set((report.warnings ?? []).map(\.message))
         let own: [String] = (report.state?.warning ?? "").split(separator: "; ").map(String.init)
