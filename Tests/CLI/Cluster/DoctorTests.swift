@@ -41,25 +41,25 @@ import Testing
         #expect(result.err.contains("account swap") && result.err.contains("not checked: node `beta`"), "\(result)")
     }
 
-    @Test func `each finding has one line with its evidence, its last log line and its fix`() async {
+    @Test func `each finding has its evidence, its last log line, and its command on a line of its own`() async {
         var errors = Finding(
             "route_app_errors", .app(ObjectKey(namespace: "team", name: "shop"), service: "api"), "it answers 500",
             evidence: ["10 of 10 requests"], fix: "read the log", command: "hivemind logs shop", guess: true)
         errors.log = ["starting", "no such table"]
         let sick = daemon(Finding("clock_apart", .node("alpha"), "the clock is wrong", severity: .warning), errors)
         let result = await hivemind("doctor", daemon: sick)
-        let lines = result.out.split(separator: "\n").dropFirst()
-        #expect(result.status == 1 && result.err.isEmpty && lines.count == 2, "\(result)")
+        let lines = result.out.split(separator: "\n").map { $0.drop { $0 == " " } }
+        #expect(result.status == 1 && result.err.isEmpty && lines.contains("hivemind logs shop"), "\(result)")
         let words = [
             "app `shop` in namespace `team`", "service api: probably: it answers 500", "10 of 10", "no such table",
-            "read the log: hivemind logs shop",
+            "read the log:",
         ]
-        #expect(words.allSatisfy { lines.last?.contains($0) == true }, "\(result)")
+        #expect(words.allSatisfy { result.out.contains($0) }, "\(result)")
         let json = await hivemind("doctor", "-o", "json", daemon: sick)
         #expect(json.status == 1 && json.out.contains(#""problem": "the clock is wrong""#), "\(json)")
     }
 
-    @Test func `an older daemon is checked with less detail, and a crashing app has one line`() async {
+    @Test func `an older daemon is checked with less detail, and a crashing app is one problem`() async {
         let alert = AlertView(
             id: "crash_loop/default/web", rule: "crash_loop", kind: "app", namespace: "default", name: "web",
             message: "crashed", hint: nil, since: Timestamp(milliseconds: 0), endedAt: nil, ackedBy: nil,

@@ -133,7 +133,7 @@ class Clusters(NodeTest):
     def test_the_new_client_checks_a_released_daemon(self):
         old = self.node(programs=released("0.3.0"))
         done = old.run(PROGRAMS / "hivemind", "doctor", code=None)
-        self.assertRegex(done.stdout, "no problems found|WHAT IS WRONG")
+        self.assertRegex(done.stdout, "no problems found|problem: ")
         self.assertIn("the daemon is older than this CLI", done.stderr)
 
     def test_a_check_of_one_namespace_names_no_other(self):

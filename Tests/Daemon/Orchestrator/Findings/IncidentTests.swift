@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import Expectations
+import Model
+import Store
+import Testing
+
+@testable import Findings
+@testable import Orchestrator
+
+@Suite struct IncidentTests {
+    private func alert(_ rule: String, _ name: String) -> Alert {
+        Alert(rule: rule, kind: "app", namespace: "default", name: name, message: rule)
+    }
+
+    private func incidents(_ ground: Ground) throws -> (groups: Incidents, rows: [AlertRow]) {
+        try ground.state.read { view in (try Incidents(view.alerts(), view), try view.alerts()) }
+    }
+
+    @Test func `the symptoms of one app are one incident, and a late one is sent`() throws {
+        var ground = try Ground(nodes: 1)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        for name in ["a", "b"] { try ground.deploy(ObjectKey(name: name), [ServiceSpec(name: name, image: "web:1")]) }
+        let first: [Alert] = [alert("app_short", "a"), alert("crash_loop", "a"), alert("app_short", "b")]
+        try ground.apply(.changeAlerts(ChangeAlerts(present: first)))
+        ground.now = ground.now + 600_000
+        try ground.apply(.changeAlerts(ChangeAlerts(present: [alert("route_errors", "a")])))
+        let (groups, rows) = try incidents(ground)
+        let caused: [String] = groups.views.filter { $0.causedBy == "crash_loop/default/a" }.map(\.id)
+        expectEqual(caused.sorted(), ["app_short/default/a", "route_errors/default/a"])
+        expectEqual(rows.filter { groups.holdsBack($0, now: ground.now) }.map(\.alert.id), ["app_short/default/a"])
+    }
+
+    @Test func `the errors of a proxy follow from the lost volume of its app`() {
+        let key = ObjectKey(name: "shop")
+        let node = Finding("node_down", .node("b"), "down")
+        var volume = Finding("volume_lost", Finding.Object("volume", key), "lost", affects: [.app(key, service: "db")])
+        volume.causedBy = node.reference
+        let errors = Finding("route_errors", .app(key, service: "nginx"), "502", fix: "correct the error in the app")
+        let other = Finding("route_errors", .app(ObjectKey(name: "blog")), "500", fix: "correct the error in the app")
+        let merged: [Finding] = FindingMerge.merged([volume, node, errors, other])
+        expectEqual(merged.suffix(2).map(\.fix), ["fix volume shop first", other.fix])
+        let listed: [Finding] = CheckupPlan.listed(merged, schedules: [], others: [])
+        expectEqual(listed.map(\.object), [node.object, other.object])
+        expectEqual(listed[0].consequences?.map(\.code), ["volume_lost", "route_errors"])
+    }
+
+    @Test func `a hint is split at the commands that change something`() {
+        let hint: String =
+            "start it, or run `sudo hivemind cluster recover --dry-run`; or restore: hivemind volume restore a FILE; "
+            + "see `hivemind volume backup ls a`"
+        let lines: [String] = [
+            "start it, or run:", "sudo hivemind cluster recover --dry-run", "or restore:",
+            "hivemind volume restore a FILE", "see `hivemind volume backup ls a`",
+        ]
+        expectEqual(FixStep.steps(of: hint).map(\.line), lines)
+        expectEqual(FixAction.all(in: hint)?.map(\.needsInput), [nil, true])
+        for text in ["", "hivemind why app a", "use `hivemind volume restore`", "the word hivemind start a"] {
+            #expect(FixAction.all(in: text) == nil, "\(text)")
+        }
+    }
+
+    @Test func `an action has the arguments of its command`() throws {
+        let hint: String = "hivemind volume backup a --schedule '0 3 * * *' --now --namespace team, or do nothing"
+        let action: FixAction = try #require(FixAction.all(in: hint)?.first)
+        #expect(action.action == "volume.backup" && action.arguments == ["a"] && action.namespace == "team")
+        expectEqual(action.options, ["schedule": "0 3 * * *", "now": ""])
+        expectEqual(FixAction.all(in: "hivemind start shop/db")?.map(\.action), ["app.start"])
+    }
+}
