@@ -50,6 +50,17 @@ class OneBuilder(DockerfileTest):
         self.build(self.context(files | {"password": ""}))
         self.assertEqual(self.read("app:1", "/note"), "a\n")
 
+    def test_a_step_that_fills_the_disk_is_told_so(self):
+        self.one.cli("system", "prune", "--yes")
+        self.one.cli("image", "import", self.one.directory / "base.tar")
+        (caches := self.one.data / "build-cache").mkdir(mode=0o700, exist_ok=True)
+        run("mount", "-t", "tmpfs", "-o", "size=40m,mode=700", "tmpfs", caches)
+        self.addCleanup(run, "umount", "--lazy", caches)
+        self.addCleanup(eventually, lambda: not builders(self.one), "the end of the builder")
+        context = self.context({"Dockerfile": "FROM base:1\nRUN dd if=/dev/zero of=/large bs=1M count=80"})
+        error = self.build(context, code=None).stderr
+        self.assertRegex(error[error.rindex("error: ") :], r"(?s)nearly full.*system prune")
+
     def test_errors_name_the_line_or_the_base_image(self):
         cases = {
             "# syntax=docker/dockerfile:1\nFROM base:1\nCOYP a b": "line 3: unknown instruction: COYP",

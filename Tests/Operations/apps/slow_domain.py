@@ -105,7 +105,11 @@ class Names(NodeTest):
         add = ["route", "add", "--app", "shop", "--namespace", "team"]
         for name in ("hivemind", f"HiveMind.{DOMAIN}.", f"hivemind.{DOMAIN}/page", f"hivemind.{DOMAIN}#cookie"):
             self.assertIn("reserved", self.one.cli(*add, name, env=team, code=7).stderr)
-        self.one.cli(*add, f"*.{DOMAIN}", env=team, code=5)
+        self.one.cli(*DEPLOY, "bank", "--route")
+        for name in (DOMAIN, f"*.{DOMAIN}", f"www.bank.{DOMAIN}", f"*.bank.{DOMAIN}"):
+            self.one.cli(*add, name, env=team, code=5)
+        for name in ("own", f"*.own.{DOMAIN}"):
+            self.one.cli(*add, name, env=team)
         self.one.cli("cluster", "set", "--serve-ui", env=team, code=5)
         self.one.cli(*add, "hivemind.other.example", env=team)
         refused = self.one.cli("cluster", "set", "--domain", "other.example", "--serve-ui", code=7).stderr

@@ -439,7 +439,7 @@ class Real(SourceTest):
             self.assertEqual(self.page(), version)
         self.deployed(self.repo.push({"README": "outside the build context", "web/a.md": "ignored"}))
         error = self.failed(self.push("bad", "echo long-secret; /busybox dd if=/dev/zero of=/dev/null bs=300M count=1"))
-        self.assertIn("<redacted>", error["log"])
+        self.assertRegex("\n".join(error["log"]), r"(?m)^#\d+ [\d.]+ <redacted>$")
         self.push("bad", f"/busybox sleep {self.repo.port}")
         self.assertIn("did not finish within 10s", self.source("set", "--deploy-timeout", "10s", code=8).stderr)
         eventually(lambda: not self.is_building(), "the end of the build")

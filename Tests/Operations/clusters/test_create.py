@@ -63,3 +63,6 @@ class Create(CreateTest):
         self.assertEqual({record["value"] for record in made["dns_records"]}, {one.address, two.address})
         self.assertEqual([node["state"] for node in self.user.json("node", "ls")["items"]], ["ready"] * 2)
         self.assertEqual(self.user.json("cluster", "token", "ls")["items"], [])
+        # Any server can take the place of the first one.
+        plan = json.loads(self.create("hmt-admin@two", *DOMAIN, "--dry-run", "-o", "json").stdout)
+        self.assertEqual(plan["nodes"][0]["steps"], [])

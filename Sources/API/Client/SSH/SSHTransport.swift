@@ -7,16 +7,23 @@ package struct SSHTransport: Transport {
 
     private let destination: SSHDestination
 
-    package init(_ destination: SSHDestination) { self.destination = destination }
+    /// The name of the context that has the destination.
+    private let context: String?
+
+    package init(_ destination: SSHDestination, context: String? = nil) {
+        (self.destination, self.context) = (destination, context)
+    }
 
     /// Nil for a context that uses the API's port.
     package static func of(_ context: Context) -> (any Transport)? {
         guard let text = context.sshDestination else { return nil }
-        do { return SSHTransport(try SSHDestination(text)) } catch { return ClosedTransport(error: error) }
+        do { return SSHTransport(try SSHDestination(text), context: context.name) } catch {
+            return ClosedTransport(error: error)
+        }
     }
 
     package func send(_ request: APIRequest) async throws -> APIReply {
-        let tunnel: SSHTunnel = try await Tunnels.shared.tunnel(to: destination)
+        let tunnel: SSHTunnel = try await openTunnel()
         let reply: APIReply
         do { reply = try await tunnel.transport.send(request) } catch { throw explained(error, tunnel) }
         if let error = relayError(reply, tunnel) { throw error }
@@ -31,6 +38,18 @@ package struct SSHTransport: Transport {
     package func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
         let reader: Reader = Reader(transport: self) { $0.pieces(request) }
         return Bytes { try await reader.next() }
+    }
+
+    /// No other server is tried unasked, because it may belong to another cluster by now.
+    private func openTunnel() async throws -> SSHTunnel {
+        do { return try await Tunnels.shared.tunnel(to: destination) } catch var error as CLIError
+            where error.code == nil && [.connection, .timeout].contains(error.exit)
+        {
+            guard let context else { throw error }
+            let switching: String = "hivemind context create \(context) --ssh USER@HOST"
+            error.hint = (error.hint ?? "") + "; if that server is down, use another node: \(switching)"
+            throw error
+        }
     }
 
     private func relayError(_ reply: APIReply, _ tunnel: SSHTunnel) -> CLIError? {
@@ -71,7 +90,7 @@ package struct SSHTransport: Transport {
 
         func next() async throws -> [UInt8]? {
             if source == nil {
-                let tunnel: SSHTunnel = try await Tunnels.shared.tunnel(to: transport.destination)
+                let tunnel: SSHTunnel = try await transport.openTunnel()
                 source = (tunnel, open(tunnel.transport))
             }
             guard let source else { return nil }

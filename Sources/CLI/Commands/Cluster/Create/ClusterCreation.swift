@@ -73,7 +73,7 @@ struct ClusterCreation: Sendable {
                 }
                 board.show(members[index].destination, "ready")
             }
-            try await board.each(on: joining.map(\.destination)) { try await join(joining[$0], token: token) }
+            try await board.each(on: joining.map(\.destination)) { try await join(joining[$0], id, token: token) }
         }
         try await notePublicAddresses(servers)
         if !joining.isEmpty { try await waitForVoters(cluster) }
@@ -94,8 +94,9 @@ struct ClusterCreation: Sendable {
         return made.id
     }
 
-    private func join(_ server: Server, token: String) async throws {
+    private func join(_ server: Server, _ cluster: String, token: String) async throws {
         board.show(server.destination, "joining")
+        try await FirstServer.mark(server.machine, cluster: cluster)
         // If the nodes cannot reach the address that SSH uses, the daemon may find a better one.
         let advertised: [String?] = [server.address?.description] + (wanted.addresses.isEmpty ? [nil] : [])
         let joining = NodeJoining(machine: server.machine, advertised: advertised)

@@ -191,10 +191,19 @@ struct BuildKitProxy: Sendable {
             hint: "free disk space with `hivemind system prune`")
     }
 
+    /// A step can fill the disk and fail before the builder notices.
+    private var fullDisk: Problem? {
+        guard let disk = DiskRoom(at: builder.cache), disk.freeBytes < min(Self.freeBytesMin, disk.totalBytes / 10)
+        else { return nil }
+        return Problem(
+            .runtimeUnavailable, "the disk of node `\(backend.identity.name)`, which runs the builder, is nearly full",
+            hint: "free disk space with `hivemind system prune`")
+    }
+
     /// Passes on BuildKit's own errors. The client also gets ours as an event, with their code and hint.
     private func explained(_ error: any Error) async -> any Error {
         guard !Task.isCancelled else { return error }
-        let stopped = await builder.failure()
+        let stopped = await builder.failure() ?? fullDisk
         if stopped == nil, let error = error as? RPCError {
             let details = Metadata(error.metadata.filter { $0.key == "grpc-status-details-bin" })
             return RPCError(code: error.code, message: error.message, metadata: details)

@@ -18,7 +18,7 @@ struct RouteValidation: Sendable {
     func refuseUnfit(
         _ spec: WebRouteSpec, for domain: String, in namespace: String, files: [AppFile] = []
     ) async throws {
-        try await refuseAllNames(domain)
+        try await refuseSharedNames(domain)
         let certificates = WebCertificates(seal: backend.seal)
         func text(_ name: String) async throws -> String {
             if let data = files.first(where: { $0.key == FileKey(.secret, name) })?.data {
@@ -49,14 +49,26 @@ struct RouteValidation: Sendable {
         }
     }
 
-    /// A wildcard owns the names below it, so one namespace would take the cluster domain from all others.
-    private func refuseAllNames(_ domain: String) async throws {
-        guard domain.hasPrefix("*."), let caller = try RequestContext.required()?.caller, let own = caller.namespace,
-            try await backend.state.read({ try $0.clusterDomain()?.name }) == String(domain.dropFirst(2))
-        else { return }
+    /// All namespaces share the cluster domain. One of them may take neither the whole of it nor names below another's.
+    private func refuseSharedNames(_ domain: String) async throws {
+        guard let caller = try RequestContext.required()?.caller, let own = caller.namespace else { return }
+        let refused: String? = try await backend.state.read { view -> String? in
+            guard let shared = try view.clusterDomain()?.name, ".\(domain)".hasSuffix(".\(shared)") else { return nil }
+            let routes: [WebRouteRow] = try view.webRoutes()
+            // An admin gave it this name, or it is older than the cluster domain.
+            if routes.contains(where: { $0.namespace == own && $0.address.domain == domain }) { return nil }
+            if domain == shared { return "the cluster domain itself" }
+            if domain == "*.\(shared)" { return "all names of the cluster domain" }
+            let above: WebRouteRow? = routes.first {
+                $0.namespace != own && $0.address.domain != shared && domain.hasSuffix(".\($0.address.domain)")
+                    && $0.address.domain.hasSuffix(".\(shared)")
+            }
+            return above.map { "names below `\($0.address.domain)`, which another namespace has" }
+        }
+        guard let refused else { return }
         throw Problem(
-            .forbidden, "\(caller) is limited to namespace `\(own)` and may not route all names of the cluster domain",
-            hint: "route single names, or a wildcard below one of them, such as `*.shop\(domain.dropFirst())`")
+            .forbidden, "\(caller) is limited to namespace `\(own)` and may not route \(refused)",
+            hint: "route a single free name, or names below one of your own; an admin can route any name")
     }
 
     /// The one that is named. Nil where the service publishes one, which the route then follows; else what its image says.
