@@ -56,9 +56,6 @@ UNUSED: dict[str, list[str]] = {
         "POST /v1/nodes/{name}/upgrade",
     ],
     "A step of `cluster join --discover`, for machines that join unattended.": ["POST /v1/cluster/discover"],
-    "It connects the CLI to a builder. The UI sends the whole project in one request.": [
-        "POST /v1/images/builder/sessions"
-    ],
     "A short form of the endpoint that names the token.": ["POST /v1/cluster/tokens/rotate"],
     "It checks a file without an app. The UI plans the deploy, which reports the same findings.": [
         "POST /v1/compose/check"

@@ -49,7 +49,8 @@ class Trial(PageTest):
         self.change_a_variable(password)
         self.back_up()
         self.lose_the_node_of_the_volume()
-        self.delete_and_bring_back()
+        self.delete_and_bring_back(with_volume=False)
+        self.delete_and_bring_back(with_volume=True)
         eventually(lambda: self.inside("web", "echo $GREETING $SECRET_KEY") == f"hi {password}", "the variables")
 
     def deploy(self):
@@ -127,16 +128,22 @@ class Trial(PageTest):
         first = "css [data-test=incident]:first-child"
         page.shows(first, volume["node"], "shop/db", "Restore")
         self.assertNotIn("hivemind ", page.text(first))
+        page.shows("tile-apps", "1 needs attention")
         page.inspect("trial-incident")
+        page.go("apps/default/shop")
+        page.shows(restore.replace("incident", "drawer"))
+        page.inspect("trial-app-down")
+        page.go("")
         page.press(restore)
         page.shows("loses", volume["name"])
+        page.shows("latest-backup")
         page.inspect("trial-restore")
         page.press("confirm")
         page.shows("toast", "Restored", within=LONG)
         self.has_its_data()
         page.act("remove-node", {"type-name": volume["node"]})
 
-    def delete_and_bring_back(self):
+    def delete_and_bring_back(self, with_volume):
         page, (volume,) = self.page, self.one.api("GET", "/v1/volumes")["items"]
         page.go("apps/default/shop")
         page.press("delete")
@@ -144,12 +151,13 @@ class Trial(PageTest):
         page.fill("type-name", "shop")
         page.press("confirm")
         page.shows("css #main", "No apps yet", within=LONG)
-        page.go(f"volumes/default/{volume['name']}")
-        page.act("delete", {"type-name": volume["name"]})
+        if with_volume:
+            page.go(f"volumes/default/{volume['name']}")
+            page.act("delete", {"type-name": volume["name"]})
         page.go("deleted")
         page.press(in_row("default/shop", "undelete"))
         page.press("confirm")
-        page.shows("preview", volume["name"])
+        page.shows("preview", "comes from the backup")
         page.inspect("trial-bring-back")
         page.press("confirm")
         page.shows("returning", "shop is back", within=LONG)

@@ -162,8 +162,13 @@ function takeOverview(name, value) {
     if (!value.object) forget('app', key);
     // Only one that is known, as a job is told here, too. The answer to a change made here may have come first.
     else if (one('app', key)?.version <= value.object.version) keep('app', value.object);
-  } else if (name === 'nodes') fill('node', value);
-  else if (['status', 'cluster', 'alerts', 'timeline', 'use'].includes(name)) known[name] = value;
+  } else if (name === 'nodes') {
+    // An app has no event when a node of its replicas goes down or returns.
+    const changed = value.filter(node => (one('node', node.name)?.state ?? node.state) !== node.state);
+    for (const task of changed.flatMap(node => tasks().on.get(node.name) ?? [])) dirty.add(`${task.namespace}/${task.app}`);
+    fill('node', value);
+    refreshApps();
+  } else if (['status', 'cluster', 'alerts', 'timeline', 'use'].includes(name)) known[name] = value;
   drawSoon();
 }
 

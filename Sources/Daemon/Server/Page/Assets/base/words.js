@@ -103,6 +103,8 @@ export function nodeState(node) {
 /** Ways into a container; their entries have its name. */
 export const sessions = { exec: 'had an exec session', forward: 'had a port forwarded' };
 
+const backupDeeds = { put: 'was started or changed', delete: 'was turned off', 'show-recovery-code': 'had its recovery code shown', 'confirm-recovery-code': 'had its recovery code confirmed' };
+
 /** What an entry of the timeline tells, after the name of its object. */
 export function deed(entry) {
   const { what, kind, actor } = entry;
@@ -113,6 +115,7 @@ export function deed(entry) {
       'resized by a rollout': 'was resized by a rollout', 'resize limited': 'cannot get its recommended size' }[what] ?? what.replaceAll('_', ' ');
   }
   if (what === 'refused') return 'was denied';
+  if (kind === 'snapshot' && !entry.name && Object.hasOwn(backupDeeds, what.replaceAll('_', '-'))) return backupDeeds[what.replaceAll('_', '-')];
   return sessions[kind] ?? sessions[what] ?? { put: kind === 'app' ? 'was deployed' : 'was saved', create: 'was created', delete: 'was deleted', change: 'was changed',
     scale: 'was scaled', restart: 'was restarted', stop: 'was stopped', start: 'was started', rollback: 'was rolled back',
     cancel: 'was cancelled', retry: 'was retried', trigger: 'was triggered', pause: 'was paused', resume: 'was resumed',

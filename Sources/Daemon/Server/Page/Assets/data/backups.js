@@ -7,7 +7,7 @@ import { followLines, inBackground, isWorking, mayCopy, progress } from '../base
 import { can, keyOf, need, renew } from '../base/state.js';
 import { bytes, moment, plural, when } from '../base/words.js';
 import { note, refused, why } from '../widgets/parts.js';
-import { buttons, section } from '../widgets/views.js';
+import { buttons, live, section } from '../widgets/views.js';
 import { bucketFlags, bucketOf, createsField, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
 
 export const workKey = volume => `backups/${keyOf(volume)}`;
@@ -84,6 +84,11 @@ const restoreBackup = action({
   run: async (_, volume, request) => restored(volume, await request({ body: { from: volume.file.path, stop: true } })), command: (_, volume) => restoreCommand(volume, { from: volume.file.path }),
 });
 
+function lossOf(volume) {
+  const latest = live(at('volumes', volume, 'backups'), { namespace: volume.namespace, consistency: 'local' }).value?.files?.map(file => file.at).sort().at(-1);
+  return latest && h('p', { 'data-test': 'latest-backup' }, `The latest backup is from ${moment(latest)}. Later writes are lost.`);
+}
+
 export const restoreOther = action({
   ...shared, label: 'Restore from…', icon: 'undo', title: volume => `Restore ${volume.name}`, submit: 'Restore', test: 'restore-other', endpoint: RESTORE, sometimes: [PUT_SECRET, REPLACE_FILES],
   values: () => ({ ...targetValues(), origin: 'latest' }),
@@ -93,6 +98,7 @@ export const restoreOther = action({
     ...placeFields({ label: 'Location', hint: 'A backup, or a place whose latest backup is restored.', when: values => values.origin === 'place' }),
     node: volume.lost && { label: 'New node', pick: 'node', placeholder: 'Let the cluster choose', hint: '' },
   }),
+  view: ({ origin }, volume) => volume.lost && origin === 'latest' && lossOf(volume),
   loses: (volume, { origin }) => (origin === 'empty' ? `\`${volume.name}\` gives up its lost data. Its backups stay.` : replaced(volume, origin === 'file' ? 'the file' : 'the backup')),
   async run(values, volume, request) {
     const from = { file: '-', place: values.to }[values.origin] ?? values.origin;

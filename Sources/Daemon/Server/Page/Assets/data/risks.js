@@ -12,7 +12,7 @@ export const isData = item => ['volume', 'database'].includes(item.kind);
 /** Whether a copy of it outlives all nodes, and how old that is. */
 export function backupState({ if_all_die: { amount, seconds }, unprotected, warning }) {
   if (amount === 'everything') return { tone: unprotected ? 'warn' : 'idle', word: 'No backup' };
-  if (amount === 'uncertain') return { tone: 'warn', word: 'Only on a node' };
+  if (amount === 'uncertain') return { tone: 'warn', word: 'In a local folder' };
   return { tone: warning ? 'warn' : 'good', word: seconds ? `${span(seconds)} old` : 'Up to date' };
 }
 

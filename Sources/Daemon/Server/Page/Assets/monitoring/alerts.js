@@ -32,6 +32,13 @@ const silence = action({
 });
 
 const named = (object, name = object.name) => (subject(object) ? h('a', { href: subject(object) }, name) : h('b', name));
+
+/** The message, with a link where it names its object. */
+function told(alert) {
+  const name = `\`${alert.name}\``, at = alert.message.indexOf(name);
+  return at < 0 ? [named(alert), ': ', prose(alert.message)] : [prose(alert.message.slice(0, at)), named(alert), prose(alert.message.slice(at + name.length))];
+}
+
 const AFFECTED_MAX = 12;
 
 const affected = objects => objects?.length > 0 && h('p', { 'data-test': 'affected' }, 'Affected: ', objects.slice(0, AFFECTED_MAX).map((object, index) => [index > 0 && ', ',
@@ -43,10 +50,11 @@ function incident(alert, consequences) {
   // Advice is folded away where a button stands for it.
   const isFolded = actions.length > 0 || consequences.length > 0, hint = isActive && alert.hint && h('p.dim', prose(alert.hint));
   return h('li', { key: `${alert.id}/${alert.since}`, class: isOpenAlert(alert) ? '' : 'taken', 'data-test': 'incident' },
-    dot(!isActive ? 'good' : isOpenAlert(alert) ? 'bad' : 'idle'), h('div', h('p', named(alert), ': ', prose(alert.message)), isActive && [affected(alert.affects), fixes(actions)], !isFolded && hint,
+    dot(!isActive ? 'good' : isOpenAlert(alert) ? 'bad' : 'idle'), h('div', h('p', told(alert)),
+      isActive && [affected(alert.affects), alert.rule === 'node_down' && h('p', 'Start the node if you can. Its apps and data then return by themselves.', actions.length > 0 && ' If it is gone for good:'), fixes(actions)], !isFolded && hint,
       h('p.dim', 'since ', when(alert.since), !isActive && [', resolved ', when(alert.ended_at)], alert.acked_by && `, acknowledged by ${alert.acked_by}`, isActive && alert.silenced_until && [', silence ends ', when(alert.silenced_until)]),
       isFolded && (hint || consequences.length > 0) && h('details', h('summary', consequences.length ? `Details and ${plural(consequences.length, 'related alert')}` : 'Details'), hint,
-        consequences.map(other => h('p.dim', named(other), ': ', prose(other.message))))),
+        consequences.map(other => h('p.dim', told(other))))),
     isActive && h('div.tools', acknowledge.button(alert), silence.button(alert)));
 }
 

@@ -22,7 +22,7 @@ const names = list => {
 
 /** Also those with an open alert: one that keeps ending is well between its ends. */
 function troubled() {
-  const alerted = new Set((known.alerts ?? []).filter(alert => alert.kind === 'app' && isOpenAlert(alert)).map(keyOf));
+  const alerted = new Set((known.alerts ?? []).filter(isOpenAlert).flatMap(alert => [alert, ...alert.affects ?? []]).filter(object => object.kind === 'app').map(keyOf));
   return all('app').filter(app => needsLook(app) || alerted.has(keyOf(app)));
 }
 
@@ -62,7 +62,7 @@ function modelTiles() {
 }
 
 function backupTile() {
-  const items = storedData(), saved = items.filter(item => ['nothing', 'recent'].includes(item.if_all_die.amount)), doubtful = items.filter(item => backupState(item).tone === 'warn');
+  const items = storedData(), saved = items.filter(item => item.if_all_die.amount !== 'everything'), doubtful = items.filter(item => backupState(item).tone === 'warn');
   const oldest = Math.max(0, ...saved.map(item => item.if_all_die.seconds ?? 0));
   const text = unprotected().length ? withoutBackup(unprotected()) : doubtful.length ? `${plural(doubtful.length, 'needs', 'need')} attention` : saved.length ? `the oldest is ${span(oldest)} old` : 'none needed';
   return items.length > 0 && tile('#/risks', 'Backups', `${count(saved.length)} of ${count(items.length)}`, text, doubtful.length ? 'warn' : 'good');

@@ -14,7 +14,7 @@ export const timeline = (entries, isOfOne) => h('ol.timeline', { 'data-test': 't
   dot(deedTone(entry)), h('div', h('p',
     isOfOne && entry.kind === 'app' ? null : entry.app && entry.kind === 'app' ? h('a', { href: appLink({ name: entry.app, namespace: entry.namespace }) }, entry.name)
       : entry.kind === 'node' ? h('a', { href: `#/nodes/${encodeURIComponent(entry.name)}` }, entry.name)
-        : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind.replaceAll('_', ' ')} `), h('b', entry.name || entry.kind.replaceAll('_', ' ')), !isOfOne && lacksApp(entry) && h('span.dim', ` of ${entry.app}`)],
+        : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind.replaceAll('_', ' ')} `), h('b', entry.name || (entry.kind === 'snapshot' ? 'The cluster\'s backup' : entry.kind.replaceAll('_', ' '))), !isOfOne && lacksApp(entry) && h('span.dim', ` of ${entry.app}`)],
     ` ${deed(entry)}`, entry.times > 1 && ` ${entry.times} times`, entry.actor && entry.actor !== 'database-operator' && h('span.dim', ` by ${entry.actor.replace(/^(git [0-9a-f]{7})[0-9a-f]+/, '$1')}`)),
   entry.detail && h('p.dim', prose(entry.detail))), when(entry.at))));
 
