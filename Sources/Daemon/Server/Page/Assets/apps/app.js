@@ -169,7 +169,8 @@ function overview(app, mine) {
   const isBad = needsLook(app) || app.status === 'deploying';
   const reasons = need(`why/${app.namespace}/${app.name}`, () => get(at('why/app', app), { namespace: app.namespace }), { every: isBad ? 5000 : 30_000, stamp: `${app.status}/${app.rollout?.id}/${app.rollout?.state}` }).value;
   // The progress of the rollout already shows what it waits for.
-  const causes = (reasons?.findings ?? []).filter(cause => (isBad || cause.severity !== 'note') && cause.message !== app.rollout?.waits_for?.message);
+  const causes = (reasons?.findings ?? []).filter(cause => (isBad || cause.severity !== 'note') && cause.message !== app.rollout?.waits_for?.message)
+    .sort((a, b) => (b.code === 'node_down') - (a.code === 'node_down'));
   const isMany = app.services.length > 1, images = imagesOf(app), { commit, subject } = originOf(app);
   return h('div.pad',
     h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'The app is stopped.' : app.asleep ? 'The app is scaled to zero until it receives a request.' : `${answering(app.replicas)}.`, commit && h('small', ' Deployed from commit ', commitLink(app, commit), subject ? `: ${subject}` : '.')),

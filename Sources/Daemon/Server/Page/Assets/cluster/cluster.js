@@ -162,9 +162,10 @@ const readRestore = name => need(`cluster-restore/${name}`, () => orNull(`/v1/cl
 
 function returnView({ name, app }) {
   const { value: view, error } = readRestore(name), found = one('app', `${app.namespace}/${app.name}`);
+  if (view?.state === 'done' && !found) return null;
   return h('section', { key: 'returning', 'data-test': 'returning' }, h('h2', `Restore of ${app.name}`), refused(error), view && [
     view.state === 'running' ? busy('The restore is running. You can close this page.')
-      : note(tones[view.state], h('p', view.state === 'done' ? [found ? h('a', { href: appLink(app) }, app.name) : app.name, ' is back.'] : 'The restore failed. Start it again to resume it.')),
+      : note(tones[view.state], h('p', view.state === 'done' ? [h('a', { href: appLink(app) }, app.name), ' is back.'] : 'The restore failed. Start it again to resume it.')),
     view.state === 'failed' && h('div.tools', undelete.button(app)), restoreItems(view)]);
 }
 
