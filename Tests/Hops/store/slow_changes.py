@@ -43,7 +43,7 @@ class Widening(ChangeTest):
     def test_a_change_that_could_alter_values_is_rejected_whole(self):
         self.hops("fv", "create", "coded", "--feature-group=g", "--transform=label_encoder:n")
         self.hops("fv", "create", "joined", "--feature-group=g", "--window=g price 1d count")
-        self.hops("fg", "derive", "d", "--base=g", "--features=id,at,x")
+        self.hops("fg", "derive", "d", "--base=g", "--join=g LEFT id o_", "--features=id,at,o_x")
         before = self.json("fg", "info", "g"), self.json("fv", "list")
         for change, cause in [
             ("n:smallint", "not a wider type"),
