@@ -16,8 +16,9 @@ extension BlackBox.Page.Ways {
         try await isForAll()
         #expect(try await daemon.ask("/v1/apps/chat")["status"].string != "stopped")
 
-        try await go("apps/default/chat/settings")
-        try await shows("marks", "⟨001B⟩[31mred ⟨202E⟩turned")
+        try await go("apps/default/chat/variables")
+        try await browser.click("show-values")
+        try await shows("variables", "⟨001B⟩[31mred ⟨202E⟩turned")
         let node: String = try await daemon.ask("/v1/status")["node"].string ?? ""
         try await go("nodes/\(node)")
         try await browser.click("add-label")
