@@ -32,3 +32,20 @@ class ClusterDNS(NodeTest):
         # The cluster loses its quorum, and its only node that takes visitors.
         second.kill()
         answers([first.address])
+
+    def test_a_removed_node_answers_no_query_and_accepts_no_token(self):
+        first, second = self.real_cluster(2, runtime="simulated").nodes
+        first.cli("cluster", "set", "--domain", DOMAIN, "--serve-dns")
+        token = first.json("auth", "token", "create", "--role", "viewer")["token"]
+
+        def is_answering():
+            return second.run("dig", f"@{second.address}", "+tries=1", "+time=1", DOMAIN, code=None).returncode == 0
+
+        def read():
+            url, bearer = f"https://{second.address}:4483/v1/whoami", f"Authorization: Bearer {token}"
+            return second.run("curl", "-sk", "--noproxy", "*", "-w", " %{http_code}", "-H", bearer, url).stdout
+
+        eventually(lambda: is_answering() and read().endswith(" 200"), "answers of the second node")
+        first.cli("node", "rm", second.name, "--yes")
+        eventually(lambda: not is_answering(), "the end of its DNS server")
+        self.assertRegex(read(), r"(?s)was removed.* 503$")

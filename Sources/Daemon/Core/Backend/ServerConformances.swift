@@ -8,7 +8,13 @@ package import Store
 extension NodeBackend: APINode {
     /// As this node knows it: nobody else is needed.
     package func apiToken(_ id: String) async throws -> APITokenRow? {
-        try await state.read { try $0.apiToken(id) ?? $0.sessionToken(id) }
+        // It would never hear that a token was revoked.
+        guard !membership.isRemoved() else {
+            throw Problem(
+                .noLeader, "this node was removed from its cluster, and accepts no tokens",
+                hint: "use another node; to reset this one, run on it: hivemind cluster leave")
+        }
+        return try await state.read { try $0.apiToken(id) ?? $0.sessionToken(id) }
     }
 
     package func record(_ act: Act) { acts.record(act) }

@@ -69,7 +69,8 @@ package struct ZoneServer: NodeLoop {
             facts = try await backend.state.read { [own = backend.identity.id] in try Self.read($0, own: own) }
             mark = next
         }
-        guard let facts else {
+        // A removed node reaches no other, so it would answer with its own address.
+        guard let facts, !backend.membership.isRemoved() else {
             await stop()
             shared.status.withLock { [index = mark.index] in $0 = ZoneCall.Answer(index: index) }
             return .onWrite

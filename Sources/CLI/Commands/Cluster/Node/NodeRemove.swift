@@ -40,17 +40,25 @@ struct NodeRemove: AsyncParsableCommand {
             let reply = try await client.send(NodeAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` removed\n" }
         }
+        output.note(
+            "note: delete the DNS records that point to a removed machine; if it still runs, reset it there with "
+                + "`hivemind cluster leave`")
         output.next("node ls", "cluster status")
     }
 
     private static func warnings(for names: [String], _ client: Client, now: Timestamp) async throws -> [String] {
         do {
             let query: [(String, String)] = [("node", names.joined(separator: ","))]
+            let ready: [String] = try await client.call(NodeAPI.list).value.items.filter { $0.state == "ready" }
+                .map(\.name)
             return try await client.call(RiskAPI.list, query: query).value.items.compactMap { risk in
                 let loss: DataRisk.Loss = risk.ifNodeDies
                 guard loss.amount != .nothing, let node = risk.node else { return nil }
                 let way: String = loss.recovery.map { "; afterwards, run: \($0)" } ?? ""
-                return "warning: \(risk.subject) is on node `\(node)`: you lose \(loss.text)\(way)"
+                let canMove: Bool = risk.kind == .volume && ready.contains(node)
+                let move: String =
+                    canMove ? "; to lose nothing, first run: hivemind node drain \(node) --move-volumes" : ""
+                return "warning: \(risk.subject) is on node `\(node)`: you lose \(loss.text)\(way)\(move)"
             }
         } catch let error as CLIError where error.exit == .notFound {
             // Nodes before 0.4.0 have no such route.
