@@ -29,9 +29,10 @@ class DeadNode(NodeTest):
         self.nodes = self.real_cluster(3, "--min-healthy", "0s", runtime="simulated")
         self.first, _, self.dead = self.nodes.nodes
         self.node_down = f"node_down/{self.dead.name}"
+        self.first.cli("node", "label", self.dead.name, "place=here")
 
     def deploy_on_dead(self, name, *flags):
-        self.first.cli("deploy", name, *IMAGE, "--constraint", f"node.hostname=={self.dead.name}", *flags)
+        self.first.cli("deploy", name, *IMAGE, "--constraint", "node.labels.place==here", *flags)
 
     def cut_off(self):
         connect(self.nodes, self.dead, False)
@@ -80,6 +81,7 @@ class DeadNode(NodeTest):
         found = first.json("doctor", code=1)["findings"]
         self.assertEqual([row["object"]["name"] for row in found], [dead.name, "odd"])
         self.assertEqual([action["action"] for action in found[0]["actions"]], ["node.rm"])
+        self.assertNotIn("actions", found[1], "removing the node does not help an app that it could not run")
 
         def began():
             return [message["alert"] for message in messages if message["event"] == "alert.began"]
@@ -95,6 +97,7 @@ class DeadNode(NodeTest):
         alerts = self.alerts()
         self.assertEqual(alerts["app_short/team/store"]["caused_by"], "volume_lost/team/rows")
         self.assertNotIn("ask an admin", json.dumps(alerts))
+        first.cli("node", "label", first.name, "place=here")
         first.cli(*shlex.split(empty["command"])[1:], "--yes", timeout=120)
         eventually(lambda: "volume_lost/team/rows" not in self.alerts(), "the alert's end")
 

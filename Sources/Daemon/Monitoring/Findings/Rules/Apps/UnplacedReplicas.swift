@@ -37,6 +37,12 @@ enum UnplacedReplicas {
                 if let down, [.nodeDown, .noNode].contains(reason.code) {
                     finding.causedBy = Finding.Reference(code: NodeDown.code, object: .node(down.name))
                 }
+                // The scheduler advises to start a node that is down, even if that node could not run the service.
+                if let service, reason.code == .noNode, facts.nodes.contains(where: { $0.liveness == .down }),
+                    !facts.nodes.contains(where: { Scheduler.suits(service.spec, $0) })
+                {
+                    (finding.fix, finding.command) = ("change its placement rules, or add a node that meets them", nil)
+                }
                 findings.append(finding)
             }
         }
