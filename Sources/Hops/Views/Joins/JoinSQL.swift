@@ -53,7 +53,7 @@ extension JoinPlan {
             let window = WindowQuery(
                 self, step: index, left: "(\(rows))", right: "(\(right))", time: time, engine: .duckdb
             ) { $0.sqlName }
-            rows = try window.sql(firstRow: firstRow)
+            rows = try window.sql(firstRow: firstRow, materialize: materialize)
         }
         let result = columns.map { "\($0.source.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
         return "SELECT \(result.joined(separator: ", ")) FROM (\(rows))"

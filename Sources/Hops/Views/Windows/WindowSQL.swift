@@ -54,8 +54,10 @@ public struct WindowQuery {
     public var framedSQL: String { result(from: addingFrames(terms.terms)) }
 
     /// For DuckDB. A frame costs more the more events it has, so counts and sums come from running totals instead.
-    /// - Parameter firstRow: runs a query.
-    func sql(firstRow: (String) throws -> Value?) rethrows -> String {
+    /// - Parameters:
+    ///   - firstRow: runs a query.
+    ///   - materialize: runs a query and returns a query for its result.
+    func sql(firstRow: (String) throws -> Value?, materialize: (String) throws -> String) rethrows -> String {
         let (zero, inexact) = try surveyParts(firstRow)
         var framed: [WindowTerms.Term] = []
         var running: [WindowTerms.Term] = []
@@ -69,7 +71,7 @@ public struct WindowQuery {
                 framed.append(term)
             }
         }
-        let rows = addingTotals(running, to: addingFrames(framed))
+        let rows = try addingTotals(running, to: addingFrames(framed), materialize)
         return result(from: "(SELECT \(list(["*"] + zeros)) FROM \(rows))")
     }
 
@@ -132,7 +134,9 @@ public struct WindowQuery {
     /// A table of `rows` with these terms. Each row puts a mark among the events at the end of its periods, and one at
     /// the start of each. A term is the difference between the running totals at two marks. The totals are integers,
     /// so they can run through all keys, which DuckDB does in one pass.
-    private func addingTotals(_ running: [WindowTerms.Term], to rows: String) -> String {
+    private func addingTotals(_ running: [WindowTerms.Term], to rows: String, _ materialize: (String) throws -> String)
+        rethrows -> String
+    {
         guard !running.isEmpty else { return rows }
         let periods = [0] + running.map(\.seconds).withoutDuplicates
         let operands = running.map(\.operand).withoutDuplicates
@@ -146,23 +150,24 @@ public struct WindowQuery {
         }
         let differences = running.map { term in
             let total = "_hops_total_\(operands.firstIndex(of: term.operand) ?? 0)"
-            let difference = "(_hops_0.\(total) - _hops_\(periods.firstIndex(of: term.seconds) ?? 0).\(total))"
+            let difference = "(\(total) - lag(\(total), \(periods.firstIndex(of: term.seconds) ?? 0)) OVER ())"
             let scale = term.operand.unit.map { "::DOUBLE * \(SQLNumber($0).sql)" } ?? ""
             return "\(difference)\(scale) AS \(term.name)"
         }
-        let joins = periods.indices.map {
-            "JOIN (FROM _hops_marks WHERE _hops_mark = \($0)) _hops_\($0) USING (_hops_id)"
-        }
+        // A file needs no memory while the marks are sorted.
+        let numbered = try materialize("SELECT *, row_number() OVER () AS _hops_id FROM \(rows)")
+        let marks = """
+            SELECT _hops_id, _hops_mark, \(list(totals)) FROM (
+                SELECT \(list(keys)), _hops_at - unnest(\(periods.map { $0 * 1_000_000 })) AS _hops_at,
+                    unnest(\(Array(periods.indices)))::SMALLINT AS _hops_mark, _hops_id FROM (\(numbered))
+                UNION ALL BY NAME SELECT \(list(keys + ["_hops_at"] + amounts)) FROM \(events)
+                ORDER BY \(list(keys)), _hops_at, _hops_mark NULLS LAST)
+            QUALIFY _hops_mark IS NOT NULL
+            """
         return """
-            (WITH _hops_rows AS MATERIALIZED (SELECT *, row_number() OVER () AS _hops_id FROM \(rows)),
-            _hops_marks AS MATERIALIZED (
-                SELECT _hops_id, _hops_mark, \(list(totals)) FROM (
-                    SELECT \(list(keys)), _hops_at - unnest(\(periods.map { $0 * 1_000_000 })) AS _hops_at,
-                        unnest(\(Array(periods.indices)))::SMALLINT AS _hops_mark, _hops_id FROM _hops_rows
-                    UNION ALL BY NAME SELECT \(list(keys + ["_hops_at"] + amounts)) FROM \(events)
-                    ORDER BY \(list(keys)), _hops_at, _hops_mark NULLS LAST)
-                QUALIFY _hops_mark IS NOT NULL)
-            SELECT _hops_rows.*, \(list(differences)) FROM _hops_rows \(joins.joined(separator: " ")))
+            (SELECT * FROM (\(numbered)) JOIN (
+                SELECT _hops_id, \(list(differences)) FROM (FROM (\(marks)) ORDER BY _hops_id, _hops_mark DESC)
+                QUALIFY _hops_mark = 0) USING (_hops_id))
             """
     }
 }
