@@ -161,7 +161,8 @@ class ModelViews(NodeTest):
             page.run("(now => { Date.now = () => now() + 60000; })(Date.now)")
             for place in ["models", "library", "", "weights"]:
                 page.go(place)
-            return [name for name in page.requests()[len(before) :] if "/v1/events" not in name] == []
+            # The overview does poll the age of the backups, which changes without an event.
+            return all("/v1/events" in name or "/v1/risks" in name for name in page.requests()[len(before) :])
 
         eventually(is_quiet, "the views to send no requests", within=30)
 

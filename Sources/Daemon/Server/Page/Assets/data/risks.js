@@ -6,7 +6,8 @@ import { can, need, revision } from '../base/state.js';
 import { dot, prose, span, state } from '../base/words.js';
 import { empty, fixes, refused, small, waiting, why } from '../widgets/parts.js';
 
-export const readRisks = () => need('risks', () => get('/v1/risks'), { every: 15_000, stamp: revision('volume') });
+// The age of a backup changes without an event.
+export const readRisks = () => need('risks', () => get('/v1/risks'), { every: 30_000, stamp: revision('volume') });
 export const isData = item => ['volume', 'database'].includes(item.kind);
 
 /** Whether a copy of it outlives all nodes, and how old that is. */
