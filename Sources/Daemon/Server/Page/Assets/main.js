@@ -11,9 +11,11 @@ import { logPage, overview } from './monitoring/overview.js';
 import { find, finder, isFinding } from './search/find.js';
 import { endSession, finishSignOn, signOnButton } from './security/signon.js';
 import { turnTheme } from './settings/appearance.js';
-import { button, check, empty, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './widgets/parts.js';
+import { button, check, drawFixesWith, empty, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './widgets/parts.js';
 import { isNarrow } from './widgets/table.js';
 import { onDemand } from './widgets/views.js';
+
+drawFixesWith(onDemand('monitoring/fixes.js', 'fixView', () => null));
 
 const inDrawer = body => ({ title: 'Loading', body });
 

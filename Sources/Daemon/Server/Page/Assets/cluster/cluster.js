@@ -37,7 +37,7 @@ function codeView() {
   const code = can(CONFIRM_CODE) && live('/v1/cluster/recovery-code').value;
   return code && h('section', { key: 'code', 'data-test': 'code-state' }, h('header.split', h('h2', 'Recovery code'), h('div.tools', buttons([confirmCode, showCode]))),
     code.confirmed_at ? h('p.dim', 'Confirmed ', when(code.confirmed_at), code.confirmed_by && ` by ${code.confirmed_by}`, '.')
-      : note('warn', h('p', 'Nobody has confirmed having the recovery code. Without it, no backup can be restored onto new nodes.')));
+      : note('warn', h('p', 'The recovery code has not been confirmed. Without it, no backup can be restored onto new nodes.')));
 }
 
 // MARK: Backup

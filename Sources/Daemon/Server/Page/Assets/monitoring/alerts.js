@@ -51,7 +51,7 @@ function incident(alert, consequences) {
   const isFolded = actions.length > 0 || consequences.length > 0, hint = isActive && alert.hint && h('p.dim', prose(alert.hint));
   return h('li', { key: `${alert.id}/${alert.since}`, class: isOpenAlert(alert) ? '' : 'taken', 'data-test': 'incident' },
     dot(!isActive ? 'good' : isOpenAlert(alert) ? 'bad' : 'idle'), h('div', h('p', told(alert)),
-      isActive && [affected(alert.affects), alert.rule === 'node_down' && h('p', 'Start the node if you can. Its apps and data then return by themselves.', actions.length > 0 && ' If it is gone for good:'), fixes(actions)], !isFolded && hint,
+      isActive && [affected(alert.affects), alert.rule === 'node_down' && h('p', 'Start the node if you can. Its apps and data then return automatically.', actions.length > 0 && ' If it is gone for good:'), fixes(actions)], !isFolded && hint,
       h('p.dim', 'since ', when(alert.since), !isActive && [', resolved ', when(alert.ended_at)], alert.acked_by && `, acknowledged by ${alert.acked_by}`, isActive && alert.silenced_until && [', silence ends ', when(alert.silenced_until)]),
       isFolded && (hint || consequences.length > 0) && h('details', h('summary', consequences.length ? `Details and ${plural(consequences.length, 'related alert')}` : 'Details'), hint,
         consequences.map(other => h('p.dim', told(other))))),

@@ -106,15 +106,12 @@ export const link = (url, text = url) => (/^https?:\/\//i.test(url ?? '') ? h('a
 
 export const note = (tone, ...kids) => h('div.note', { class: tone, role: tone === 'bad' ? 'alert' : undefined }, h('i.dot', { class: tone, 'aria-hidden': 'true' }), h('div', kids));
 
-let fixView = null, isLoadingFixes = false;
+let fixView = () => null;
+/** The fixes need most other views, so main.js supplies them. */
+export const drawFixesWith = view => { fixView = view; };
 
-/** The buttons for the `actions` of the API, or for the commands in a hint. They need most other views, so they load on demand. */
-export function fixes(given, namespace, otherwise) {
-  if (!(typeof given === 'string' ? given.includes('hivemind ') : given?.length)) return otherwise;
-  if (!isLoadingFixes) import('../monitoring/fixes.js').then(module => { fixView = module.fixView; }, () => { fixView = all => typeof all !== 'string' && all.map(fix => copyable(fix.command)); }).then(draw);
-  isLoadingFixes = true;
-  return fixView?.(given, namespace, otherwise);
-}
+/** The buttons for the `actions` of the API, or for the commands in a hint. */
+export const fixes = (given, namespace, otherwise) => ((typeof given === 'string' ? given.includes('hivemind ') : given?.length) ? fixView(given, namespace, otherwise) : otherwise);
 
 const fieldNames = { credentials: 'the token or key', path: 'the path of the Compose file', 'deploy-timeout': 'the time limit of a deploy', 'build-memory': 'memory for builds' };
 /** Names the field of a form where a hint names a flag of the CLI. A whole command stays as it is. */
@@ -189,7 +186,7 @@ export function close(id) {
   giveBack(back);
 }
 export const isOpen = () => question !== null;
-/** Another view was gone to: what nobody answered is over. What is shown this once stays. */
+/** Another view was gone to: an unanswered question closes. What is shown this once stays. */
 export const leaveQuestion = () => {
   if (!question || question.isBusy || question.result) return;
   question = null;
