@@ -37,6 +37,7 @@ struct DryRunTests {
         WaitCommand WhyCommand ModelExport PluginInstall PluginRemove AuthTokenRotate ContextSet FleetConnect
         ResourceExplain ResourceGet ResourceWatchCommand
         FleetDisconnect NodeSetAddress SecretLink SecretRefresh TemplateSourceAdd TemplateSourceUpdate
+        ImageOutdated RecoveryCodeConfirm RecoveryCodeShow
         """
 
     private static func would(_ change: String, _ kind: String, _ name: String) -> APIReply {

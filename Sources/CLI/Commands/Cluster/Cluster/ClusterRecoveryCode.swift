@@ -19,8 +19,8 @@ struct RecoveryCodeShow: AsyncParsableCommand {
         commandName: "show", abstract: "Print the cluster's recovery code.",
         discussion: """
             The code opens all backups of this cluster and decrypts its secrets. It never
-            changes, so earlier copies stay valid. Run this on a voter, as an admin with the
-            permission `secret`. The audit log records it.
+            changes, so earlier copies stay valid. Run this on a voter, as an admin with
+            the permission `secret`. The audit log records it.
 
             Example:
               hivemind cluster recovery-code show

@@ -18,17 +18,17 @@ struct ClusterRestore: AsyncParsableCommand {
             The restore continues if this command is interrupted. Run the same command
             again to follow it, or to retry what has failed.
 
-            With --app it brings a deleted app back from this cluster's last backup that has
-            it: with its data, secrets, routes, schedules and git source. It needs no other
-            option. `hivemind cluster backup ls` lists the deleted apps.
+            With --app it brings a deleted app back from this cluster's last backup that
+            has it: with its data, secrets, routes, schedules and git source. It needs no
+            other option. `hivemind cluster backup ls` lists the deleted apps.
 
             With --app and --into-namespace it restores a copy of one app, without its
             schedules and routes. This also works on the cluster that made the backup, and
             never writes to the target.
 
             Volumes return to their last backup, and databases to their last commit. The
-            plan names that gap for each app, and the --to-time that closes it. -o wide lists
-            each image, volume and database.
+            plan names that gap for each app, and the --to-time that closes it. -o wide
+            lists each image, volume and database.
 
             Examples:
               hivemind cluster restore --app shop

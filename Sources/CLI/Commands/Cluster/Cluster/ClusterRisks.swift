@@ -14,8 +14,9 @@ struct ClusterRisks: AsyncParsableCommand {
             all nodes die just before the next backup. Without --node, it assumes the node
             whose loss costs most.
 
-            With -o wide, it lists each volume, each database, and each image in use that no
-            registry has, with the copy that is left and the command that closes the gap.
+            With -o wide, it lists each volume, each database, and each image in use that
+            no registry has, with the copy that is left and the command that closes the
+            gap.
 
             Examples:
               hivemind cluster risks
