@@ -18,7 +18,7 @@ struct DryRunRouteTests {
         POST:/v1/cluster/upgrade/begin POST:/v1/cluster/upgrade/renew POST:/v1/cluster/upgrade/upload
         POST:/v1/cluster/upgrade/end POST:/v1/nodes/{name}/prepare-upgrade POST:/v1/nodes/{name}/upgrade
         POST:/v1/cluster/upgrade DELETE:/v1/cluster/upgrade POST:/v1/cluster/upgrade/packages
-        PUT:/v1/volumes/{name}/file DELETE:/v1/volumes/{name}/file
+        PUT:/v1/volumes/{name}/file DELETE:/v1/volumes/{name}/file POST:/v1/images/builder/sessions
         POST:/v1/hub/model POST:/v1/hub/refresh POST:/v1/hub/search POST:/v1/images/import
         POST:/v1/images/pull POST:/v1/images/push POST:/v1/images/tag POST:/v1/images/build POST:/v1/join
         POST:/v1/log-targets/{name}/test POST:/v1/models/check POST:/v1/notify/{name}/test POST:/v1/page/links
