@@ -18,7 +18,7 @@ struct AlertSuspects {
     /// The apps whose calls are followed for one alert.
     private static let callersMax: Int = 8
 
-    /// The IDs that the alerts of the suspect nodes will have if these stay silent.
+    /// The IDs that the alerts of the silent nodes have, or will have.
     let silentNodes: Set<String>
     private let state: StateView
     private let nodes: [NodeRow]
@@ -27,7 +27,9 @@ struct AlertSuspects {
     init(_ state: StateView) throws {
         self.state = state
         nodes = try state.nodes()
-        silentNodes = Set(nodes.filter { $0.liveness == .suspect }.map(Self.id))
+        // A node is recorded as down up to one round before its alert begins.
+        let isWatched: Bool = try !state.alertRulesOff().contains(AlertRule.nodeDown.rawValue)
+        silentNodes = Set(nodes.filter { isWatched && $0.liveness != .ready }.map(Self.id))
     }
 
     /// - Returns: the IDs of alerts, the deepest cause first.
