@@ -18,7 +18,7 @@ import Testing
         "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
         "declared_routes.path", "imports.id", "import_holds.namespace", "import_holds.import",
         "import_parts.data", "object_edits.object", "task_incidents.reason_subject", "rollouts.reason_cause",
-        "rollouts.reason_subject",
+        "rollouts.reason_subject", "audit_records.address",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {
