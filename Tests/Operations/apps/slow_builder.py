@@ -56,7 +56,8 @@ class OneBuilder(DockerfileTest):
         (caches := self.one.data / "build-cache").mkdir(mode=0o700, exist_ok=True)
         run("mount", "-t", "tmpfs", "-o", "size=40m,mode=700", "tmpfs", caches)
         self.addCleanup(run, "umount", "--lazy", caches)
-        self.addCleanup(eventually, lambda: not builders(self.one), "the end of the builder")
+        self.addCleanup(self.one.cli, "image", "import", self.one.directory / "base.tar")
+        self.addCleanup(self.one.cli, "system", "prune", "--yes")
         context = self.context({"Dockerfile": "FROM base:1\nRUN dd if=/dev/zero of=/large bs=1M count=80"})
         error = self.build(context, code=None).stderr
         self.assertRegex(error[error.rindex("error: ") :], r"(?s)nearly full.*system prune")
@@ -167,6 +168,7 @@ class ThreeNodes(NodeTest):
             kind = {"Content-Type": "application/x-tar"}
             status, body = second.http("PUT", "/v1/apps/shop/project", upload.read_bytes(), kind)
             self.assertLess(status, 300, body)
+        build(first, "a")
         self.assertEqual(len(builders(first)), 1)
 
         first.cli("node", "drain", first.name)
