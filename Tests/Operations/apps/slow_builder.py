@@ -38,6 +38,14 @@ class OneBuilder(DockerfileTest):
         digests = {self.one.json("build", "-t", "app:1", context)["items"][0]["digest"] for _ in range(2)}
         self.assertEqual((len(digests), len(builders(self.one))), (1, 1))
 
+    def test_thousands_of_changed_files_arrive(self):
+        context = self.context({"Dockerfile": "FROM base:1\nCOPY . /app\nRUN ls /app | wc -l >/note"})
+        for _ in range(3):
+            for number in range(2400):
+                (context / str(number)).write_bytes(os.urandom(25_000))
+            self.build(context)
+        self.assertEqual(self.read("app:1", "/note").strip(), "2401")
+
     def test_two_folders_with_equal_names_sizes_and_times_do_not_share_files(self):
         for text in ("a", "b"):
             context = self.context({"app/Dockerfile": "FROM base:1\nCOPY note /", "app/note": text}) / "app"

@@ -7,6 +7,7 @@ internal import Model
 internal import NIOCore
 internal import NIOPosix
 internal import Programs
+internal import Synchronization
 
 /// Speaks gRPC over connections that are already open. NIO ends the process if a cancelled task drops a new connection,
 /// so the library runs in tasks of its own.
@@ -25,9 +26,13 @@ enum GRPCTunnel {
 
     /// Answers the client's calls until it disconnects. The library needs a socket of its own, so the bytes are relayed to one.
     /// - Parameter isLimited: lowers the memory that the client's calls can take.
-    static func serve(_ router: Router, to client: BuildClient, isLimited: Bool, in directory: BuildDirectory)
+    static func serve(_ router: Router, to given: BuildClient, isLimited: Bool, in directory: BuildDirectory)
         async throws
     {
+        let pings = Mutex(PingFilter())
+        var filtered = given
+        filtered.read = { await given.read().map { bytes in pings.withLock { $0.filter(bytes) } } }
+        let client = filtered
         guard let preface = await client.read() else { return }
         let path = directory.socketPath("grpc.sock")
         defer { withExtendedLifetime(directory) {} }
