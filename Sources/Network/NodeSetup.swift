@@ -3,7 +3,7 @@ internal import CNetlink
 internal import Glibc
 internal import Model
 
-/// What a node needs once, besides the table: settings, addresses on `lo`, two routes and two routing rules.
+/// A node's one-time setup, besides the table: settings, addresses on `lo`, two routes and two routing rules.
 struct NodeSetup {
     let node: NodeNetwork
     var source: IPv4Address { node.subnet[1] }

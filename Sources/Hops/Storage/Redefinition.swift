@@ -3,7 +3,7 @@ internal import GRDB
 internal import HopsFiles
 public import HopsModel
 
-/// What a new definition of a group needs beside its record. If the online store must load all rows again, a commit
+/// The extra writes for a new definition of a group. If the online store must load all rows again, a commit
 /// without rows says so. It is part of the same transaction, so a kill cannot leave the online store outdated.
 struct Redefinition {
     let group: FeatureGroup

@@ -27,7 +27,7 @@ public struct WebRequest: Hashable, Sendable {
     /// Set if the proxy redirected it to HTTPS although another proxy had forwarded it. The access log does not store it.
     public var forwarded: ForwardedScheme?
 
-    /// What a proxy in front of the node reports about the client's connection.
+    /// The client's connection, as a proxy in front of the node reports it.
     public enum ForwardedScheme: String, Hashable, Codable, Sendable { case https, unknown }
 
     public init(

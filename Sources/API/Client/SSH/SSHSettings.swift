@@ -2,7 +2,7 @@
 package import Model
 internal import Programs
 
-/// What the user's SSH configuration makes of a destination, which may be an alias.
+/// The user's SSH settings for a destination, which may be an alias.
 package struct SSHSettings: Sendable {
     /// The `code` of the error for a host that is not in known_hosts.
     package static let unknownHostKey: String = "unknown_host_key"

@@ -27,7 +27,7 @@ public struct AlertView: Hashable, Codable, Sendable {
     public var actions: [FixAction]?
     /// The ID of the alert that causes this one. That alert has no cause itself.
     public var causedBy: String?
-    /// Of a cause: what is down or suffers because of it.
+    /// The objects that are down or degraded because of this alert.
     public var affects: [Finding.Object]?
     /// Only in a notification: the alerts that this one causes, which are not sent on their own.
     public var consequences: [AlertView]?

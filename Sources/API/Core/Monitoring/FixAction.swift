@@ -114,7 +114,7 @@ public enum FixStep: Hashable, Sendable {
     case words(String)
     case action(FixAction)
 
-    /// What ends a command that has no backticks around it.
+    /// The separators that end a command that has no backticks around it.
     private static let ends: [String] = [";", ", ", ". ", " (", ")", "`", " && ", "\n"]
 
     /// The words or the command.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
 
-/// What one node has seen of the web proxies. It needs no leader. Pure.
+/// The results of one node's health checks of the web proxies. It needs no leader.
 package struct ProxyHealth: Sendable {
     package enum Check: Sendable { case works, broken, silent }
 

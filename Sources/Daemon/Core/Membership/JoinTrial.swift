@@ -23,7 +23,7 @@ struct JoinTrial: Sendable {
         var target: PreflightAnswer.Node { way.map { node.moved(to: $0.remote) } ?? node }
     }
 
-    /// What both sides saw in a round.
+    /// The results of both sides in one round.
     private struct Round: Sendable {
         var knocks: [String: KnockAnswer] = [:]
         /// By the name of the node.

@@ -17,7 +17,7 @@ package import WebRouting
 ///
 /// It reads the local state and checks the other nodes itself, so it needs neither a leader nor a quorum.
 package struct ZoneServer: NodeLoop {
-    /// What the calls of other nodes read.
+    /// The status that other nodes ask for.
     private final class Shared: Sendable {
         let status: Mutex<ZoneCall.Answer> = Mutex(ZoneCall.Answer())
     }

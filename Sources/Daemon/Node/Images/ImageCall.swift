@@ -12,7 +12,7 @@ package enum ImageCall: NodeCall {
     /// Images on their way there. From feature level 5 on.
     case pulls
     case disk
-    /// What nobody needs there. A node of 0.4.0 ignores `withCaches`, and does not send it.
+    /// Lists the node's unused data. A node of 0.4.0 ignores `withCaches`, and does not send it.
     case leftovers(withVolumes: Bool, withCaches: Bool?)
     /// Removes those of these images that nobody needs.
     case removeImages(Set<String>)

@@ -84,7 +84,7 @@ struct Spread<Number: Arithmetic> {
         return (total, parts.reduce(Number(0) - total, +))
     }
 
-    /// What rounding takes from a product. Source: Dekker, 1971.
+    /// The rounding error of a product. Source: Dekker, 1971.
     private static func productError(_ left: Number, _ right: Number) -> Number {
         let (leftHigh, leftLow) = halves(left)
         let (rightHigh, rightLow) = halves(right)

@@ -3,7 +3,7 @@ internal import APIClient
 internal import APIModel
 internal import Model
 
-/// What `cluster create` has to do on each server. It follows from their state alone, so a second run continues the first. Pure.
+/// The steps of `cluster create` for each server. They depend only on its state, so a second run continues the first.
 struct CreationPlan: Sendable {
     struct Server: Sendable {
         let machine: Machine

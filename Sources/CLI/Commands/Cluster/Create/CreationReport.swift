@@ -4,7 +4,7 @@ internal import APIModel
 internal import Console
 internal import Model
 
-/// What `cluster create` prints at the end.
+/// The final output of `cluster create`.
 struct CreationReport: Encodable, Sendable {
     struct Node: Encodable, Sendable {
         let name: String
@@ -12,7 +12,7 @@ struct CreationReport: Encodable, Sendable {
         @OrNull var publicAddress: String?
     }
 
-    /// Of the cluster.
+    /// The cluster's ID.
     let id: String
     let context: String
     /// It logs in to the web UI once.
@@ -57,7 +57,7 @@ struct CreationReport: Encodable, Sendable {
     }
 }
 
-/// What `cluster create --dry-run` prints.
+/// The output of `cluster create --dry-run`.
 struct PlanReport: Encodable {
     struct Node: Encodable {
         let name: String

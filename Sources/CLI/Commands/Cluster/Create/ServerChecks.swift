@@ -4,7 +4,7 @@ internal import APIModel
 internal import FeatureAPI
 internal import Model
 
-/// What keeps one server from becoming a node, whatever the other servers are like. Pure.
+/// Checks whether one server can become a node, without regard to the other servers.
 struct ServerChecks {
     /// Sorts before the pre-releases of the first version that has a cluster domain.
     private static let oldestVersion: String = "0.5.0-0"

@@ -55,7 +55,7 @@ struct ReleaseList: Sendable {
         return offered.max { UpgradePlan.isDowngrade(from: $1.version, to: $0.version) }
     }
 
-    /// What the name of a node package states; nil for any other file.
+    /// The version and architecture in a node package's name; nil for any other file.
     static func label(of name: String, isDeb: Bool) -> (version: String, architecture: String)? {
         let parts: [Substring] = name.split(separator: isDeb ? "_" : "-linux-" as String)
         let (start, end): (String, String) = isDeb ? ("hivemind_", ".deb") : ("hivemind-", ".tar.gz")

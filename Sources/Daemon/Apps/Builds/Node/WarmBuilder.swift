@@ -18,7 +18,7 @@ final class WarmBuilder: Sendable {
         var hasEnded: Bool = false
         var mirror: BaseImageMirror?
         var problem: Problem?
-        /// What a waiting build is told.
+        /// The status message for a waiting build.
         var note: String?
     }
 

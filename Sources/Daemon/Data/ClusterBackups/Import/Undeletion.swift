@@ -3,7 +3,7 @@ internal import FeatureAPI
 internal import Model
 internal import Store
 
-/// What returns with a deleted app, and what the cluster still has of it. Its methods block.
+/// Lists the objects to restore with a deleted app, and those that still exist. Its methods block.
 struct Undeletion: Sendable {
     let namespace: String
     /// The app, and the deleted apps whose databases it uses.
