@@ -13,6 +13,7 @@ USAGE: hivemind <subcommand>
 
 APPS SUBCOMMANDS:
   ls, list                List apps.
+  node                    Manage nodes.
 
   See 'hivemind help <subcommand>' for detailed help.
 """
@@ -30,25 +31,49 @@ OPTIONS:
                           reserve.
   --constraint <node.labels == eu|us>
                           Where to run.
+  --socket <path>         Path of the socket.
+  --dry-run               Change nothing.
   -h, --help              Show help information.
 """
-REFERENCE = f"""before
-{cli_reference.BEGIN}
+GROUP_HELP = """OVERVIEW: Manage nodes.
 
-### hivemind ls
+USAGE: hivemind node <subcommand>
+
+SUBCOMMANDS:
+  ls                      List nodes.
+  drain                   Drain a node.
+"""
+DRAIN_HELP = (
+    "OVERVIEW: Drain a node.\n\nUSAGE: drain\n\nOPTIONS:\n  --dry-run               List the tasks that would move.\n"
+)
+HELP = {
+    f"{cli_reference.GOLDEN}/hivemind.txt": ROOT_HELP,
+    f"{cli_reference.GOLDEN}/hivemind-ls.txt": LIST_HELP,
+    f"{cli_reference.GOLDEN}/hivemind-hidden.txt": LIST_HELP,
+    f"{cli_reference.GOLDEN}/hivemind-node.txt": GROUP_HELP,
+    f"{cli_reference.GOLDEN}/hivemind-node-ls.txt": LIST_HELP,
+    f"{cli_reference.GOLDEN}/hivemind-node-drain.txt": DRAIN_HELP,
+}
+LIST_PAGE = f"""{cli_reference.NOTE}
+
+# hivemind ls
+
+See also the [global options](../cli.md#global-options).
 
 List apps.
 
 Examples:
-{LONG_EXAMPLE} --all-of-them
+
+```text
+{LONG_EXAMPLE.strip()} --all-of-them
+```
 
 | argument | meaning |
 |---|---|
 | `--reserve-memory <size>` | Memory to reserve. |
 | `--constraint <node.labels == eu\\|us>` | Where to run. |
 
-{cli_reference.END}
-after
+Also takes `--dry-run`.
 """
 
 
@@ -58,14 +83,21 @@ class DocumentTests(unittest.TestCase):
         tree = planted.tree_of(self, {"docs/a.md": text, "docs/b.md": "## A `title`\n"})
         self.assertEqual([violation.line for violation in links.check(tree)], [2, 3, 4])
 
-    def test_the_reference_lists_the_visible_verbs_of_the_golden_help(self):
-        files = {
-            cli_reference.DOCUMENT: f"before\n{cli_reference.BEGIN}\nstale\n{cli_reference.END}\nafter\n",
-            f"{cli_reference.GOLDEN}/hivemind.txt": ROOT_HELP,
-            f"{cli_reference.GOLDEN}/hivemind-ls.txt": LIST_HELP,
-            f"{cli_reference.GOLDEN}/hivemind-hidden.txt": LIST_HELP,
-        }
-        self.assertEqual(cli_reference.refreshed(planted.tree_of(self, files)), REFERENCE)
+    def test_each_visible_command_has_a_page_that_only_names_the_global_options(self):
+        pages = cli_reference.pages(planted.tree_of(self, HELP))
+        pages = {path.removeprefix(cli_reference.FOLDER): text for path, text in pages.items()}
+        self.assertEqual(sorted(pages), ["README.md", "ls.md", "node.md"])
+        self.assertEqual(pages["ls.md"], LIST_PAGE)
+        self.assertIn("## Apps\n\n| command | description |\n|---|---|\n| [`ls`](ls.md) |", pages["README.md"])
+        self.assertIn("## hivemind node drain\n", pages["node.md"])
+        self.assertIn("| `--dry-run` | List the tasks that would move. |", pages["node.md"])
+
+    def test_a_changed_missing_or_leftover_page_of_the_reference_is_found(self):
+        pages = cli_reference.pages(planted.tree_of(self, HELP))
+        changed, missing, leftover = (f"{cli_reference.FOLDER}{name}.md" for name in ("ls", "node", "old"))
+        del pages[missing]
+        tree = planted.tree_of(self, HELP | pages | {changed: "stale", leftover: "stale"})
+        self.assertEqual([violation.path for violation in cli_reference.check(tree)], [changed, missing, leftover])
 
 
 class PageTests(unittest.TestCase):

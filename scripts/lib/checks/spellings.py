@@ -20,7 +20,7 @@ SECOND_NAMES = {
     "template source add": "template source create",
 }
 # They list the old names, or are generated from help that is checked at its source.
-SKIPPED = (TABLE, "Sources/Model/Errors/Spelling.swift", "CHANGELOG.md", cli_reference.DOCUMENT)
+SKIPPED = (TABLE, "Sources/Model/Errors/Spelling.swift", "CHANGELOG.md", cli_reference.FOLDER)
 # The gap between two words, which may be the end of one literal and the start of the next, or a comma in a list.
 GAP = r"""(?: "\s*\+\s*"|"\s*\+\s*" |', '|", "| \\\n *|\n *| )"""
 # The text before a command: the program, a backtick, or the start of a literal or of a list of words.
@@ -46,7 +46,7 @@ def old_names(text: str, old: str) -> Iterator[int]:
 def check(tree: Tree) -> Iterator[Violation]:
     names = dict(ROW.findall(tree.text(TABLE))) | SECOND_NAMES
     for path in tree.paths:
-        if not is_read_by_users(path) or path in SKIPPED:
+        if not is_read_by_users(path) or path.startswith(SKIPPED):
             continue
         text = tree.text(path)
         for old, new in names.items():
