@@ -82,22 +82,30 @@ def throughput(cluster: Any) -> None:
 
 
 def pauses(cluster: Any) -> None:
-    switchovers, failovers = [], []
+    switchovers = []
+    failovers: dict[bool, list[float]] = {False: [], True: []}
     with Writer(cluster, pause=0.01) as writer:
-        for _ in range(TURNS):
+        for turn in range(2 * TURNS):
             start = time.monotonic()
             cluster[0].cli("database", "switchover", "db")
             node = cluster.roles()["primary"]
             writer.progress()
             switchovers.append(writer.longest_pause(start))
+            is_leader = turn % 2 == 1
+            leader = node if is_leader else next(other for other in cluster.nodes if other is not node)
+            if cluster.leader() is not leader:
+                node.cli("cluster", "transfer-leader", leader.name)
+            # The node dies at another moment between two heartbeats each time.
+            time.sleep(1 + turn / (2 * TURNS))
             start = time.monotonic()
             cluster.cut_power(node)
             writer.progress()
-            failovers.append(writer.longest_pause(start))
+            failovers[is_leader].append(writer.longest_pause(start))
             cluster.bring_back(node)
             cluster.wait()
     row("pause of writes in a switchover", "s", switchovers, aim="2 s")
-    row("pause of writes after the primary's node is lost", "s", failovers, aim="15 s")
+    row("pause of writes after the primary's node is lost", "s", failovers[False], aim="8 s")
+    row("pause of writes after the leader with the primary is lost", "s", failovers[True], aim="8 s")
 
 
 if __name__ == "__main__":

@@ -25,10 +25,10 @@ from patroni.log import PatroniLogger
 
 from . import data, health
 from .configuration import Configuration, has_backups
-from .link import Json, Link, Unreachable
+from .link import LEASE, OLD_LEASE, Json, Link, Unreachable
 from .server import session
 from .settings import DATA, ROLE, RUN, is_disk_full, now
-from .store import REPLY_AGE_MAX, Store, member_name
+from .store import Store, member_name
 from .tuning import Tuning
 
 log = logging.getLogger(__name__)
@@ -200,6 +200,7 @@ class Loop(patroni.ha.Ha):
         return self.link.holds_lease
 
     def call_failsafe_member(self, body: Json, member: Any) -> Any:
+        body = body | {"short_lease": True}
         try:
             status = self.patroni.request(member, "post", "failsafe", body, timeout=0.7, retries=0).status
         except Exception as error:
@@ -209,9 +210,12 @@ class Loop(patroni.ha.Ha):
 
     def update_failsafe(self, body: Json) -> Any:
         # If only the primary's node is cut off, a failover is better than a primary that the cluster cannot manage.
-        with_operator = now() - self.link.heard_at < REPLY_AGE_MAX / 2 or self.link.is_unsure
-        if with_operator or member_name(self.link.state.get("holder", 0)) != body["name"]:
+        # Until the operator calls it silent, its daemon may only be restarting.
+        is_cut_off = now() - self.link.heard_at < 1.5 and self.primary().get("silent")
+        if is_cut_off or self.link.is_unsure or member_name(self.link.state.get("holder", 0)) != body["name"]:
             return "This replica follows the operator"
+        self.link.promised_at = now()
+        self.link.promised_seconds = LEASE if body.get("short_lease") else OLD_LEASE
         return super().update_failsafe(body)
 
     def run_cycle(self) -> Any:

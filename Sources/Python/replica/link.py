@@ -17,8 +17,10 @@ from typing import Any
 from .settings import START_MAX, is_disk_full, now
 
 Json = dict[str, Any]
-# Seconds after a renewal was sent. The operator waits `DatabaseKeeper.leaseMilliseconds` after it has arrived.
-DEMOTE_AFTER, FENCE_AFTER, LEASE = 7.5, 8.4, 9
+# Seconds after a renewal was sent. The operator waits `DatabaseKeeper.shortLeaseMilliseconds` after it has arrived.
+DEMOTE_AFTER, FENCE_AFTER, LEASE = 4.5, 5.4, 6
+# The lease of a primary with tools before 0.5.0.
+OLD_LEASE = 9
 log = logging.getLogger(__name__)
 
 
@@ -64,10 +66,12 @@ def repeat(step: Callable[[], None], pause_after_failure: float = 0) -> None:
 class Link:
     def __init__(self, supervisor: int) -> None:
         self.supervisor = supervisor
-        self.report: Json = {"epoch": -1, "state": "starting"}
+        self.report: Json = {"epoch": -1, "state": "starting", "short_lease": True}
         self.reply: Json = {}
         self.started_at = now()
         self.heard_at = self.renewed_at = 0.0
+        # When this standby last promised the primary not to take over, and for how many seconds.
+        self.promised_at, self.promised_seconds = 0.0, LEASE
         # The start of Patroni's current cycle; None while its loop is not running.
         self.cycle_at: float | None = None
         self.is_stopping = False
@@ -134,6 +138,7 @@ class Link:
         report = self.report | {
             "responsive": self.cycle_at is not None and not self.is_hung,
             "disk_full": is_disk_full(),
+            "backs_primary": now() - self.promised_at < self.promised_seconds,
         }
         sent = now()
         reply = call("/replica/heartbeat", {"report": report, "action": action})
@@ -158,4 +163,4 @@ class Link:
                 if is_connected:
                     log.warning("cannot reach the operator: %s", error)
                 is_connected = False
-                time.sleep(0.25)
+                time.sleep(0.1)

@@ -10,11 +10,11 @@ from patroni.dcs import AbstractDCS, Cluster, ClusterConfig, Failover, Leader, M
 from patroni.exceptions import DCSError
 from patroni.postgresql.mpp import Null
 
-from .link import LEASE, Json, Link, Unreachable
+from .link import Json, Link, Unreachable
 from .settings import now
 
 # A reply that is older than this many seconds counts as a lost connection.
-REPLY_AGE_MAX = 4
+REPLY_AGE_MAX = 2.5
 
 
 def member_name(replica: int) -> str:
@@ -45,7 +45,7 @@ class Store(AbstractDCS):
 
     @property
     def ttl(self) -> int:
-        return LEASE
+        return self.link.promised_seconds
 
     def _load_cluster(self, path: str, loader: Any) -> Any:
         if self.link.cycle_at is None and self.link.state["epoch"] != self.link.report["epoch"]:

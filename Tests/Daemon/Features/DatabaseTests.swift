@@ -43,6 +43,8 @@ import Testing
             if let late = inDoubt, late.version == version, chance(3) { commit(late.state) }
             let sender = Int.random(in: 1...3, using: &random)
             var beat = ReplicaHeartbeat(report: .init(epoch: 0, state: "streaming", responsive: true))
+            // Each seed has another mix of old and new tools.
+            beat.report.shortLease = seed >> sender & 1 == 1 ? true : nil
             if chance(3) {
                 let kind: ReplicaHeartbeat.Action.Kind = chance(20) ? .release : chance(2) ? .acquire : .sync
                 beat.action = .init(kind: kind, revision: state.revision, standby: sender % 3 + 1)
@@ -63,12 +65,31 @@ import Testing
             }
             if next != state { commit(next) }
             if let message, result.renewed, renounced[message.replica] != state.revision {
-                leaseEnds[message.replica] = max(
-                    leaseEnds[message.replica] ?? 0, message.sent + DatabaseKeeper.leaseMilliseconds)
+                let lease: Int64 = message.beat.report.shortLease == true ? 6_000 : 9_000
+                leaseEnds[message.replica] = max(leaseEnds[message.replica] ?? 0, message.sent + lease)
             }
             #expect(leaseEnds.allSatisfy { $0.value < now || $0.key == state.holder }, "seed \(seed), turn \(turn)")
         }
         #expect(expiries > 0, "seed \(seed)")
+    }
+
+    @Test func `a lease ends after six seconds, or after nine with old tools or a standby that hears the primary`() {
+        func expiry(shortLease: Bool?, backsPrimary: Bool?) -> Int64 {
+            let group = Group(["a", "b", "c"], seed: 1)
+            var (keeper, state, waited) = (group.keeper, group.state, Int64(0))
+            var beat = ReplicaHeartbeat(report: .init(epoch: 0, state: "primary", responsive: true))
+            beat.report.shortLease = shortLease
+            _ = keeper.step(&state, group.replicas, hearing: (1, beat), now: group.now)
+            (beat.report.state, beat.report.backsPrimary) = ("streaming", backsPrimary)
+            while state.holder != nil, waited < 20_000 {
+                waited += 500
+                _ = keeper.step(&state, group.replicas, hearing: (2, beat), now: group.now + waited)
+            }
+            return waited
+        }
+        expectEqual(expiry(shortLease: true, backsPrimary: false), 6_500)
+        expectEqual(expiry(shortLease: nil, backsPrimary: false), 9_500)
+        expectEqual(expiry(shortLease: true, backsPrimary: true), 9_500)
     }
 
     @Test func `after a failed write, a renewal needs a write that voids it`() {

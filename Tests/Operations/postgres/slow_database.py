@@ -135,6 +135,11 @@ class Faults(DatabaseTest):
         with Writer(self.nodes) as writer:
             self.roles["primary"].restart()
             self.nodes.wait()
+            # This is longer than the lease without the standbys' promise.
+            self.roles["primary"].kill()
+            time.sleep(4.5)
+            self.nodes.bring_back(self.roles["primary"])
+            self.nodes.wait()
             for node in self.nodes.nodes:
                 node.kill()
             time.sleep(12)

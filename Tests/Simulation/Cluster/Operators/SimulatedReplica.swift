@@ -6,9 +6,6 @@ internal import Model
 /// Speaks the protocol of `replica/link.py`. Unlike Patroni, it requests a free lease even if it lacks commits, so only
 /// the keeper protects the data.
 final class SimulatedReplica {
-    /// The supervisor's fence of 8.4 seconds, on a clock that is 5% slow.
-    private static let fenceMilliseconds: UInt64 = 8_840
-
     let machine: Machine
     private let run: OperatorRun
     private(set) var facts: Replica
@@ -23,6 +20,10 @@ final class SimulatedReplica {
     private var life: Int = 0
 
     var number: Int { facts.number }
+    /// Replica 2 has tools from before 0.5.0.
+    private var shortLease: Bool? { number == 2 ? nil : true }
+    /// The supervisor's fence of 5.4 or 8.4 seconds, on a clock that is 5% slow.
+    private var fenceMilliseconds: UInt64 { shortLease == true ? 5_685 : 8_840 }
     var holdsLease: Bool { life == machine.life && leaseUntil > run.fleet.now }
     var isPrimary: Bool { holdsLease && reply?.state.lastPrimary == number }
 
@@ -41,7 +42,7 @@ final class SimulatedReplica {
         return ReplicaHeartbeat(
             report: .init(
                 epoch: 0, state: isPrimary ? "primary" : "streaming", responsive: hangsUntil <= now, timeline: 1,
-                diskFull: diskFullUntil > now),
+                diskFull: diskFullUntil > now, shortLease: shortLease),
             action: action)
     }
 
@@ -69,6 +70,6 @@ final class SimulatedReplica {
         isUnsure = answer == nil && beat.action != nil
         guard let answer else { return }
         (reply, waitsFor) = (answer, answer.state.standby)
-        if answer.renewed { leaseUntil = sentAt + Self.fenceMilliseconds }
+        if answer.renewed { leaseUntil = sentAt + fenceMilliseconds }
     }
 }

@@ -188,22 +188,10 @@ extension CoreOwner {
         }
     }
 
-    /// Stops waiting when another member leads. The connection to a leader that lost power takes seconds to fail.
     private func placeElsewhere(
         _ payload: [UInt8], to leader: MemberID, over link: any PeerLink, end: Int64
     ) async -> Proposals.Placement {
-        await withTaskGroup(of: Proposals.Placement?.self) { group in
-            group.addTask { await self.send(payload, to: leader, over: link, end: end) }
-            group.addTask { [consensus] in
-                while await Clock.tick(every: .milliseconds(100)), consensus.status.leader ?? leader == leader {}
-                return nil
-            }
-            for await placement in group {
-                group.cancelAll()
-                if let placement { return placement }
-            }
-            return .unanswered
-        }
+        await consensus.whileLeads(leader) { await self.send(payload, to: leader, over: link, end: end) } ?? .unanswered
     }
 
     private func send(

@@ -23,7 +23,13 @@ enum DatabaseCall: NodeCall {
         guard let leader = try await backend.state.read({ try $0.nodes().first { $0.member == member } }) else {
             throw Keepers.noLeader
         }
-        do { return try await backend.calls.ask(self, ofAny: leader, deadline: deadline) } catch is PeerError {
+        do {
+            let answer = try await backend.core.consensus.whileLeads(leader.member) {
+                try await backend.calls.ask(self, ofAny: leader, deadline: deadline)
+            }
+            guard let answer else { throw Keepers.noLeader }
+            return answer
+        } catch is PeerError {
             throw Keepers.noLeader
         }
     }

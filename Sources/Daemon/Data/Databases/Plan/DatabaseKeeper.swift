@@ -11,6 +11,8 @@ internal import Model
 /// compare-and-set before it replies.
 package struct DatabaseKeeper: Sendable {
     /// `replica/link.py` stops the primary earlier than this.
+    package static let shortLeaseMilliseconds: Int64 = 6_000
+    /// For a primary with tools before 0.5.0, and for one that a standby still hears.
     package static let leaseMilliseconds: Int64 = 9_000
     static let silenceMilliseconds: Int64 = 4_000
     private static let patienceMilliseconds: Int64 = 60_000
@@ -72,14 +74,17 @@ package struct DatabaseKeeper: Sendable {
                 // The holder from before an undo or a restore may come back in time, but with the data of a standby.
                 let hasAllCommits: Bool = number == state.lastPrimary || number == state.standby
                 result.renewed = state.holder == number && beat.report.responsive && hasAllCommits
-                if result.renewed { state.finishUpgrade() }
+                if result.renewed {
+                    state.shortLease = beat.report.shortLease
+                    state.finishUpgrade()
+                }
             }
         }
         if state.keeper != name {
             (state.keeper, renewedAt) = (name, nil)
         } else if result.renewed || renewedAt == nil || state.holder == nil {
             renewedAt = now
-        } else if let renewedAt, now - renewedAt > Self.leaseMilliseconds {
+        } else if let renewedAt, now - renewedAt > lease(of: state) {
             (state.deposed, state.holder, state.switchoverTo) = (state.holder, nil, nil)
             state.revision += 1
             // Earlier writes must not delay the failover.
@@ -91,6 +96,13 @@ package struct DatabaseKeeper: Sendable {
         (state.needsStandby, state.switchoverTo) = (plan.needsStandby, state.switchoverTo ?? plan.successor)
         if !state.synchronous { state.followers = plan.followers }
         return result
+    }
+
+    /// A primary whose daemon restarts keeps its traffic for longer. Safety does not depend on that: the standbys' promise
+    /// already stops them from taking over.
+    private func lease(of state: DatabaseState) -> Int64 {
+        let isBacked = contacts.values.contains { $0.report?.backsPrimary == true }
+        return state.shortLease == true && !isBacked ? Self.shortLeaseMilliseconds : Self.leaseMilliseconds
     }
 
     /// Counts the write that the last step needs, if a heartbeat has caused that step.

@@ -38,6 +38,8 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var systemId: String?
     /// The replica with the lease. No other one may accept writes.
     package var holder: Int?
+    /// From the report with which `holder` last renewed its lease. A new keeper may never hear from that replica.
+    package var shortLease: Bool?
     /// With synchronous replication, this replica and `standby` are known to have every acknowledged commit.
     package var lastPrimary: Int = 1
     package var standby: Int?

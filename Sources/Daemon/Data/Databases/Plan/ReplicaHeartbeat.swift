@@ -33,6 +33,10 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         /// The version of its tools; nil for those of release 0.3.0.
         package var tools: String?
         package var findings: [Finding]?
+        /// True if it stops as a primary within `DatabaseKeeper.shortLeaseMilliseconds`; nil with tools before 0.5.0.
+        package var shortLease: Bool?
+        /// It hears the primary directly, and has promised not to take over.
+        package var backsPrimary: Bool?
     }
 
     package struct TargetReport: Hashable, Codable, Sendable {
