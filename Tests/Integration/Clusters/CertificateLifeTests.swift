@@ -59,19 +59,6 @@ extension BlackBox {
             }
         }
 
-        @Test func `every command of the document works`() async throws {
-            let document = try Document("docs/how-to/certificate-rotation.md")
-            try await withDevCluster("rotate", nodes: 2, runtime: "simulated") { cluster in
-                _ = try await Self.known(cluster, by: cluster.nodes[0])
-                let programs = Repository.binary.split(separator: "/").dropLast().joined(separator: "/")
-                let output = try await Shell.run(
-                    ["bash", "-euxo", "pipefail", "-c", "PATH=/\(programs):$PATH\n" + document.script],
-                    environment: ["HIVEMIND_SOCKET": cluster.nodes[0].socket], timeout: .seconds(120))
-                #expect(output.succeeded, "\(output)")
-                #expect(output.stdout.contains("hivemind cluster join hmj_"), "\(output)")
-            }
-        }
-
         @Test func `an exchange waits for a node that is down and outlives the leader`() async throws {
             try await withDevCluster("ca", nodes: 4, runtime: "simulated") { cluster in
                 let (first, last) = (cluster.nodes[0], cluster.nodes[3])

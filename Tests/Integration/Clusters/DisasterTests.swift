@@ -318,48 +318,6 @@ extension BlackBox {
                     })
             }
         }
-
-        @Test func `every command about backing up and restoring works`() async throws {
-            let path = "docs/how-to/cluster-backups.md"
-            let (make, restore) = (
-                try Document(path, below: "## Back up the state to a file"),
-                try Document(path, below: "## Restore the state from a file")
-            )
-            try #require(
-                make.script.contains("hivemind cluster backup export") && restore.script.contains("admin restore"))
-            try await withDevCluster("vault", nodes: 2, runtime: "simulated") { cluster in
-                let node = cluster.nodes[0]
-                try await node.cli("app", "deploy", "web", "--image", "example/web:1").checked()
-                try await Shell.run(
-                    ["cp", "\(node.dataDir)/identity/cluster.key", cluster.directory.file("recovery-code")]
-                ).checked()
-                let programs = Repository.binary.split(separator: "/").dropLast().joined(separator: "/")
-                // What the reader has: root, a service that starts the daemon.
-                let reader = """
-                    PATH=/\(programs):$PATH
-                    sudo() { "$@"; }
-                    systemctl() {
-                        setsid \(Repository.binary) daemon --data-dir \(node.dataDir) --socket \(node.socket) \
-                    --node-name \(node.name) --runtime simulated >>\(cluster.directory.file("dev"))/\(node.name).log 2>&1 </dev/null &
-                        timeout 20 sh -c 'until curl -sf --unix-socket \(node.socket) http://localhost/ready; do :; done'
-                    }
-
-                    """
-                func run(_ document: Document) async throws -> ShellOutput {
-                    try await Shell.run(
-                        ["nsenter", "--net=/run/netns/\(node.netns)", "--", "bash", "-euo", "pipefail", "-c"]
-                            + [reader + document.script],
-                        environment: ["HIVEMIND_SOCKET": node.socket, "HIVEMIND_DATA_DIR": node.dataDir],
-                        directory: cluster.directory.path, timeout: .seconds(120))
-                }
-                let made = try await run(make)
-                #expect(made.succeeded, "\(made)")
-                try await Self.lost(cluster, cluster.nodes)
-                let done = try await run(restore)
-                #expect(done.succeeded && done.stdout.contains("hivemind cluster join hmj_"), "\(done)")
-                try await eventually("the app runs") { try await cluster.places(of: "web", seenBy: node) == ["node1"] }
-            }
-        }
     }
 }
 

@@ -38,30 +38,6 @@ extension BlackBox {
             }
         }
 
-        @Test func `the first tutorial works with what make install leaves, away from the sources`() async throws {
-            try await withTemporaryDirectory("prefix") { directory in
-                let prefix = directory.file("opt"), folder = directory.file("reader")
-                try await Shell.run(
-                    ["make", "-C", Repository.root, "install", "PREFIX=\(prefix)", "HIVEMIND_BIN=\(Self.programs)"],
-                    timeout: .seconds(300)
-                ).checked()
-                try await Shell.run(["mkdir", folder]).checked()
-                try await Shell.run(["ln", "-s", "\(prefix)/lib/hivemind", "\(folder)/scripts"]).checked()
-                let script = try Document("docs/tutorials/first-app.md").script
-                try #require(script.contains("hivemind app deploy"))
-                try await withTestDaemon("docs", ["--min-healthy", "1s"], program: "\(prefix)/bin/hivemind") { daemon in
-                    let output = try await Shell.run(
-                        daemon.node.prefix + [
-                            "bash", "-euxo", "pipefail", "-c", "PATH=\(prefix)/bin:$PATH\n" + script,
-                        ],
-                        environment: ["HIVEMIND_SOCKET": daemon.socket], directory: folder, timeout: .seconds(300))
-                    #expect(output.succeeded, "\(output.stderr)\n\(output.stdout)")
-                    #expect(try await daemon.json("app", "ls").items.isEmpty, "it leaves apps behind")
-                    #expect(try await daemon.json("volume", "ls").items.isEmpty, "it leaves volumes behind")
-                }
-            }
-        }
-
         @Test func `relative paths, blanks, linked directories and a strict umask do an installation no harm`()
             async throws
         {

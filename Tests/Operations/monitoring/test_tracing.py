@@ -11,7 +11,7 @@ from pathlib import Path
 from nodes import Network, NodeTest, eventually, image_archive
 
 TOOLS = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind/tracing-tools"
-PEER = Path(__file__).parents[1] / "telemetry_peer.py"
+PEER = Path(__file__).parent / "telemetry_peer.py"
 CALLER = "b7ad6b7169203331"
 
 

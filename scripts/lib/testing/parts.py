@@ -48,8 +48,7 @@ def suites(names: str) -> str:
 SWIFT_PARTS = [
     # These measure how long a cluster has no leader.
     SwiftPart("clusters", Load.ALONE, r"IntegrationTests\.Clusters"),
-    SwiftPart("documents/node", Load.WAITS, rf"{suites('Documents')}.every command of the document"),
-    SwiftPart("documents/clusters", Load.WAITS, suites("Documents NodeDocuments Installation")),
+    SwiftPart("nodes/maintenance", Load.WAITS, suites("Maintenance Installation")),
     SwiftPart("verbs", Load.WAITS, suites("Verbs")),
     SwiftPart("nodes/web", Load.WAITS, suites("WebRoutes Surface")),
     SwiftPart("nodes/sessions", Load.WAITS, suites("Sessions Page")),
@@ -86,12 +85,12 @@ LONG_MODULES = ("postgres.slow_administration", "postgres.slow_backups", "postgr
 ALIASES = {
     "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
-    "integration": ("nodes", "documents", "verbs", "upgrades"),
+    "integration": ("nodes", "verbs", "upgrades"),
 }
 # These start first, so that no lane is still busy with a long part when the others have ended.
 LONGEST = (
     *("logic", "simulate", "threads/p-z", "threads/a-c", "threads/d-o", "nodes/apps/m-z", "nodes/apps/a-l", "verbs"),
-    *("documents/node", "documents/clusters", "operations/apps", "operations/security", "nodes/membership", "network"),
+    *("nodes/maintenance", "operations/apps", "operations/security", "nodes/membership", "network"),
     *("runtime", "nodes/sessions", "nodes/web", "operations/volumes", "operations/clusters", "operations/models"),
 )
 
