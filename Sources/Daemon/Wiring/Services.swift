@@ -289,7 +289,7 @@ struct Services {
                     { [state] _, now in try await state.read { try UpdateAlerts.all(in: $0, now: now) } },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
                     AlertWatcher.paced { _, _ in try await GrantReports(backend).grantAlerts() },
-                ]),
+                ], isExempt: { try RestoreAlerts.isExempt($0, in: $1) }),
             JobMessenger(core: core, state: state, notifier: notifier),
             ResourceCollector(backend: backend),
             DeployTracer(desk: logTargetDesk),

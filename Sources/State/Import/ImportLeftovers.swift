@@ -75,7 +75,7 @@ struct ImportLeftovers {
             let saved: Row? = try db.row("SELECT version FROM \(tables[0]) WHERE name = ? ORDER BY 1 DESC", [file.name])
             if let saved, saved.index("version") != version {
                 notes.append(
-                    "\(file.kind.rawValue) `\(file.name)` was changed after the backup, and keeps its new value")
+                    "\(file.kind.rawValue) `\(file.name)` was written after the backup, and keeps its present value")
             }
             for table in tables { try db.run("DELETE FROM \(table) WHERE name = ?", [file.name]) }
             guard saved != nil, file.kind == .secret else { continue }

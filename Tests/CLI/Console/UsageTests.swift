@@ -13,7 +13,8 @@ import Testing
 struct UsageTests {
     @Test func `usage errors say what is wrong, hint at the way out, and end with 2`() async throws {
         let lines: [[String]] = [
-            ["ap"], ["app", "delpoy", "web"], ["app", "deploy", "web", "--imge", "x"], ["app", "deploy", "web"],
+            ["ap"], ["risks"], ["app", "delpoy", "web"], ["app", "deploy", "web", "--imge", "x"],
+            ["app", "deploy", "web"],
             ["app", "deploy", "--image", "x"], ["app", "info"], ["app", "history", "a", "b"],
             ["app", "deploy", "web", "--image"], ["app", "deploy", "web", "--image", "x", "--replicas", "many"],
             ["app", "deploy", "web", "--image", "x", "--replicas", "1001"],

@@ -214,7 +214,10 @@ class Bucket(RestoreTest):
         [web] = [app for app in node.json(*restore, "--dry-run", timeout=LONG)["apps"] if app["name"] == "web"]
         self.assertGreaterEqual(web["gap_seconds"], 4)
         self.assertIn(f"--to-time {web['to_time']}", node.cli(*restore, "--dry-run", timeout=LONG).stderr)
+        alerts = node.json("alert", "ls", "--all")["items"]
         node.cli(*restore, "--to-time", web["to_time"], timeout=LONG)
+        raised = [alert["rule"] for alert in node.json("alert", "ls", "--all")["items"] if alert not in alerts]
+        self.assertNotIn("volume_lost", raised)
         self.assertEqual((note(node).read_text(), sql(node, "TABLE steps")), ("first", "1"))
 
         # Volumes that were not deleted keep their newer data.

@@ -59,3 +59,5 @@ class DeletedApp(NodeTest):
         self.assertTrue(node.api("GET", "/v1/crons/shop-tidy")["next_at"])
         self.assertEqual(node.json("app", "source", "info", "shop")["variables"], ["LEVEL"])
         self.assertEqual(node.json("cluster", "backup", "ls")["deleted_apps"], [])
+        # A second route takes the port of the first.
+        self.assertEqual(node.json("route", "create", "two.test", "--app", "shop", "--https", "off")["port"], 8080)

@@ -30,6 +30,10 @@ enum UsageError {
             if let hint = DockerWords.hint(path.dropFirst().map { $0._commandName } + [unknown]) {
                 return .usage("`\(unknown)` is not a command", hint: hint)
             }
+            if let noun = onlyNoun(with: unknown, below: last) {
+                let words = (path + [noun]).map { $0._commandName } + [unknown]
+                return .usage("`\(unknown)` is not a command", hint: "did you mean `\(words.joined(separator: " "))`?")
+            }
             let known = last.configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
             let nearest = known.map { (distance: EditDistance.between($0, unknown), name: $0) }.min {
                 $0.distance < $1.distance
@@ -89,6 +93,16 @@ enum UsageError {
         }
         message = message.prefix(1).lowercased() + message.dropFirst()
         return .usage(message.replacingQuotes, hint: hint)
+    }
+
+    /// For `hivemind risks`, this is `cluster`. Nil if several nouns have the verb.
+    private static func onlyNoun(
+        with verb: String, below command: any ParsableCommand.Type
+    ) -> (any ParsableCommand.Type)? {
+        let nouns = command.configuration.subcommands.filter { noun in
+            noun.configuration.subcommands.contains { $0._commandName == verb }
+        }
+        return nouns.count == 1 ? nouns[0] : nil
     }
 
     /// What is wrong with a template that they have for output.

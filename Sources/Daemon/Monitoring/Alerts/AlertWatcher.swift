@@ -27,6 +27,9 @@ package struct AlertWatcher: Controller {
     /// The findings of these apps, as a caller sees them who may read only this namespace.
     package typealias Examine = @Sendable (_ apps: [ObjectKey], _ namespace: String?) async throws -> [Finding]
 
+    /// Whether the alert is a normal part of work in progress, such as a restore.
+    package typealias Exemption = @Sendable (Alert, StateView) throws -> Bool
+
     package static let name: String = "alerts"
     package static let interval = Duration.seconds(5)
 
@@ -39,10 +42,12 @@ package struct AlertWatcher: Controller {
     let calls: NodeCalls
     let examine: Examine
     let sources: [Source]
+    let isExempt: Exemption
 
     package init(
         node: NodeID, core: CoreOwner, state: StateMachine, duties: LeaderDuties? = nil,
-        notifier: Notifier, calls: NodeCalls, examine: @escaping Examine, sources: [Source] = []
+        notifier: Notifier, calls: NodeCalls, examine: @escaping Examine, sources: [Source] = [],
+        isExempt: @escaping Exemption = { _, _ in false }
     ) {
         self.node = node
         self.core = core
@@ -52,6 +57,7 @@ package struct AlertWatcher: Controller {
         self.calls = calls
         self.examine = examine
         self.sources = sources
+        self.isExempt = isExempt
     }
 
     package var limits: WorkLimits {
@@ -110,6 +116,9 @@ package struct AlertWatcher: Controller {
         found += try await notifier.alerts(known: known, now: now)
         for source in sources { found += try await source(known, now) }
         found.removeAll { off.contains($0.rule) }
+        if !found.isEmpty {
+            found = try await state.read { [found] view in try found.filter { try !isExempt($0, view) } }
+        }
         let (due, causes): ([Alert], AlertCauses) = (memory.plan.due(found, known: known, now: now), memory.causes)
         if !due.isEmpty {
             let questions = try await state.read { try causes.questions(about: due, $0, now: now) }

@@ -105,6 +105,12 @@ struct RouteValidation: Sendable {
         if image == nil, built != nil { return nil }
         let declared = image?.ports ?? []
         if let port = declared.count == 1 ? declared.first : [80, 8080].first(where: declared.contains) { return port }
+        // Compose's `expose` is not stored, but the app's own routes have its port.
+        let routed = try await backend.state.read { try $0.webRoutes(namespace: key.namespace) }
+            .filter { $0.spec.app == spec.app }
+            .filter { WebPlan.service(named: $0.spec.service, of: spec.app, services)?.name == service.name }
+        let ports = Set(routed.compactMap(\.spec.port))
+        if built == nil, ports.count == 1 { return ports.first }
         throw Problem(
             .badRequest, "cannot determine the port that service `\(service.name)` of app `\(key)` listens on",
             hint: "specify the port, for example --port 8080"

@@ -53,6 +53,6 @@ extension ClusterRestoreView {
         guard let time = app.toTime else { return text }
         let rest: String = time - oldest > 5_000 ? "narrow it to \(VolumeRecovery.age(time - oldest))" : "close it"
         let verb: String = state == .planned ? "add" : "delete the app with its volumes, and restore again with"
-        return "\(text); to \(rest) and lose the newer writes, \(verb) --to-time \(time)"
+        return "\(text); to \(rest) and lose the newer writes and deploys, \(verb) --to-time \(time)"
     }
 }

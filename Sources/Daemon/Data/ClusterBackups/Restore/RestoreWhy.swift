@@ -13,19 +13,33 @@ extension FindingFeature {
         report: { scope, backend in
             try await backend.state.read { (view: StateView) -> Report in
                 guard try !view.keys(RestoreRecord.records).isEmpty else { return Report() }
-                return Report(
-                    try (scope.apps ?? view.apps(namespace: scope.namespace).map(\.key)).compactMap { app in
-                        try view.restoreWait(of: app).map { reason in
-                            var finding = Finding(reason, .app(app), code: "restore_waiting", severity: .note)
-                            finding.replaces = ["app_stopped"]
-                            return finding
-                        }
-                    })
+                let apps: [ObjectKey] = try scope.apps ?? view.apps(namespace: scope.namespace).map(\.key)
+                let waiting: [Finding] = try apps.compactMap { app in
+                    try view.restoreWait(of: app).map { reason in
+                        var finding = Finding(reason, .app(app), code: "restore_waiting", severity: .note)
+                        finding.replaces = ["app_stopped"]
+                        return finding
+                    }
+                }
+                return Report(try waiting + view.volumesInRestore(of: apps))
             }
         })
 }
 
 extension StateView {
+    /// Notes for these apps' volumes, which would otherwise be reported as lost.
+    fileprivate func volumesInRestore(of apps: [ObjectKey]) throws -> [Finding] {
+        try lostVolumes().compactMap { lost in
+            let key = lost.volume.key
+            let isUsed = apps.contains { $0.namespace == key.namespace && lost.volume.users.contains($0.name) }
+            guard isUsed, try RestoreAlerts.isPending(.volume, key, in: self) else { return nil }
+            let reason = Reason(.waiting, "volume `\(key)` is being restored")
+            var finding = Finding(reason, Finding.Object("volume", key), code: "restore_waiting", severity: .note)
+            finding.replaces = [AlertRule.volumeLost.rawValue]
+            return finding
+        }
+    }
+
     /// Nil unless a restore has yet to start the app.
     fileprivate func restoreWait(of app: ObjectKey) throws -> Reason? {
         for name in [RestoreRecord.name(ofCopy: app), RestoreRecord.wholeName] {

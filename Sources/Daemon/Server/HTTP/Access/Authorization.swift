@@ -97,6 +97,7 @@ package enum Authorization {
         case (.task, .operator): "deploy the app with --identity operator"
         case (.fleet, .operator): "on the cluster, run `hivemind fleet connect` again with --role operator"
         case (.fleet, _): "a hub is never an admin: run this on the cluster"
+        case (_, .admin) where caller.namespace != nil: "ask an admin to run this command"
         default: "ask an admin for another token: hivemind auth token create --role \(role.rawValue)"
         }
     }
@@ -189,8 +190,9 @@ extension Authorization.Kind {
     var plural: String {
         switch self {
         case .app, .service, .task, .operation, .volume, .config, .secret, .event, .image, .login, .node, .network,
-            .snapshot, .token, .job, .cron, .alert, .route, .quota, .template:
+            .token, .job, .cron, .alert, .route, .quota, .template:
             rawValue + "s"
+        case .snapshot: "the cluster's backups or their recovery code"
         case .query: "queries"
         case .disk: "node disks"
         case .policy: "network policies"

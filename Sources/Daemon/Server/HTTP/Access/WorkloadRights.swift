@@ -101,7 +101,10 @@ extension Authorization {
                 let verb: String = socket.access == .write ? "change" : "see"
                 ways.append("\(verb) the containers of its namespace through the Docker socket \(socket.target)")
             }
-            if let role = service.identity { ways.append("use the API as \(role.phrase)") }
+            // A database's token is valid only for its own heartbeats.
+            if let role = service.identity, service.operatorName == nil {
+                ways.append("use the API as \(role.phrase)")
+            }
             return ways.map { "service `\(service.name)` may \($0)" }
         }
     }

@@ -111,7 +111,7 @@ function databases(app) {
   return items.length > 0 && h('section', { key: 'databases', 'data-test': 'app-databases' }, h('h3', 'Databases'), small(['Database', 'State', 'Host', 'Backups'], items.map(item => ({ key: item.name, cells: [
     h('a', { href: `#/databases/${[app.namespace, item.name].map(encodeURIComponent).join('/')}` }, item.name),
     state({ tone: databaseTones[item.status] ?? 'idle', word: item.status[0].toUpperCase() + item.status.slice(1) }), h('code', `${item.host}:${item.port}`),
-    item.backup ? plural(item.backups.length, 'backup') : h('span.short-of', 'Not set up')] })), { label: 'Databases' }));
+    item.backup || item.targets?.length ? plural((item.targets?.flatMap(target => target.backups) ?? item.backups).length, 'backup') : h('span.short-of', 'Not set up')] })), { label: 'Databases' }));
 }
 
 /** The schedules that have the settings of one of the app's services. */
