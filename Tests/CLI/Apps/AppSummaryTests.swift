@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import APIModel
 import Console
 import Expectations
@@ -42,6 +43,25 @@ struct AppSummaryTests {
         let text = AppText.apps([app], now: FakeTerminal.now).rendered(.plain)
         #expect(text.contains(" shop.test (+1 more)") && text.contains("0123456789ab "), "\(text)")
         #expect(!text.contains("IMAGE"), "\(text)")
+    }
+
+    @Test func `a remote user is told how to reach a port on the loopback address of the nodes`() {
+        var app = Sample.app()
+        app.ports = [
+            PortView(
+                hostPort: 9000, containerPort: 80, protocol: .tcp, service: "web", hostAddress: IPAddress("127.0.0.1"))
+        ]
+        expectEqual(PublishedText.lines(of: app), ["http://127.0.0.1:9000 -> 80/tcp"])
+        expectEqual(
+            PublishedText.lines(of: app, isRemote: true),
+            ["127.0.0.1:9000 -> 80/tcp (only on the nodes; from here: hivemind port-forward \(app.name) 9000:80)"])
+    }
+
+    @Test func `the log of a task that keeps crashing is shown once`() {
+        expectEqual(RolloutVerdict.withoutRepeats(["fatal", "start", "fatal", "start", "fatal"]), ["start", "fatal"])
+        for lines in [[], ["a"], ["first", "a", "a"], ["a", "b", "a"]] as [[String]] {
+            expectEqual(RolloutVerdict.withoutRepeats(lines), lines)
+        }
     }
 
     @Test func `a published port shows its bind address, and a URL only if it probably serves HTTP`() {

@@ -113,7 +113,14 @@ package struct RolloutVerdict: Sendable {
         }
         if lines.isEmpty { return terminal.note("failed \(failed) wrote no log") }
         terminal.note("last log lines of failed \(failed):")
-        for line in lines.suffix(Self.tailLines) { terminal.note(line) }
+        for line in Self.withoutRepeats(Array(lines.suffix(Self.tailLines))) { terminal.note(line) }
+    }
+
+    /// A task that keeps crashing logs the same lines in each run. Returns them once, or all lines if any differs.
+    package static func withoutRepeats(_ lines: [String]) -> [String] {
+        let lengths = stride(from: 1, through: lines.count / 2, by: 1)
+        let period = lengths.first { lines.dropFirst($0).elementsEqual(lines.dropLast($0)) }
+        return Array(lines.suffix(period ?? lines.count))
     }
 }
 

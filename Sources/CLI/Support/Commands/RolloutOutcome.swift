@@ -32,6 +32,9 @@ package struct RolloutOutcome: Sendable {
     }
 
     private var terminal: Terminal { output.terminal }
+    private var isRemote: Bool {
+        client.transport is SSHTransport || client.transport is RemoteTransport || client.transport is RenewingTransport
+    }
     package var verdict: RolloutVerdict {
         RolloutVerdict(client: client, output: output.status, app: app, verb: verb, isWayBack: isWayBack)
     }
@@ -72,7 +75,8 @@ package struct RolloutOutcome: Sendable {
         }
         if let ended { try await verdict.check(ended.rollout) }
         let view: Answer<AppView> = try await watch.current()
-        try output.show(json: view.body, names: [app]) { AppText.summary(view.value).rendered($0) }
+        let summary = AppText.summary(view.value, isRemote: isRemote)
+        try output.show(json: view.body, names: [app]) { summary.rendered($0) }
         if isUnchanged, doubts.isEmpty {
             output.note(
                 changesFiles
@@ -115,7 +119,7 @@ package struct RolloutOutcome: Sendable {
         guard !output.format.isForPrograms else { return }
         // The summary has the addresses too, so a failed read is not reported here.
         if let view = try? await client.call(AppAPI.get, app).value {
-            addresses += PublishedText.lines(of: view)
+            addresses += PublishedText.lines(of: view, isRemote: isRemote)
             if addresses.isEmpty, view.services.count == 1 {
                 addresses = ["\(Format.name(view.name, view.namespace)) (inside the cluster)"]
             }

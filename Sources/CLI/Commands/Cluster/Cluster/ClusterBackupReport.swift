@@ -91,8 +91,11 @@ struct ClusterBackupReport {
         let rows: [[Cell]] = pieces.map { piece in
             let word: String = piece.status == .done ? done : piece.status.rawValue
             let paint: Paint = piece.status == .done ? .good : piece.status == .failed ? .bad : .plain
+            // A complete digest would make the table wider than a terminal.
+            let parts: [String] = piece.name.split(separator: "@").map(String.init)
+            let name: String = parts.count == 2 ? "\(parts[0])@\(Format.digest(parts[1]))" : piece.name
             return [
-                Cell(piece.noun), Cell(piece.name), Cell(piece.bytes.map { Format.bytes($0) }),
+                Cell(piece.noun), Cell(name), Cell(piece.bytes.map { Format.bytes($0) }),
                 Cell(Format.age(piece.at, now: now)),
                 Cell(word + (piece.reason.map { ": \($0.message)" } ?? ""), paint),
             ]

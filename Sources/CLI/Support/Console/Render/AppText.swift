@@ -6,7 +6,7 @@ package import Model
 /// Apps, services and tasks as text.
 package enum AppText {
     /// How it stands and where it answers.
-    package static func summary(_ app: AppView) -> Block {
+    package static func summary(_ app: AppView, isRemote: Bool = false) -> Block {
         var block = Block()
         block.add("app", app.name)
         block.add("status", app.status.rawValue, .state(app.status.rawValue))
@@ -25,7 +25,7 @@ package enum AppText {
             }
         }
         block.add("replicas", replicas(of: app).summary)
-        addAddresses(of: app, to: &block)
+        addAddresses(of: app, to: &block, isRemote: isRemote)
         return block
     }
 
@@ -64,7 +64,7 @@ package enum AppText {
     }
 
     /// Names, virtual address and published ports.
-    static func addAddresses(of app: AppView, to block: inout Block) {
+    static func addAddresses(of app: AppView, to block: inout Block, isRemote: Bool = false) {
         // Of several services it is the name of the one that is called like the app.
         let hasMainService: Bool = app.services.count < 2 || app.services.contains { $0.name == app.name }
         if hasMainService {
@@ -77,7 +77,7 @@ package enum AppText {
         }
         // Otherwise it would be the address of an arbitrary service, such as a migration.
         if hasMainService { block.add("address", app.vip?.description) }
-        for line in PublishedText.lines(of: app) { block.add("published", line) }
+        for line in PublishedText.lines(of: app, isRemote: isRemote) { block.add("published", line) }
     }
 
     package static func apps(_ apps: [AppView], now: Timestamp) -> Table {

@@ -13,7 +13,9 @@ enum MissingVariableRule {
         for error in errors.reversed() where task.exitCode != nil || error.mentions("error", "fatal", "sh: ") {
             guard let name = error.subject, !task.inspected.variables.contains(name) else { continue }
             let isEmpty: Bool = task.spec.environment[name] == ""
-            let fix: String = "set it with `--env \(name)=VALUE`, or from a secret with `--secret NAME:env:\(name)`"
+            let fix: String =
+                "set it under `environment` in the Compose file, or with `--env \(name)=VALUE` or "
+                + "`--secret NAME:env:\(name)`"
             return task.finding(
                 "missing_variable",
                 "the program needs the environment variable `\(name)`, which is \(isEmpty ? "empty" : "not set")",
