@@ -112,7 +112,10 @@ extension Applier {
     func hasStorageLimits(for change: Change) throws -> Bool {
         let impact = change.impact
         guard let namespace = impact.namespace, !impact.stores.isEmpty else { return false }
-        return try StateView(db: db).hasStorageLimits(namespace)
+        if let known = configRun?.isLimited[namespace] { return known }
+        let isLimited = try StateView(db: db).hasStorageLimits(namespace)
+        configRun?.isLimited[namespace] = isLimited
+        return isLimited
     }
 
     /// Why a schedule cannot queue another job; nil when it can.
