@@ -65,7 +65,9 @@ import Testing
             let name: String = ["\u{E9}", "e\u{301}", "b"][number / 2 % 3]
             var next: Command = command(number % 7 == 0 ? "bob" : "ann", name, at: Int64(number / 3 * 600))
             if number % 11 < 3 { next.act?.address = "192.0.2.\(number % 2)" }
-            if number % 13 == 0 { next.change = .deleteConfig(DeleteConfig(config: ObjectKey(name: "c"), condition: .none)) }
+            if number % 13 == 0 {
+                next.change = .deleteConfig(DeleteConfig(config: ObjectKey(name: "c"), condition: .none))
+            }
             if number % 17 == 0, let act = next.act { next.change = .recordActs(RecordActs(acts: [act])) }
             if number == 300 {
                 var limits = NamespaceQuota()

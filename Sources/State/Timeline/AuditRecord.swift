@@ -26,7 +26,9 @@ struct AuditRecord {
             VALUES (?, ?, ?, ?, ?, ?, ?, nullif(?, ''), ?, ?, nullif(?, ''), ?) ON CONFLICT DO NOTHING
             """)
         for number in [index, Int64(sub), act.at.milliseconds, Int64(act.times)] { insert.bind(number) }
-        for text in [act.kind, act.namespace, act.name, app ?? "", act.actor, act.storedAction, act.storedDetail, share] {
+        for text in [
+            act.kind, act.namespace, act.name, app ?? "", act.actor, act.storedAction, act.storedDetail, share,
+        ] {
             insert.bind(text)
         }
         guard try insert.run() > 0, let address = act.address else { return }

@@ -35,7 +35,8 @@ import Testing
         pace.note(writesInProgress: 64)
         pace.note(writesInProgress: 10)
         expectEqual([10, 47, 48].map { pace.holds($0, isBusy: false, at: 101) }, [true, true, false])
-        expectEqual([101, 100 + BatchPace.waitMilliseconds].map { pace.holds(48, isBusy: true, at: $0) }, [true, false])
+        expectEqual(
+            [101, 100 + BatchPace.waitMilliseconds].map { pace.holds(48, isBusy: true, at: $0) }, [true, false])
         #expect(!pace.holds(1, isBusy: false, at: 100 + BatchPace.waitMilliseconds))
     }
 
