@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Turns the rows that the benchmarks print into the tables of docs/explanation/performance.md. It has no effects."""
+"""Turns the rows that the benchmarks print into the tables of Benchmarks/README.md. It has no effects."""
 
 import operator
 import re
@@ -45,10 +45,15 @@ RESULTS = [
     Row("`logs` of 100,000 lines", "≤ 1.0 ×", "`logs` of 100000 lines"),
     Row("Node failure, until its task runs on another node", "< 8", "node unplugged -> its task .*", "Docker"),
     Row("A database's node dies, until a commit succeeds", "≤ 8", "pause of writes after the primary's node .*"),
-    Row("The same if that node is the cluster's leader", "≤ 8", "pause of writes after the leader .*"),
+    Row("A database's node dies that is also the cluster's leader", "≤ 8", "pause of writes after the leader .*"),
     Row("Pause of writes in a database's switchover", "< 2", "pause of writes in a switchover"),
     Row("pgbench, 4 clients", "≥ 0.95 ×", peer="by hand, as apps"),
     Row("New connection and request to a virtual IP", "≤ 1.05 ×", "connect, request, close: .*"),
+    Row("Request to a container on another node", "", "request on an open connection: overlay, .*"),
+    Row("One stream to a container on another node", "≥ 0.95 ×", "one stream: .*", "by hand, masq"),
+    Row("DNS answers, 1,000 names", "≥ 1.3 ×", "DNS answers, 1,000 names, .*", "dnsmasq"),
+    Row("A new app's name resolves on all of five nodes", "< 200", "an app is made -> .*"),
+    Row("Failed deploys among 1,000 on three nodes", "≤ 1", "failures among 1,000 deploys .*"),
     Row("Requests through a route, 32 connections", "≥ 0.95 ×", ROUTE, "HAProxy with"),
     Row("The same", "", ROUTE, "plain HAProxy"),
     Row("The same", "", ROUTE, "Caddy"),
