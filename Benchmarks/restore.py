@@ -19,7 +19,7 @@ from measuring import BINARIES, DIRECTORY, begin_table, row
 os.environ |= {"HIVEMIND_BUILD_DIR": BINARIES, "TMPDIR": DIRECTORY}
 sys.path.append(str(Path(__file__).resolve().parents[1] / "Tests/Operations"))
 import disasters  # noqa: E402
-from databases import BIN, PASSWORD, PORT, DatabaseCluster, bucket_server  # noqa: E402
+from databases import BIN, CACHE, PASSWORD, PORT, DatabaseCluster, bucket_server  # noqa: E402
 from nodes import eventually, run  # noqa: E402
 from projects import RARELY  # noqa: E402
 
@@ -72,7 +72,17 @@ class ToolsAlone:
             "RESTIC_REPOSITORY": f"s3:{disasters.endpoint(server)}/backups/alone-files",
             "RESTIC_PASSWORD": "x",
         }
-        self.env |= {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "sesame", "PATH": os.environ["PATH"]}
+        self.env |= {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "sesame"}
+        self.env["PATH"] = f"{self.shipped_programs()}:{os.environ['PATH']}"
+
+    def shipped_programs(self) -> Path:
+        """A directory with the restic and the pgBackRest that Hivemind runs. The system's are years older."""
+        run("tar", "-xzf", CACHE / "postgres-tools.tar.gz", "-C", self.home, "./lib", "./bin/pgbackrest")
+        programs = self.home / "bin"
+        launcher = programs / "pgbackrest"
+        launcher.write_text(launcher.read_text().replace("/.hivemind", str(self.home)))
+        (programs / "restic").symlink_to(CACHE / "restic")
+        return programs
 
     def run(self, *words: Any) -> str:
         return str(run(*words, env=self.env, cwd=self.home, timeout=LONG).stdout)
@@ -117,7 +127,10 @@ def peaks(cluster: Any) -> list[float]:
 
 
 def restore(node: Any, command: list[str]) -> dict[str, float]:
-    """Returns the seconds from the command until each phase ended. The phases overlap."""
+    """Returns the seconds from the command until each phase ended. The phases overlap.
+
+    The last one includes both standbys of the database.
+    """
     start = time.monotonic()
     node.cli(*command, "--no-wait", timeout=LONG)
     ends = {"the state is imported": time.monotonic() - start}
@@ -128,7 +141,10 @@ def restore(node: Any, command: list[str]) -> dict[str, float]:
             if all(item["state"] == "done" for item in view["items"] if item["kind"] == kind):
                 ends.setdefault(f"every {kind} is back", now)
         if view["state"] == "done":
-            return ends | {"the cluster owns the target": now}
+            # After 30 seconds, a restore stops waiting for the last replica of an app.
+            eventually(lambda: node.api("GET", "/v1/databases/db")["status"] == "healthy", "all standbys", LONG)
+            now = time.monotonic() - start
+            return ends | {"the database is healthy and the cluster owns the target": now}
         time.sleep(0.25)
     raise TimeoutError(view)
 
