@@ -16,9 +16,7 @@ extension TarReader {
 
     /// The same from the start of a file.
     public static func read(to path: String, of root: Int32, _ options: Options, file: Int32) throws(ArchiveError) {
-        var magic: [UInt8] = [0, 0]
-        _ = pread(file, &magic, magic.count, 0)
-        try unpacking(file, format(magic)) { (input) throws(ArchiveError) in
+        try unpacking(file: file) { (input) throws(ArchiveError) in
             try read(to: path, of: root, options, from: input)
         }
     }
@@ -44,6 +42,13 @@ extension TarReader {
             }
             return try find(names, followsLinks: followsLinks, from: heard)
         }
+    }
+
+    /// Decompresses a file from its start. A pipe counts as uncompressed.
+    static func unpacking(file: Int32, _ work: (@escaping Input) throws(ArchiveError) -> Void) throws(ArchiveError) {
+        var magic: [UInt8] = [0, 0]
+        _ = pread(file, &magic, magic.count, 0)
+        try unpacking(file, format(magic), work)
     }
 
     /// - Parameter socket: or a file.

@@ -55,7 +55,7 @@ extension TarReader {
     }
 
     /// Makes what is no directory, where there is nothing of that name.
-    private mutating func create(
+    mutating func create(
         _ parent: Int32, _ name: FilePath, _ header: TarHeader, _ path: FilePath
     ) throws(ArchiveError) {
         switch header.kind {

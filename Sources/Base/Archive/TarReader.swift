@@ -59,6 +59,8 @@ public struct TarReader {
     var found: Set<String> = []
     /// The symbolic links so far, if members below them are rejected; when nothing is made.
     var links: Set<FilePath>?
+    /// Set if the stream is a layer of an image.
+    var layer: Layer?
 
     /// Copies into `path` when that is a directory, else to that very name; the directory it is in must be there.
     public static func read(
@@ -103,14 +105,14 @@ public struct TarReader {
         _ = try resolve(path, root, options)
     }
 
-    private init(
+    init(
         input: @escaping Input, root: Int32, directory: FilePath, name: FilePath?, options: Options, isDry: Bool = false
     ) {
         (self.input, self.root, self.directory, self.name, self.options) = (input, root, directory, name, options)
         self.isDry = isDry
     }
 
-    private mutating func run() throws(ArchiveError) {
+    mutating func run() throws(ArchiveError) {
         var more = TarExtension()
         var (hasBegun, hasEnded) = (false, false)
         while let bytes = try block() {
@@ -125,7 +127,9 @@ public struct TarReader {
                 try ArchiveError.parsing({ () throws(TarFault) in try more.take(block, content: content) })
                 continue
             }
-            if var header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
+            if layer != nil {
+                try makeLayerMember(block, more)
+            } else if var header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
                 if header.kind == .file, var parser = try SparseMap.Parser(header: bytes, block, more) {
                     while parser.needsBlock { try parser.take(try exactly(TarBlock.byteCount)) }
                     let map = try parser.map()

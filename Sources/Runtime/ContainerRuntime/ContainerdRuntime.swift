@@ -312,7 +312,7 @@ public final class ContainerdRuntime: Runtime {
     public func held(image reference: String) async throws -> HeldImage? { try await images.held(image: reference) }
 
     public func read(blob digest: String, at offset: Int64, count: Int) async throws -> [UInt8]? {
-        try await images.content.read(digest, at: offset, count: count)
+        try await images.read(blob: digest, at: offset, count: count)
     }
 
     public func check(_ login: RegistryLogin, for registry: String) async throws {

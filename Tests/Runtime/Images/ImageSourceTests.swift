@@ -98,6 +98,15 @@ import Testing
         }
     }
 
+    @Test func `a namespace sees only its own pulls`() {
+        let arrivals = Arrivals()
+        let image = ScopedName(owner: "shop", name: "example.com/web:1").description
+        _ = arrivals.begin("example.com/web:1", digest: "sha256:d", now: Timestamp(milliseconds: 1))
+        let own = arrivals.begin(image, digest: "sha256:d", now: Timestamp(milliseconds: 2))
+        expectEqual(arrivals.arrival(of: "sha256:d", for: "shop")?.turn, own)
+        expectEqual(arrivals.arrival(of: "sha256:d", for: "blog"), nil)
+    }
+
     @Test func `images on their way are listed in their order, the first of a digest goes first`() {
         let arrivals = Arrivals()
         let layer = Descriptor(mediaType: MediaType.ociLayer, digest: "sha256:l", size: 10)

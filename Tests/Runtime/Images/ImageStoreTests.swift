@@ -22,9 +22,10 @@ private func unpacksAhead(_ lab: ImageLab) async throws {
         let (stored, news) = AsyncStream<String>.makeStream()
         for number in numbers { news.yield(digests[number]) }
         news.finish()
-        try await store.unpacker.unpackAhead(layers, diffIDs: diffIDs, of: "ahead", asStored: stored)
+        let steps = Unpacker.steps(layers, diffIDs: diffIDs, of: "ahead")
+        try await store.unpacker.applyAhead(steps, StagedLayers(), asReady: stored)
         var found: [Bool] = []
-        for count in 1...3 { found.append(try await store.unpacker.exists(Digest.chain(Array(diffIDs[..<count])))) }
+        for step in steps { found.append(try await store.unpacker.exists(step.chain)) }
         return found
     }
     try await store.withLease { () async throws -> Void in
@@ -439,6 +440,20 @@ struct ImageStoreTests {
     }
 
     @Test
+    func `a later node copies the blobs of a pull that has not ended`() async throws {
+        try await withLab { lab in
+            lab.stopRegistry()
+            let image = lab.image(["one", "two"])
+            var first = image.source("a")
+            first.image.arrival = HeldImage.Arrival(turn: 0, receivedBytes: 1)
+            let survey = ImageSurvey(sources: [first])
+            let store = ImageStore(client: lab.client, snapshotter: "native", elsewhere: { _ in survey })
+            try await store.pull(image: "\(lab.registry)/team/app:1", digest: image.digest)
+            #expect(try await store.unpacker.exists(image.chain))
+        }
+    }
+
+    @Test
     func `of nodes that need an image at the same time the later one waits for the first`() async throws {
         try await withLab { lab in
             // Its own registry would be asked in vain.
@@ -447,6 +462,7 @@ struct ImageStoreTests {
             let source = image.source("a")
             var coming = source
             coming.image.arrival = HeldImage.Arrival(turn: 0, receivedBytes: 1)
+            coming.read = { _, _, _ in nil }
             let early = coming
             let questions = Mutex(0)
             let store = ImageStore(

@@ -23,6 +23,8 @@ package enum ImageCall: NodeCall {
         package var image: HeldImage?
         /// Of an image that the node has resolved, but does not have.
         package var manifest: Data?
+        /// The image is still arriving, and its owner may already copy its blobs. A node of 0.4.0 does not send it.
+        package var isArrivalReadable: Bool?
         package var pulls: [PullProgress]?
         package var disk: NodeDiskView?
         package var leftovers: [LeftoverView]?
@@ -44,6 +46,8 @@ extension ImageCall {
 
     private static func answer(about reference: String, _ runtime: any Runtime) async throws -> Answer {
         var answer = Answer(image: try await runtime.held(image: reference))
+        // A pull that has received bytes has also got the manifest, so its owner has more than just the image's digest.
+        answer.isArrivalReadable = answer.image?.arrival.map { $0.receivedBytes > 0 }
         if answer.image == nil, let bytes = runtime.cachedManifest(reference), bytes.count <= manifestBytesMax {
             answer.manifest = Data(bytes)
         }

@@ -35,9 +35,10 @@ package final class NodeImages: Sendable {
                 case .success(let answer):
                     survey.manifest = survey.manifest ?? answer.manifest.map { Array($0) }
                     guard let image = answer.image else { continue }
+                    let isReadable = image.arrival == nil || answer.isArrivalReadable == true
                     survey.sources.append(
                         ImageSource(name: node.name, image: image) { digest, offset, count in
-                            guard let request = BlobRequest(digest, at: offset, count: count) else { return nil }
+                            guard isReadable, let request = BlobRequest(digest, at: offset, count: count) else { return nil }
                             return try await calls.fetch(request, from: node, deadline: Self.pieceLimit)
                         })
                 case .failure(let error):

@@ -28,6 +28,12 @@ struct ContainerdConfigFile: Hashable, Sendable {
         try ContainerdClient.check(socket: "\(socket).ttrpc")
     }
 
+    /// The directory in which a private containerd with this socket stores its blobs. It does not exist for another one.
+    static func contentDirectory(socket: String) -> String {
+        "/" + socket.split(separator: "/").dropLast().joined(separator: "/")
+            + "/root/io.containerd.content.v1.content"
+    }
+
     /// Plugins nobody here uses: the Kubernetes interface, which wants CNI, snapshotters that need other file systems,
     /// and `opt`, which makes /opt/containerd. Ids of 1.x and 2.x; one that does not exist is ignored.
     private static let disabled = [

@@ -7,6 +7,8 @@ final class Arrivals: Sendable {
     private struct Arrival {
         var digest: String
         var pull: PullProgress
+        /// The index, manifest and config by digest. containerd gets them only after the layers.
+        var documents: [String: [UInt8]] = [:]
         var advancedAt: ContinuousClock.Instant = .now
 
         /// With all layers here, only the unpacking is left. It shows no progress, and has deadlines of its own.
@@ -41,6 +43,13 @@ final class Arrivals: Sendable {
         arrivals.withLock { $0[turn]?.pull.layers = layers }
     }
 
+    /// Makes the image's documents available to the nodes that follow this pull.
+    func offer(_ documents: [String: [UInt8]], _ turn: Int64) { arrivals.withLock { $0[turn]?.documents = documents } }
+
+    func document(_ digest: String) -> [UInt8]? {
+        arrivals.withLock { $0.values.compactMap { $0.documents[digest] }.first }
+    }
+
     /// - Parameter bytes: of all the layer has, those that are here.
     func received(_ bytes: Int64, of layer: Descriptor, _ turn: Int64) {
         arrivals.withLock { arrivals in
@@ -63,10 +72,12 @@ final class Arrivals: Sendable {
         arrivals.withLock { arrivals in arrivals.sorted { $0.key < $1.key }.map(\.value.progress) }
     }
 
-    /// The first that brings this digest.
-    func arrival(of digest: String) -> HeldImage.Arrival? {
+    /// The first pull of this digest.
+    /// - Parameter owner: a namespace sees only its own pulls, because the others may have used a login that it lacks.
+    func arrival(of digest: String, for owner: String? = nil) -> HeldImage.Arrival? {
         arrivals.withLock { arrivals in
-            arrivals.filter { $0.value.digest == digest }.min { $0.key < $1.key }.map {
+            let visible = arrivals.filter { owner == nil || ScopedName($0.value.pull.image).owner == owner }
+            return visible.filter { $0.value.digest == digest }.min { $0.key < $1.key }.map {
                 HeldImage.Arrival(turn: $0.key, receivedBytes: $0.value.pull.receivedBytes)
             }
         }

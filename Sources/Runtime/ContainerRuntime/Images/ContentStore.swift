@@ -3,9 +3,11 @@ internal import ContainerdAPI
 internal import Crypto
 internal import FoundationEssentials
 internal import GRPCCore
+internal import Glibc
 internal import Model
 internal import SwiftProtobuf
 internal import Synchronization
+internal import Workers
 
 private let referencesInUse: Mutex<Set<String>> = Mutex([])
 
@@ -71,8 +73,21 @@ struct ContentStore: Sendable {
         } catch { throw RuntimeError.make(error, doing: "read blob \(digest)") }
     }
 
+    /// The file that a blob has or will have. Nil unless containerd is the node's private one.
+    func path(of digest: String) -> String? {
+        let store = ContainerdConfigFile.contentDirectory(socket: client.address)
+        guard Digest.isValid(digest), access(store, F_OK) == 0 else { return nil }
+        return "\(store)/blobs/sha256/\(digest.suffix(64))"
+    }
+
     /// Up to `count` bytes from `offset` on, unchecked: fewer only at the blob's end, nil when it is not there.
     func read(_ digest: String, at offset: Int64, count: Int) async throws -> [UInt8]? {
+        // The file is much cheaper to read. The first piece comes from containerd, because a deleted blob's file stays a while.
+        if offset > 0, let path = path(of: digest),
+            let bytes = await Blocking.run({ Self.read(file: path, at: offset, count: count) })
+        {
+            return bytes
+        }
         var request = Containerd_Services_Content_V1_ReadContentRequest()
         request.digest = digest
         request.offset = offset
@@ -89,6 +104,16 @@ struct ContentStore: Sendable {
         } catch let error as RPCError where error.code == .outOfRange {
             return []
         } catch { throw RuntimeError.make(error, doing: "read blob \(digest)") }
+    }
+
+    private static func read(file path: String, at offset: Int64, count: Int) -> [UInt8]? {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, length in
+            length = max(0, pread(file, buffer.baseAddress, count, off_t(offset)))
+        }
+        return bytes.count == count ? bytes : nil
     }
 
     func write(_ bytes: [UInt8], as descriptor: Descriptor, labels: [String: String]) async throws {

@@ -24,13 +24,15 @@ final class ImageOrigin: Sendable {
     /// The image's manifest or index from a node that has resolved the image, but not pulled it.
     private let sharedManifest: [UInt8]?
     private let elsewhere: ImageSearch
+    private let earlier: EarlierPull?
 
     init(
-        _ reference: ImageReference, _ survey: ImageSurvey, registry: RegistryClient,
-        elsewhere: @escaping ImageSearch, log: Logger
+        _ reference: ImageReference, _ survey: ImageSurvey, following earlier: EarlierPull? = nil,
+        registry: RegistryClient, elsewhere: @escaping ImageSearch, log: Logger
     ) {
         sharedManifest = survey.manifest
         self.elsewhere = elsewhere
+        self.earlier = earlier
         self.reference = reference
         self.registry = registry
         self.log = log
@@ -99,8 +101,18 @@ final class ImageOrigin: Sendable {
 
     // MARK: Sources
 
+    /// Waits for a blob that another node is pulling, and adds that node to the sources.
+    func wait(for digest: String) async throws {
+        guard let found = try await earlier?.sources(of: digest) else { return }
+        state.withLock { state in
+            let known = state.sources.map(\.name) + state.missed
+            state.sources += found.filter { !known.contains($0.name) }
+        }
+    }
+
     /// A document as a whole, checked; nil when no source gives it.
     private func document(_ digest: String, bytesMax: Int) async throws -> [UInt8]? {
+        try await wait(for: digest)
         for source in sources {
             do {
                 if let bytes = try await source.document(digest, bytesMax: bytesMax) { return bytes }

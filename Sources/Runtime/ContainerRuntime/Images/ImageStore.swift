@@ -57,7 +57,7 @@ public final class ImageStore: Sendable {
     ) {
         self.client = client
         content = ContentStore(client: client)
-        unpacker = Unpacker(client: client, snapshotter: snapshotter)
+        unpacker = Unpacker(client: client, snapshotter: snapshotter, log: log)
         registry = RegistryClient(http: http, settings: registries)
         partialPulls = PartialPulls(client: client)
         self.resolveDeadline = resolveDeadline
@@ -123,9 +123,15 @@ public final class ImageStore: Sendable {
         if reference.owner != nil, let other = try await image(digest: digest, ownedLike: reference) {
             return HeldImage(digest: digest, storedAt: Timestamp(protobuf: other.updatedAt))
         }
-        return arrivals.arrival(of: digest).map {
+        return arrivals.arrival(of: digest, for: reference.owner).map {
             HeldImage(digest: digest, storedAt: ContainerdRuntime.now(), arrival: $0)
         }
+    }
+
+    /// See `Runtime.read(blob:at:count:)`. It includes the documents of running pulls.
+    func read(blob digest: String, at offset: Int64, count: Int) async throws -> [UInt8]? {
+        if let document = arrivals.document(digest) { return Array(document.dropFirst(Int(offset)).prefix(count)) }
+        return try await content.read(digest, at: offset, count: count)
     }
 
     /// Fetches and unpacks unless all of it is here: then three calls to containerd. Calls for the same image share one

@@ -11,10 +11,6 @@ internal import Workers
 /// lease, so that a garbage collection in between takes nothing.
 extension ImageStore {
     private static let layersAtOnce = 3
-    /// Between two looks at how far the node is that fetches an image for the others.
-    private static let surveyInterval = Duration.milliseconds(500)
-    /// Without progress for so long, it is not waited for: unpacking shows none.
-    private static let patience = Duration.seconds(30)
 
     struct Parts: Sendable {
         var target: Descriptor
@@ -24,13 +20,22 @@ extension ImageStore {
         var manifestBytes: [UInt8]
         var manifest: Manifest
         var configBytes: [UInt8]
+
+        /// By digest.
+        var documents: [String: [UInt8]] {
+            var documents = [manifestDescriptor.digest: manifestBytes]
+            documents[manifest.config.digest] = configBytes
+            if let index { documents[index.descriptor.digest] = index.bytes }
+            return documents
+        }
     }
 
     // MARK: From other nodes and a registry
 
     /// - Parameter turn: among all nodes that fetch it now.
     func fetch(_ reference: ImageReference, digest: String, turn: Int64) async throws {
-        var survey = try await survey(reference, digest, turn)
+        let twin = Self.twin(reference, digest)
+        var survey = await elsewhere(twin)
         // Services that share a build have one digest under several names, and no registry has any of them.
         if let other = try await image(digest: digest, ownedLike: reference) {
             // This name may still be a registry's, so it does not count as imported with the other one.
@@ -40,7 +45,11 @@ extension ImageStore {
             }
             survey.sources.insert(own, at: 0)
         }
-        let origin = ImageOrigin(reference, survey, registry: registry, elsewhere: elsewhere, log: log)
+        let earlier = EarlierPull(
+            before: turn, in: survey, search: { [elsewhere] in await elsewhere(twin) },
+            advanced: { [arrivals] in arrivals.advanced(turn) })
+        let origin = ImageOrigin(
+            reference, survey, following: earlier, registry: registry, elsewhere: elsewhere, log: log)
         // Where it comes from a node that imported it, this one remembers that no registry may have it.
         let labels = ImportLabel.copied(from: survey.sources.map(\.image))
         let target = try await origin.manifest(digest)
@@ -52,36 +61,20 @@ extension ImageStore {
         }
         let layers = Self.distinct(parts.manifest.layers)
         arrivals.expect(layers, turn)
+        arrivals.offer(parts.documents, turn)
         try await partialPulls.withLease(
-            for: Self.twin(reference, digest), sizeBytes: layers.reduce(0) { $0 + $1.size },
+            for: twin, sizeBytes: layers.reduce(0) { $0 + $1.size },
             received: { arrivals.receivedBytes(turn) }
         ) {
             try await store(parts, as: reference, labels: labels) { [content, arrivals] layer in
+                if earlier != nil, try await content.info(layer.digest) == nil {
+                    try await origin.wait(for: layer.digest)
+                }
                 try await LayerSlots.use(waiting: { arrivals.advanced(turn) }) {
                     try await origin.store(layer, in: content) { arrivals.received($0, of: layer, turn) }
                 }
                 arrivals.received(layer.size, of: layer, turn)
             }
-        }
-    }
-
-    /// Who has the image. Where several nodes begin to fetch it at the same time, the first asks its registry and the others
-    /// wait for it, as long as it comes on.
-    private func survey(_ reference: ImageReference, _ digest: String, _ turn: Int64) async throws -> ImageSurvey {
-        var known: (bytes: Int64, since: ContinuousClock.Instant)?
-        while true {
-            let survey = await elsewhere(Self.twin(reference, digest))
-            let ahead = survey.sources.compactMap(\.image.arrival).filter { $0.turn < turn }
-            let isThere = survey.sources.contains { $0.image.arrival == nil }
-            if isThere || ahead.isEmpty { return survey }
-            let bytes = ahead.reduce(0) { $0 + $1.receivedBytes }
-            if let known, known.bytes == bytes {
-                if ContinuousClock.now - known.since > Self.patience { return survey }
-            } else {
-                known = (bytes, .now)
-                arrivals.advanced(turn)
-            }
-            try await Task.sleep(for: Self.surveyInterval)
         }
     }
 
@@ -204,24 +197,14 @@ extension ImageStore {
             parts.configBytes, layers: manifest.layers.count, platform: platform, of: name)
         let topChain = Digest.chain(document.diffIDs)
 
-        let diffIDs = document.diffIDs
-        let (stored, news) = AsyncStream<String>.makeStream()
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { [self] in
-                defer { news.finish() }
-                try await self.transfer(Self.distinct(manifest.layers)) { layer in
-                    try await obtain(layer)
-                    news.yield(layer.digest)
-                }
-                // Nodes that wait for this one go on once the manifest is here: it does not wait for what is unpacked.
-                try await self.storeDocuments(parts, topChain: topChain)
+        try await unpacker.unpack(manifest.layers, diffIDs: document.diffIDs, of: name) { stored in
+            try await self.transfer(Self.distinct(manifest.layers)) { layer in
+                try await obtain(layer)
+                stored(layer)
             }
-            group.addTask { [self] in
-                try await self.unpacker.unpackAhead(manifest.layers, diffIDs: diffIDs, of: name, asStored: stored)
-            }
-            while try await group.next() != nil {}
+            // Other nodes count the image as present once its manifest is here, so that does not wait for the unpacking.
+            try await self.storeDocuments(parts, topChain: topChain)
         }
-        _ = try await unpacker.unpack(manifest.layers, diffIDs: document.diffIDs, of: name)
         for (layer, diffID) in zip(manifest.layers, document.diffIDs) where layer.digest != diffID {
             try await content.setLabels(["containerd.io/uncompressed": diffID], of: layer.digest)
         }
