@@ -382,6 +382,7 @@ struct Services {
         services.append(SourceCleaner(controller: sources, disk: disk))
         if peers != nil, !(effects.runtime is SimulatedRuntime) {
             services.append(ImageReplicator(disk: disk, calls: calls, proposals: core.proposals))
+            services.append(ImagePrefetcher(disk: disk, proposals: core.proposals))
         }
         services.append(DiscoveryService(backend: backend))
         let zone = ZoneServer(backend, obstacles: webObstacles)

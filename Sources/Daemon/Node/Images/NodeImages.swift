@@ -38,7 +38,9 @@ package final class NodeImages: Sendable {
                     let isReadable = image.arrival == nil || answer.isArrivalReadable == true
                     survey.sources.append(
                         ImageSource(name: node.name, image: image) { digest, offset, count in
-                            guard isReadable, let request = BlobRequest(digest, at: offset, count: count) else { return nil }
+                            guard isReadable, let request = BlobRequest(digest, at: offset, count: count) else {
+                                return nil
+                            }
                             return try await calls.fetch(request, from: node, deadline: Self.pieceLimit)
                         })
                 case .failure(let error):

@@ -93,7 +93,8 @@ struct Unpacker: Sendable {
                 group.addTask {
                     do { try await staged.extract(layer) } catch {
                         log.debug(
-                            "leaving a layer to containerd", metadata: ["layer": "\(layer.digest)", "reason": "\(error)"])
+                            "leaving a layer to containerd",
+                            metadata: ["layer": "\(layer.digest)", "reason": "\(error)"])
                     }
                     ready.yield(layer.digest)
                 }
