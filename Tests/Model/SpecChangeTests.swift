@@ -32,8 +32,8 @@ import Testing
             ])
         #expect(try SpecChange.words(from: [new], to: [new]).isEmpty)
         var moved = old
-        moved.imageDigest = "sha256:9"
-        try expectEqual(SpecChange.words(from: [old], to: [moved]), ["image web:1 (new digest)"])
+        moved.imageDigest = "sha256:0123456789abcdef"
+        try expectEqual(SpecChange.words(from: [old], to: [moved]), ["image web:1 (digest 0123456789ab)"])
     }
 
     @Test func `services that come and go are named`() throws {

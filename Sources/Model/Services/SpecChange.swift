@@ -61,7 +61,9 @@ public struct SpecChange: Hashable, Codable, Sendable {
         if before.image != after.image {
             phrases.append("image \(before.image) -> \(after.image)")
         } else if before.imageDigest != after.imageDigest {
-            phrases.append("image \(after.image) (new digest)")
+            // The name is the same in every release of an app that is built, so only the digest tells them apart.
+            let digest = after.imageDigest?.split(separator: ":").last?.prefix(12)
+            phrases.append("image \(after.image) (\(digest.map { "digest \($0)" } ?? "no digest"))")
         }
         if before.replicas != after.replicas { phrases.append("replicas \(before.replicas) -> \(after.replicas)") }
         let keys = changes.filter(\.isOfEnvironment).map { String($0.field.dropFirst(SpecFields.environment.count)) }
