@@ -96,6 +96,7 @@ struct ImportLeftovers {
 
     private func yieldRoutes() throws -> [String] {
         var notes: [String] = []
+        var taken: Set<WebAddress> = []
         for row in try db.rows("SELECT domain, path FROM web_routes ORDER BY 1, 2") {
             let (domain, path): (String, String) = (row.text("domain"), row.text("path"))
             let sql: String = "SELECT namespace, app FROM web_routes WHERE domain = ? AND (path = ? OR namespace != ?)"
@@ -104,7 +105,15 @@ struct ImportLeftovers {
                 try db.run("DELETE FROM \(table) WHERE domain = ? AND path = ?", [domain, path])
             }
             let owner: ObjectKey = ObjectKey(namespace: other.text("namespace"), name: other.text("app"))
-            notes.append("the route `\(domain)\(path == "/" ? "" : path)` is left out: app `\(owner)` has it now")
+            let address = WebAddress(domain: domain, path: path)
+            taken.insert(address)
+            notes.append("the route `\(address)` is left out: app `\(owner)` has it now; free it, and deploy again")
+        }
+        guard !taken.isEmpty else { return [] }
+        // A release that still declared the route would make the next deploy look unchanged.
+        try db.rewriteSpecs { _, spec in
+            guard let kept = spec.routes?.filter({ !taken.contains($0.webAddress) }) else { return }
+            spec.routes = kept.isEmpty ? nil : kept
         }
         return notes
     }

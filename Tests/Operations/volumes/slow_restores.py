@@ -228,6 +228,19 @@ class Bucket(RestoreTest):
         self.assertEqual(note(node).read_text(), "second")
         self.assertEqual(eventually(lambda: sql(node, "TABLE steps")), "1\n3")
 
+    def test_the_next_deploy_creates_a_route_that_the_restore_left_out(self):
+        node = self.first_machine()
+        deploy = ["--image", FILES_IMAGE, "--port", "18080:8080", "--domain", "shop.test"]
+        node.cli("deploy", "web", *deploy)
+        back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
+        node.cli("app", "rm", "web", "--yes")
+        node.cli("deploy", "other", "--image", FILES_IMAGE)
+        node.cli("route", "create", "shop.test", "--app", "other", "--port", "8080", "--https", "off")
+        self.assertIn("is left out", node.cli("cluster", "restore", "--app", "web", timeout=LONG).stderr)
+        node.cli("route", "rm", "shop.test", "--yes")
+        node.cli("deploy", "web", *deploy)
+        self.assertEqual([route["app"] for route in node.json("route", "ls")["items"]], ["web"])
+
     def test_the_keys_of_the_restore_replace_those_of_the_old_cluster(self):
         first, target = self.first_machine(has_database=False), "s3://backups/prod"
         code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]

@@ -107,7 +107,11 @@ class DeadNode(NodeTest):
             self.deploy_on_dead(name, "--volume", f"{name}:/data")
         self.deploy_on_dead("pinned")
         first.cli("deploy", "web", *IMAGE, "--replicas", "3")
+        first.cli("volume", "backup", "kept", "--to", first.directory / "backups", "--schedule", "@daily", "--now")
         self.cut_off()
+
+        steps = [line.strip() for line in first.cli("doctor", code=1, timeout=PROMPT).stdout.splitlines()[3:5]]
+        self.assertEqual(steps, ["hivemind volume restore kept --from latest", f"hivemind node rm {dead.name}"])
 
         for command in ("logs kept", "system df", "cluster risks", "stats --no-stream", "image ls", "restart web"):
             first.cli(*command.split(), timeout=PROMPT)

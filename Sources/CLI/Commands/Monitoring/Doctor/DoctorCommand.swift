@@ -41,7 +41,9 @@ package struct DoctorCommand: AsyncParsableCommand {
     /// The cause, what it affects and its fix come first, so that they fit into five lines.
     private static func block(_ item: Checkup.Item, _ finding: Finding) -> Block {
         var block = Block()
-        let isNamed: Bool = finding.object.kind == "node" && item.problem.hasPrefix("\(finding.object) ")
+        let isNamed: Bool =
+            finding.object.kind == "node" && item.problem.hasPrefix("\(finding.object) ")
+            || item.problem.hasPrefix("\(item.about) ")
         block.add("problem", (isNamed ? item.problem : "\(item.about): \(item.problem)").printable, .bad)
         block.add("affects", finding.affects.filter { !$0.overlaps(finding.object) }.summary().printable)
         let consequences: [Finding] = finding.consequences ?? []
@@ -52,7 +54,7 @@ package struct DoctorCommand: AsyncParsableCommand {
 
         // The evidence of a lost quorum names the nodes that are down.
         if finding.object == .cluster { block.add("evidence", lines: evidence) }
-        block.add("fix", lines: finding.fixLines)
+        block.add("fix", lines: fixLines(of: finding))
         if finding.object != .cluster { block.add("evidence", lines: evidence) }
         block.add("log", finding.log.last?.printable)
         // A volume or a database has a fix of its own, in case the cause lasts.
@@ -60,6 +62,19 @@ package struct DoctorCommand: AsyncParsableCommand {
             block.add("also", lines: [other.message] + (other.object == .cluster ? [] : other.fixLines))
         }
         return block
+    }
+
+    /// Removing a dead node brings no app back, so the recovery of its volumes comes first.
+    private static func fixLines(of finding: Finding) -> [String] {
+        let volumes = (finding.consequences ?? []).filter { $0.code == AlertRule.volumeLost.rawValue }
+        let recoveries = volumes.compactMap(\.actions?.first).filter { $0.needsInput != true }
+        guard finding.code == AlertRule.nodeDown.rawValue, !recoveries.isEmpty else { return finding.fixLines }
+        let removal = finding.actions ?? []
+        let advice =
+            removal.isEmpty
+            ? "ask an admin to start that node, or give up the latest writes to its volumes:"
+            : "start that node; if it is permanently lost, recover its volumes and remove it:"
+        return [advice] + (recoveries + removal).map(\.command)
     }
 
     private static func lines(_ label: String, _ findings: [Checkup.Item]) -> String {

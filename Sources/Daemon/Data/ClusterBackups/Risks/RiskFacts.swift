@@ -37,7 +37,11 @@ struct RiskFacts: Sendable {
 
     /// The cluster's target, if it is a path on the nodes.
     private var directory: String? {
-        rule.map(\.target.url).flatMap { $0.hasPrefix("/") || $0.hasPrefix("\(ResticPlace.scheme)/") ? $0 : nil }
+        rule.map(\.target.url).flatMap { Self.isDirectory($0) ? $0 : nil }
+    }
+
+    private static func isDirectory(_ place: String) -> Bool {
+        place.hasPrefix("/") || place.hasPrefix("\(ResticPlace.scheme)/")
     }
 
     /// A backup is never as new as the data.
@@ -68,7 +72,10 @@ struct RiskFacts: Sendable {
         let key: ObjectKey = row.key
         var data: HeldData = HeldData(kind: .volume, key: key, volumes: [key.name], exclusion: exclusion)
         (data.needsBackup, data.apps) = (!row.users.isEmpty, row.users)
-        let pauses: [Int64?] = schedules.filter { $0.nextAt != nil }.map {
+        // A schedule that fails, or whose directory may die with the node, counts only if there is no better one.
+        let active = schedules.filter { $0.nextAt != nil }
+        let reliable = active.filter { $0.reason == nil && !Self.isDirectory($0.rule.directory) }
+        let pauses: [Int64?] = (reliable.isEmpty ? active : reliable).map {
             $0.rule.isOfCluster ? clusterPause : self.pauses[$0.rule.schedule]
         }
         data.backupSeconds = pauses.compactMap(\.self).min()

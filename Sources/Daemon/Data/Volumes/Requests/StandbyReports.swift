@@ -41,13 +41,17 @@ extension StandbyReports {
                 let volume = try await backend.state.read({ try $0.volume(key) })
             else { continue }
             let home: String? = try await backend.state.read { try volume.node.flatMap($0.node)?.name }
-            report.findings.append(
-                Finding(
-                    status.reason ?? Reason(.waiting, "the copy is overdue"), object,
-                    code: AlertRule.standbyStale.rawValue, about: "standby of volume \(key.name)",
-                    severity: status.state == .failingOver ? .note : .warning,
-                    affects: volume.users.map { .app(ObjectKey(namespace: key.namespace, name: $0)) }
-                        + [home, status.node].compactMap { $0.map(Finding.Object.node) }))
+            let down: NodeRow? = try await backend.state.read {
+                try $0.nodes().first { $0.liveness == .down && [home, status.node].contains($0.name) }
+            }
+            var finding = Finding(
+                status.reason ?? Reason(.waiting, "the copy is overdue"), object,
+                code: AlertRule.standbyStale.rawValue, about: "standby of volume \(key.name)",
+                severity: status.state == .failingOver ? .note : .warning,
+                affects: volume.users.map { .app(ObjectKey(namespace: key.namespace, name: $0)) }
+                    + [home, status.node].compactMap { $0.map(Finding.Object.node) })
+            finding.causedBy = down.map { Finding.Reference(code: AlertRule.nodeDown.rawValue, object: .node($0.name)) }
+            report.findings.append(finding)
         }
         return report
     }

@@ -91,7 +91,7 @@ function losses(_, node) {
 
 export const remove = action({
   label: 'Remove', icon: 'delete', title: node => `Remove node ${node.name}?`, test: 'remove-node', endpoint: 'DELETE /v1/nodes/{id}', when: hasOthers, view: losses, confirm: node => node.name,
-  loses: 'The node is permanently removed from the cluster. If it still runs replicas, drain it first.',
+  loses: node => `The node is permanently removed from the cluster. ${node.state === 'down' ? 'The data that only it has cannot return.' : 'If it still runs replicas, drain it first.'}`,
   done: (_, __, node) => { forget('node', node.name); location.hash = '#/nodes'; }, command: (_, node) => ['node', 'rm', node.name],
 });
 

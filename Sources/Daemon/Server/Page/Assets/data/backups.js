@@ -4,7 +4,7 @@ import { action, flags, inNamespace, then } from '../actions/action.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { followLines, inBackground, isWorking, mayCopy, progress } from '../base/session.js';
-import { can, keyOf, need, renew } from '../base/state.js';
+import { can, keyOf, need, one, renew } from '../base/state.js';
 import { bytes, moment, plural, when } from '../base/words.js';
 import { note, refused, why } from '../widgets/parts.js';
 import { buttons, live, section } from '../widgets/views.js';
@@ -84,9 +84,13 @@ const restoreBackup = action({
   run: async (_, volume, request) => restored(volume, await request({ body: { from: volume.file.path, stop: true } })), command: (_, volume) => restoreCommand(volume, { from: volume.file.path }),
 });
 
+/** The backup that the restore is sure to reach, and a newer one that may have died with its node. */
 function lossOf(volume) {
-  const latest = live(at('volumes', volume, 'backups'), { namespace: volume.namespace, consistency: 'local' }).value?.files?.map(file => file.at).sort().at(-1);
-  return latest && h('p', { 'data-test': 'latest-backup' }, `The latest backup is from ${moment(latest)}. Later writes are lost.`);
+  const files = live(at('volumes', volume, 'backups'), { namespace: volume.namespace, consistency: 'local' }).value?.files ?? [];
+  const newestFirst = files.toSorted((first, second) => second.at.localeCompare(first.at)), [newest] = newestFirst;
+  const latest = newestFirst.find(file => !/^(restic:)?\//.test(file.path) || one('node', file.node)?.state === 'ready');
+  return newest && note('warn', h('p', { 'data-test': 'latest-backup' }, latest && `The latest backup is from ${moment(latest.at)}. Later writes are lost. `,
+    newest !== latest && `A backup from ${moment(newest.at)} is in a directory on ${newest.node}. It is used only if another node can read that directory.`));
 }
 
 export const restoreOther = action({

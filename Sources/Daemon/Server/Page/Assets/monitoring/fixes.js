@@ -49,6 +49,7 @@ function clusterBackup({ options, label }) {
 
 /** By action: its label if the fix comes from a text, and its button. */
 const kinds = {
+  'node.add': ['Add a node', toPage('POST /v1/cluster/tokens', () => ['nodes'])], 'job.logs': ['See the log of', toPage('GET /v1/jobs', ({ namespace, name }) => ['jobs', namespace, name])],
   'node.rm': ['Remove node', onNode(remove)], 'node.uncordon': ['Uncordon', onNode(activate)],
   'volume.restore': ['Restore volume', onVolume(restoreOther, ({ options, arguments: [, file] }) => ({ origin: 'empty' in options ? 'empty' : file ? 'file' : 'latest' }))],
   'volume.failover': ['Fail over volume', onVolume(failOver)], 'volume.standby': ['Set up a standby of', onVolume(setStandby)],

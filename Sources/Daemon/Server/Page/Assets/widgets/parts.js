@@ -113,6 +113,12 @@ export const drawFixesWith = view => { fixView = view; };
 /** The buttons for the `actions` of the API, or for the commands in a hint. */
 export const fixes = (given, namespace, otherwise) => ((typeof given === 'string' ? given.includes('hivemind ') : given?.length) ? fixView(given, namespace, otherwise) : otherwise);
 
+/** The steps of a hint that are no `actions` of the API, but have a button here. */
+export function nextSteps(hint) {
+  const [, job] = /hivemind job logs ([\w.-]+)/.exec(hint ?? '') ?? [];
+  return [job && { action: 'job.logs', arguments: [job], label: `See the log of ${job}` }, /\badd a node\b/.test(hint ?? '') && { action: 'node.add', label: 'Add a node' }].filter(Boolean);
+}
+
 const fieldNames = { credentials: 'the token or key', path: 'the path of the Compose file', 'deploy-timeout': 'the time limit of a deploy', 'build-memory': 'memory for builds' };
 /** Names the field of a form where a hint names a flag of the CLI. A whole command stays as it is. */
 export const hintText = hint => hint.replace(/hivemind [^`;]*|`?--(credentials|path|deploy-timeout|build-memory)(?![\w-])(?: [A-Z]+)?`?/g, (all, flag) => fieldNames[flag] ?? all);
