@@ -175,6 +175,7 @@ class VerbsTest(InternalTest):
             "cluster describe svc/web --json": (0, '"kind": "service"'),
             "cluster describe gadget web": (2, "unknown kind"),
             "cluster restart web": (2, "--confirm"),
+            "cluster scale web --replicas 3": (2, "--confirm"),
             "metrics cpu": (0, r"(?s)note: cannot find Prometheus.*web.1 +[\d.]+%"),
             "metrics memory web.2": (0, r"-\nweb.2 .*iB +-\n\Z"),
             "metrics cpu -n other": (5, "error: "),
@@ -187,7 +188,8 @@ class VerbsTest(InternalTest):
             "config services": (0, r"\(none\)"),
         }
         denied = {
-            f"cluster {words}": (5, "error: ") for words in ["restart web --confirm", "describe web --show-secrets"]
+            f"cluster {words}": (5, "error: ")
+            for words in ["restart web --confirm", "scale web --replicas 3 --confirm", "describe web --show-secrets"]
         }
         for role, expected in [("viewer", common | denied), ("operator", common)]:
             self.assertNotRegex(self.expect_inside(expected, "--identity", role), "private|hunter|grafana")
@@ -231,6 +233,22 @@ class VerbsTest(InternalTest):
         gaps = self.json("update", "--check")["gaps"]
         self.assertEqual({gap["gap"] for gap in gaps}, {"no verb"})
         self.assertIn("/v1/quotas", [gap["name"] for gap in gaps])
+
+    def test_an_app_is_scaled_and_its_network_policies_are_described(self):
+        self.deploy("web", "trap exit TERM; while sleep 0.5; do :; done")
+        self.fails("cluster", "scale", "web", "--replicas=1001", "--confirm", code=2)
+        self.assertIn("is a pod", self.fails("cluster", "scale", "web.1", "--replicas=2", "--confirm", code=2))
+        self.assertEqual(self.json("cluster", "scale", "deployment/web", "--replicas=2", "--confirm")["replicas"], 2)
+        self.assertEqual([pod["ready"] for pod in self.json("cluster", "pods")], [True, True])
+
+        self.assertEqual(self.json("cluster", "describe", "networkpolicy"), [])
+        for name, words in [("in", "--to web --from api"), ("out", "--egress --from web --to db")]:
+            self.hivemind("network", "policy", "create", name, *words.split())
+            self.addCleanup(self.hivemind, "network", "policy", "rm", name, "--yes")
+        policies = self.json("cluster", "describe", "netpol")
+        self.assertEqual([(p["name"], p["direction"]) for p in policies], [("in", "ingress"), ("out", "egress")])
+        self.assertRegex(self.hops("cluster", "describe", "networkpolicy/out"), "(?s)direction: egress.*from: web")
+        self.fails("cluster", "describe", "networkpolicy", "absent", code=6)
 
     def test_an_external_service_is_found_by_its_name(self):
         for name, place in [("prometheus-server", "192.0.2.7"), ("mysqld", "192.0.2.8:3307")]:

@@ -12,9 +12,9 @@ internal import Model
 
 public struct ClusterCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "[internal] Inspect and restart what runs on the cluster.",
+        commandName: "cluster", abstract: "[internal] Inspect, restart and scale what runs on the cluster.",
         discussion: "A pod is a Hivemind task, and a deployment is an app.",
-        subcommands: [ListPods.self, ListServices.self, Logs.self, Restart.self, Describe.self])
+        subcommands: [ListPods.self, ListServices.self, Logs.self, Restart.self, Scale.self, Describe.self])
 
     public init() {}
 }
@@ -192,5 +192,42 @@ private struct Restart: ParsableCommand {
         try options.output.done(
             ["name": workload.target, "namespace": app.namespace, "status": noWait ? "restarting" : "restarted"],
             "\(noWait ? "Restarting" : "Restarted") \(workload.target)")
+    }
+}
+
+private struct Scale: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "scale", abstract: "[internal] Set the number of pods of an app.",
+        discussion: "Example:\n  hops cluster scale web --replicas 3 --confirm")
+    @Argument(help: "An app, APP/SERVICE, or a model deployment.") var name: String
+    @Option(help: .init("Number of pods, from 0 to 1000.", valueName: "n")) var replicas: Int
+    @OptionGroup var confirmation: ConfirmOption
+    @Flag(help: "Do not wait until the new pods are ready.") var noWait: Bool = false
+    @OptionGroup var options: ClusterOptions
+
+    struct Reply: Encodable {
+        var name: String
+        var namespace: String
+        var replicas: Int
+        var status: String
+    }
+
+    func run() throws {
+        guard (0...1000).contains(replicas) else { throw HopsError(.invalid, "--replicas must be from 0 to 1000") }
+        let platform = try options.platform()
+        let cluster = try platform.requireCluster()
+        let workload = try platform.workload(name)
+        guard workload.task == nil else {
+            throw HopsError(.invalid, "`\(name)` is a pod", hint: "scale its app, `\(workload.app)`")
+        }
+        let pods = counted(replicas, "pod")
+        try confirmation.require("scale `\(workload.target)` to \(pods)")
+        let request = ScaleRequest(service: workload.service, replicas: replicas)
+        let app = try cluster.call(AppAPI.scale, workload.app, body: request, timeout: platform.timeout)
+        if !noWait { try cluster.wait(for: app) }
+        let status = noWait ? "scaling" : "scaled"
+        try options.output.done(
+            Reply(name: workload.target, namespace: app.namespace, replicas: replicas, status: status),
+            "\(noWait ? "Scaling" : "Scaled") \(workload.target) to \(pods)")
     }
 }

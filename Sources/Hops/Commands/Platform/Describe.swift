@@ -12,11 +12,12 @@ internal import Model
 struct Describe: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "describe", abstract: "[internal] Show a resource in detail, and explain its state.",
-        discussion: "The kinds are pod, deployment, service, \(otherKinds.keys.sorted().joined(separator: ", ")).")
+        discussion: "The kinds are pod, deployment, service, \(otherKinds.keys.sorted().joined(separator: ", ")). "
+            + "`networkpolicy` without a name shows all policies of the namespace.")
     static let otherKinds = [
         "job": JobAPI.get.description, "cron": CronAPI.get.description, "node": NodeAPI.get.description,
         "volume": VolumeAPI.get.description, "route": RouteAPI.get.description, "config": ConfigAPI.get.description,
-        "secret": SecretAPI.get.description,
+        "secret": SecretAPI.get.description, "networkpolicy": NetworkPolicyAPI.list.description,
     ]
     @Argument(help: "NAME, KIND/NAME, or the kind.") var resource: String
     @Argument(help: "The name, after a kind.") var name: String?
@@ -46,6 +47,11 @@ struct Describe: ParsableCommand {
         }
         let text = name.map { "\(resource)/\($0)" } ?? resource
         let parts = text.splitBytes(at: "/", maxSplits: 1)
+        if let kind = parts.first, ["networkpolicy", "networkpolicies", "netpol", "policy"].contains(kind),
+            try parts.count == 2 || !platform.services().contains(where: { $0.app == kind })
+        {
+            return try policies(named: parts.dropFirst().first, on: platform) { try get($0) }
+        }
         let aliases = ["configmap": "config", "cm": "config", "cronjob": "cron", "ingress": "route", "pvc": "volume"]
         if parts.count == 2, case let word = aliases[parts[0]] ?? parts[0],
             let (kind, endpoint) = Self.otherKinds.first(where: { [$0.key, $0.key + "s"].contains(word) })
@@ -72,6 +78,30 @@ struct Describe: ParsableCommand {
             return try described("job", get(JobAPI.get.description, workload.app), why: ("job", workload.app))
         }
         return try described("app", get(AppAPI.get.description, workload.app), why: why)
+    }
+
+    /// One policy, or without a name all those of the namespace.
+    private func policies(named name: String?, on platform: Platform, get: (EndpointDescription) throws -> Value) throws
+        -> Value
+    {
+        let namespace = try platform.namespace()
+        let lists = [("ingress", NetworkPolicyAPI.list.description), ("egress", NetworkPolicyAPI.listEgress.description)]
+        var all: [Value] = []
+        for (direction, endpoint) in lists {
+            let heading: [Value.Member] = [.init("kind", .text("networkpolicy")), .init("direction", .text(direction))]
+            let items = try get(endpoint)["items"]?.list ?? []
+            all += items.filter { $0["namespace"] == .text(namespace) }.map { .object(heading + ($0.members ?? [])) }
+        }
+        guard let name else {
+            if all.isEmpty { Output.note("namespace `\(namespace)` has no network policies") }
+            return .list(all)
+        }
+        guard let policy = all.first(where: { $0["name"] == .text(name) }) else {
+            throw HopsError(
+                .notFound, "no network policy `\(name)` in namespace `\(namespace)`",
+                hint: HopsError.hint(for: name, among: all.compactMap { $0["name"]?.plainText }))
+        }
+        return policy
     }
 }
 

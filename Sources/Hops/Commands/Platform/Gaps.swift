@@ -133,6 +133,7 @@ private let hivemindEndpoints: KeyValuePairs<String, [EndpointDescription]> = [
     "`hops cluster`": [
         TaskAPI.logs.description, TaskAPI.get.description, AppAPI.get.description, AppAPI.restart.description,
         ServiceAPI.get.description, SystemAPI.why.description, JobAPI.list.description, OperationAPI.get.description,
+        NetworkPolicyAPI.listEgress.description,
     ] + Describe.otherKinds.values,
     "`hops metrics`": [MetricsAPI.range.description, TaskAPI.stats.description, AlertAPI.list.description],
     "`hops certs`": [
