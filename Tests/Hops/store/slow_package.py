@@ -33,6 +33,7 @@ class ReleaseTest(PackageTest):
     def test_the_archive_and_the_debian_package_install_upgrade_and_uninstall(self):
         build = CHECKOUT / "packaging/hops/build"
         archive, package = self.sh('"$1" "$2" --quick', build, BUILD, PACKAGE_DIR="out").splitlines()
+        self.sh('cd out && sha256sum --check "$1.sha256" "$2.sha256"', archive, package)
         prefix = self.directory / "prefix"
         self.sh('tar -xzf "$1"; hivemind-hops-*/install.sh; hivemind-hops-*/install.sh', archive, PREFIX=str(prefix))
         self.use(prefix / "bin/hivemind-hops")
