@@ -360,8 +360,9 @@ class Payments(Tables):
 
     def join_bare(self) -> None:
         frame = "PARTITION BY key ORDER BY epoch_us(ts) RANGE BETWEEN %d PRECEDING AND 1 PRECEDING"
+        calls = {"last": "arg_max(x, (ts, id))", "count_distinct": "count(DISTINCT x)"}
         cells = ", ".join(
-            f"{function}(x) OVER ({frame % (period * 86_400_000_000)}) AS {name}"
+            f"{calls.get(function, function + '(x)')} OVER ({frame % (period * 86_400_000_000)}) AS {name}"
             for name, (function, period) in self.columns.items()
         )
         self.duckdb(f"COPY (SELECT *, {cells} FROM 'payments.parquet') TO 'bare.parquet'")
@@ -378,11 +379,13 @@ class Payments(Tables):
 
 def windows() -> None:
     rows = ROWS // 25
-    for keys, days, functions in [(max(rows // 200, 2), [1, 7, 30], ["count", "sum", "mean"]), (1, [30], ["sum"])]:
+    many, framed = max(rows // 200, 2), ["min", "max", "last", "count_distinct"]
+    cases = [(many, [1, 7, 30], ["count", "sum", "mean"]), (1, [30], ["sum"]), (many, [30], framed), (1, [30], framed)]
+    for keys, days, functions in cases:
         large, small = Payments(rows, keys, days, functions), Payments(rows // 10, keys, days, functions)
         times = take_turns({"hops": large.join, "bare": large.join_bare, "small": small.join})
         large.require_close()
-        what = f"windows over {rows:,} rows; keys: {keys:,}, columns: {len(large.columns)}"
+        what = f"windows over {rows:,} rows; keys: {keys:,}, periods: {len(days)}, {', '.join(functions)}"
         row(what, UNIT, times["hops"], ("bare DuckDB", times["bare"]), "≤ 1.5")
         row("with ten times the rows", UNIT, times["hops"], ("a tenth", times["small"]), "≤ 12")
         for some in (large, small):

@@ -3,6 +3,7 @@
 
 import json
 import math
+import random
 import statistics
 import time
 
@@ -28,10 +29,35 @@ class Windows(HopsTest):
 
     def test_the_deviation_of_large_and_close_numbers_is_accurate(self):
         fractions = [[1e9 + n / 7 for n in range(900)], [0.1] * 77, [65535.9999, 65536.0001], [-3.5, 1e-7, 2e13]]
-        for kind, lists in [("double", fractions), ("bigint", [[2**47 + n for n in range(50)], [-5, 5], [7] * 3])]:
-            for values, (deviation, total) in zip(lists, self.read(kind, lists, ["stddev", "sum"]), strict=True):
+        fractions += [[1e17, 1e17 + 16, 1e17 + 32], [1e15 + n / 8 for n in range(3)], [1e23] * 99, [1e-8 / 3] * 99]
+        fractions += [[base * (1 + n % 7 * 2**-52) for n in range(500)] for base in (1e-8, math.pi, -1.7e18, 1e24)]
+        integers = [[2**47 + n for n in range(50)], [-5, 5], [7] * 3, [10**15 + n for n in range(3)]]
+        integers.append([17 * 10**17 + n * n * 256 for n in range(500)])
+        for kind, lists in [("double", fractions), ("bigint", integers)]:
+            for values, (deviation,) in zip(lists, self.read(kind, lists, ["stddev"]), strict=True):
                 self.assertTrue(math.isclose(deviation, statistics.stdev(values), rel_tol=1e-11), (deviation, values))
+            for values, (total,) in zip(lists, self.read(kind, lists[:4], ["sum"]), strict=False):
                 self.assertTrue(math.isclose(total, math.fsum(values), rel_tol=1e-15), (total, values))
+
+    def test_periods_with_thousands_of_rows_equal_a_plain_computation(self):
+        rng = random.Random(1)
+        features = "--features=id:int,key:int,at:bigint,x:int"
+        self.hops("fg", "create", "g", "--primary-key=id", "--event-time=at", "--time-unit=s", features)
+        events = [(rng.randrange(200), n, rng.choice([1] * 9 + [2]), rng.randrange(3000) or None) for n in range(6000)]
+        self.insert("g", [dict(zip(("at", "id", "key", "x"), event, strict=True)) for event in events])
+        window = "--window=g key 2s,120s min:x,max:x,last:x,count_distinct:x,sum:x w_"
+        self.hops("fv", "create", "v", "--feature-group=g", "--features=key", window)
+        labels = [{"key": rng.choice([1, 1, 2, 3, None]), "at": rng.randrange(-5, 330)} for _ in range(600)]
+        labels += [{"key": 1, "at": None, "file_row_number": 0}] * 2
+        rows = self.json("fv", "read", "v", "--entities", self.write("e.json", json.dumps(labels)))
+        events.sort()
+        for label, row in zip(labels, rows, strict=True):
+            for period in (2, 120):
+                times = range(label["at"] - period, label["at"]) if label["at"] is not None else ()
+                xs = [x for at, _, key, x in events if key == label["key"] and at in times and x]
+                expected = {"min": min(xs, default=None), "max": max(xs, default=None), "last": (xs or [None])[-1]}
+                expected |= {"count_distinct": len(set(xs)), "sum": sum(xs)}
+                self.assertEqual({name: row[f"w_{name}_x_{period}s"] for name in expected}, expected, label)
 
     def test_an_extreme_number_changes_no_other_key(self):
         lists = [["Infinity", 1], [1e300, 1e300], [1e-30], [0.5, 0.25, 0.75], [None, "NaN"]]

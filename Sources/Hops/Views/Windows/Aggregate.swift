@@ -34,7 +34,7 @@ public struct Aggregate: Codable, Hashable, Sendable {
     }
 
     private var hasWholeNumbers: Bool { feature?.type.isInteger == true || feature?.type == .boolean }
-    private var numberParts: ExactSum { hasWholeNumbers ? .integers : .fractions }
+    private var numberParts: ExactSum { hasWholeNumbers ? .integers : function == .stddev ? .largeFractions : .fractions }
     private var squareParts: ExactSum { hasWholeNumbers ? .squaredIntegers : .squaredFractions }
 
     /// An expression over the terms that it adds to `terms`.
@@ -58,7 +58,9 @@ public struct Aggregate: Codable, Hashable, Sendable {
         if function == .mean { return "\(total) / nullif(\(count), 0)" }
         let square = Spread.square(number).map { SQLNumber(terms.column($0.sql, level: 1)) }
         let squares = terms.addSums(squareParts, of: square, over: seconds)
-        let spread = Spread(count: SQLNumber("CAST(\(count) AS DOUBLE)"), sums: sums, squares: squares)
+        let spread = Spread(count: SQLNumber("CAST(\(count) AS DOUBLE)"), sums: sums, squares: squares) {
+            SQLNumber(terms.result($0.sql))
+        }
         let variance = terms.result("\(spread.numerator.sql) / nullif(\(spread.denominator.sql), 0)")
         let noise = "\(spread.noise.sql) / nullif(\(spread.denominator.sql), 0)"
         return "CASE WHEN isnan(\(variance)) THEN \(variance) WHEN \(variance) <= \(noise) THEN 0 "
@@ -85,7 +87,8 @@ public struct Aggregate: Codable, Hashable, Sendable {
         if function == .sum { return Value(ExactSum.total(sums)) }
         if function == .mean { return numbers.isEmpty ? .null : Value(ExactSum.total(sums) / count) }
         guard numbers.count > 1 else { return .null }
-        let spread = Spread(count: count, sums: sums, squares: squareParts.sums(of: numbers.flatMap(Spread.square)))
+        let squares = squareParts.sums(of: numbers.flatMap(Spread.square))
+        let spread = Spread(count: count, sums: sums, squares: squares) { $0 }
         let variance = spread.numerator / spread.denominator
         return Value(variance <= spread.noise / spread.denominator ? 0 : variance.squareRoot())
     }

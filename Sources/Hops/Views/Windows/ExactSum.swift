@@ -26,9 +26,11 @@ struct SQLNumber: Arithmetic {
 struct ExactSum {
     static let integers: ExactSum = ExactSum(units: [0x1p32, 1])
     static let fractions: ExactSum = ExactSum(units: [0x1p16, 0x1p-16, 0x1p-48, 0x1p-80])
-    static let squaredIntegers: ExactSum = ExactSum(units: [0x1p64, 0x1p32, 1])
+    /// Exact up to 2^80, like the squares. A deviation needs every digit of the sums.
+    static let largeFractions: ExactSum = ExactSum(units: [0x1p48] + fractions.units)
+    static let squaredIntegers: ExactSum = ExactSum(units: [0x1p96, 0x1p64, 0x1p32, 1])
     static let squaredFractions: ExactSum = ExactSum(
-        units: [0x1p64, 0x1p32, 1, 0x1p-32, 0x1p-64, 0x1p-96, 0x1p-128, 0x1p-160])
+        units: [0x1p128, 0x1p96, 0x1p64, 0x1p32, 1, 0x1p-32, 0x1p-64, 0x1p-96, 0x1p-128, 0x1p-160])
 
     /// Each part is a multiple of its unit. The last part also has whatever is smaller.
     let units: [Double]
@@ -55,7 +57,7 @@ struct ExactSum {
 }
 
 /// The sample variance as a fraction. The count times the sum of squares and the squared sum are nearly equal if the
-/// numbers are large and close together, so both are computed with twice the digits of a double.
+/// numbers are large and close together, so both are computed with three times the digits of a double.
 struct Spread<Number: Arithmetic> {
     let numerator: Number
     let denominator: Number
@@ -65,23 +67,41 @@ struct Spread<Number: Arithmetic> {
     /// - Parameters:
     ///   - sums: the parts of the sum of the numbers.
     ///   - squares: the parts of the sum of their squares.
-    init(count: Number, sums: [Number], squares: [Number]) {
-        let (sum, sumRest) = Self.totalAndRest(sums)
-        let (square, squareRest) = Self.totalAndRest(squares)
-        let rounded: Number = count * square - sum * sum
-        let errors: Number = Self.productError(count, square) - Self.productError(sum, sum)
-        let rests: Number = count * squareRest - (sum + sum) * sumRest
-        numerator = rounded + errors + rests
+    ///   - keep: gives a number a name, so that SQL does not repeat its expression.
+    init(count: Number, sums: [Number], squares: [Number], keep: (Number) -> Number) {
+        let sum = keep(ExactSum.total(sums))
+        let sumRest = keep(sums.reduce(Number(0) - sum, +))
+        let square = keep(ExactSum.total(squares))
+        let (squareRest, squareTail) = Self.totalAndError([Number(0) - square] + squares, keep)
+        let factor = keep(Number(-2) * sum)
+        let leading: Number = count * square - sum * sum
+        let corrections: [Number] = [
+            Self.productError(count, square), Number(0) - Self.productError(sum, sum), count * squareRest,
+            factor * sumRest,
+        ]
+        let (total, error) = Self.totalAndError(([leading] + corrections).map(keep), keep)
+        let productErrors: Number = Self.productError(count, squareRest) + Self.productError(factor, sumRest)
+        let tails: Number = count * squareTail - sumRest * sumRest
+        numerator = total + (error + productErrors + tails)
         denominator = count * (count - Number(1))
-        noise = count * square * Number(0x1p-100)
+        noise = count * square * Number(0x1p-140)
     }
 
     /// Two numbers whose sum is exactly the square.
     static func square(_ number: Number) -> [Number] { [number * number, productError(number, number)] }
 
-    private static func totalAndRest(_ parts: [Number]) -> (Number, Number) {
-        let total = ExactSum.total(parts)
-        return (total, parts.reduce(Number(0) - total, +))
+    /// A sum and its rounding error. Source: Knuth's two-sum, for each addition.
+    private static func totalAndError(_ numbers: [Number], _ keep: (Number) -> Number) -> (Number, Number) {
+        var total = numbers[0]
+        var error = Number(0)
+        for number in numbers.dropFirst() {
+            let next: Number = total + number
+            let added: Number = next - total
+            let lost: Number = (total - (next - added)) + (number - added)
+            error = error + lost
+            total = keep(next)
+        }
+        return (total, error)
     }
 
     /// The rounding error of a product. Source: Dekker, 1971.

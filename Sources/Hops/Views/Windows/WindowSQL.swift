@@ -4,6 +4,9 @@ public import HopsModel
 /// The query for a window step. Both sides are sorted together by key and time, so the cost does not grow with the
 /// number of pairs of a left row and an event.
 public struct WindowQuery {
+    /// DuckDB keeps this many rows at hand. Its search for the start of a longer frame is ten times slower.
+    private static let shortFrameRows: Int64 = 2048
+
     private let terms: WindowTerms
     /// A table of the left rows, with `keys` and the end of their periods as `_hops_at`.
     private let left: String
@@ -51,7 +54,7 @@ public struct WindowQuery {
     }
 
     /// Computes every term with a window frame.
-    public var framedSQL: String { result(from: addingFrames(terms.terms)) }
+    public var framedSQL: String { result(from: addingFrames(terms.terms, to: left, names: leftNames)) }
 
     /// For DuckDB. A frame costs more the more events it has, so counts and sums come from running totals instead.
     /// - Parameters:
@@ -71,12 +74,22 @@ public struct WindowQuery {
                 framed.append(term)
             }
         }
-        let rows = try addingTotals(running, to: addingFrames(framed), materialize)
+        var rows: String
+        if try hasLongFrames(framed, firstRow) {
+            let spans = framed.map(\.seconds).withoutDuplicates.map {
+                WindowTerms.Term(operand: .init(function: .span, column: "1"), seconds: $0, name: Self.spanName($0))
+            }
+            rows = try addingTotals(running + spans, to: left, materialize)
+            let names = leftNames + ["_hops_id"] + (running + spans).map(\.name)
+            rows = addingFrames(framed, to: rows, names: names, hasSpans: true)
+        } else {
+            rows = try addingTotals(running, to: addingFrames(framed, to: left, names: leftNames), materialize)
+        }
         return result(from: "(SELECT \(list(["*"] + zeros)) FROM \(rows))")
     }
 
     private func result(from rows: String) -> String {
-        "SELECT \(list(outputs)) FROM (SELECT \(list(["*"] + terms.results)) FROM \(rows))"
+        "SELECT \(list(outputs)) FROM \(terms.results(from: rows))"
     }
 
     /// Finds the parts of sums that are always zero, and those that are not always a small whole number of units.
@@ -96,32 +109,53 @@ public struct WindowQuery {
         return (Set(graded.filter { $1 == 0 }.map(\.0)), Set(graded.filter { $1 == 2 }.map(\.0)))
     }
 
-    /// A table of the left rows with these terms.
-    private func addingFrames(_ framed: [WindowTerms.Term]) -> String {
-        guard !framed.isEmpty else { return left }
+    private func hasLongFrames(_ framed: [WindowTerms.Term], _ firstRow: (String) throws -> Value?) rethrows -> Bool {
+        guard let seconds = framed.map(\.seconds).max() else { return false }
+        let counts = "SELECT count(*) AS n FROM \(events) GROUP BY \(list(keys)), _hops_at // \(seconds * 1_000_000)"
+        return try firstRow("SELECT max(n) AS n FROM (\(counts))")?["n"]?.integer ?? 0 > Self.shortFrameRows
+    }
+
+    private static func spanName(_ seconds: Int64) -> String { "_hops_span_\(seconds)" }
+
+    /// A table of `rows` with these terms.
+    /// - Parameters:
+    ///   - names: the columns of `rows`.
+    ///   - hasSpans: whether the rows know the lengths of their frames, which saves the search for their starts.
+    private func addingFrames(_ framed: [WindowTerms.Term], to rows: String, names: [String], hasSpans: Bool = false)
+        -> String
+    {
+        guard !framed.isEmpty else { return rows }
         var operands = framed.map(\.operand.column).withoutDuplicates
         if framed.contains(where: { $0.operand.function == .last }) { operands.append("_hops_rank") }
-        let leftCells = leftNames + ["true AS _hops_is_left"] + operands.map { "NULL AS \($0)" }
+        let leftCells = names + ["true AS _hops_is_left"] + operands.map { "NULL AS \($0)" }
         let shared = keys + ["_hops_at"]
-        let eventCells = leftNames.map { shared.contains($0) ? $0 : "NULL" } + ["false"] + operands
+        let eventCells = names.map { shared.contains($0) ? $0 : "NULL" } + ["false"] + operands
+        let calls = framed.map { "\(call($0, over: frame(seconds: $0.seconds, hasSpans: hasSpans))) AS \($0.name)" }
         return """
             (SELECT * FROM (
-                SELECT \(list(leftNames + framed.map { "\(call($0)) AS \($0.name)" })), _hops_is_left FROM (
-                    SELECT \(list(leftCells)) FROM \(left) UNION ALL SELECT \(list(eventCells)) FROM \(events)))
+                SELECT \(list(names + calls)), _hops_is_left FROM (
+                    SELECT \(list(leftCells)) FROM \(rows) UNION ALL SELECT \(list(eventCells)) FROM \(events)))
             WHERE _hops_is_left)
             """
     }
 
-    private func call(_ term: WindowTerms.Term) -> String {
-        let isSpark = terms.engine == .spark
-        let period = term.seconds * 1_000_000
+    private func frame(seconds: Int64, hasSpans: Bool) -> String {
+        let order = "PARTITION BY \(list(keys)) ORDER BY _hops_at"
+        if hasSpans {
+            let start = "greatest(coalesce(\(Self.spanName(seconds)), 0) - 1, 0)"
+            return "OVER (\(order), _hops_id NULLS LAST ROWS BETWEEN \(start) PRECEDING AND CURRENT ROW)"
+        }
+        let period = seconds * 1_000_000
         // An empty frame saves the work for an event's own row. Spark takes only constants.
-        let start = isSpark ? "\(period)" : "CASE WHEN _hops_is_left THEN \(period) ELSE 1 END"
-        let over =
-            "OVER (PARTITION BY \(list(keys)) ORDER BY _hops_at RANGE BETWEEN \(start) PRECEDING AND 1 PRECEDING)"
+        let start = terms.engine == .spark ? "\(period)" : "CASE WHEN _hops_is_left THEN \(period) ELSE 1 END"
+        return "OVER (\(order) RANGE BETWEEN \(start) PRECEDING AND 1 PRECEDING)"
+    }
+
+    private func call(_ term: WindowTerms.Term, over: String) -> String {
+        let isSpark = terms.engine == .spark
         let column = term.operand.column
         switch term.operand.function {
-        case .count: return "count(\(column)) \(over)"
+        case .count, .span: return "count(\(column)) \(over)"
         case .sum: return "coalesce(sum(\(column)) \(over), 0)"
         case .min: return "min(\(column)) \(over)"
         case .max: return "max(\(column)) \(over)"
@@ -145,7 +179,8 @@ public struct WindowQuery {
             return "(\(amount))::BIGINT AS _hops_amount_\(index)"
         }
         let totals = operands.enumerated().map { index, operand in
-            let total = "coalesce(sum(_hops_amount_\(index)) OVER (ROWS UNBOUNDED PRECEDING), 0)"
+            let amount = operand.function == .span ? "(coalesce(_hops_mark, 0) = 0)::INT" : "_hops_amount_\(index)"
+            let total = "coalesce(sum(\(amount)) OVER (ROWS UNBOUNDED PRECEDING), 0)"
             return "\(total)\(operand.unit == nil ? "::BIGINT" : "") AS _hops_total_\(index)"
         }
         let differences = running.map { term in
@@ -154,6 +189,8 @@ public struct WindowQuery {
             let scale = term.operand.unit.map { "::DOUBLE * \(SQLNumber($0).sql)" } ?? ""
             return "\(difference)\(scale) AS \(term.name)"
         }
+        // A frame must find left rows with equal times in the same order.
+        let tieBreaker = operands.contains { $0.function == .span } ? ", _hops_id" : ""
         // A file needs no memory while the marks are sorted.
         let numbered = try materialize("SELECT *, row_number() OVER () AS _hops_id FROM \(rows)")
         let marks = """
@@ -161,7 +198,7 @@ public struct WindowQuery {
                 SELECT \(list(keys)), _hops_at - unnest(\(periods.map { $0 * 1_000_000 })) AS _hops_at,
                     unnest(\(Array(periods.indices)))::SMALLINT AS _hops_mark, _hops_id FROM (\(numbered))
                 UNION ALL BY NAME SELECT \(list(keys + ["_hops_at"] + amounts)) FROM \(events)
-                ORDER BY \(list(keys)), _hops_at, _hops_mark NULLS LAST)
+                ORDER BY \(list(keys)), _hops_at, _hops_mark NULLS LAST\(tieBreaker))
             QUALIFY _hops_mark IS NOT NULL
             """
         return """

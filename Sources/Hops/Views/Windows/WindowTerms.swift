@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
+
 /// The simple aggregates that the columns of a window are computed from. Columns share equal terms.
 struct WindowTerms {
     enum Function: Hashable {
         case count, min, max, last, countDistinct
         /// The sum of one part of an `ExactSum`.
         case sum(unit: Double)
+        /// The number of events and left rows from the start of the period up to a left row, with that row.
+        case span
     }
 
     struct Operand: Hashable {
@@ -24,8 +28,8 @@ struct WindowTerms {
 
     let engine: EngineName
     private(set) var terms: [Term] = []
-    /// Named expressions over the terms.
-    private(set) var results: [String] = []
+    /// Named expressions over the terms, in levels too.
+    private var results: [[String]] = []
     /// Named expressions over an event. Each level can use the earlier ones, which keeps the query short.
     private var levels: [[String]] = Array(repeating: [], count: operandLevel + 1)
 
@@ -34,10 +38,15 @@ struct WindowTerms {
     var operands: [Operand] { terms.map(\.operand).withoutDuplicates }
 
     /// A table of the events with all named columns.
-    func events(from table: String) -> String {
+    func events(from table: String) -> String { Self.adding(levels, named: "_hops_cell", to: table) }
+
+    /// A table of the terms with all named results.
+    func results(from table: String) -> String { Self.adding(results, named: "_hops_result", to: table) }
+
+    private static func adding(_ levels: [[String]], named prefix: String, to table: String) -> String {
         var table = table
         for (level, expressions) in levels.enumerated() where !expressions.isEmpty {
-            let cells = expressions.enumerated().map { "\($1) AS _hops_cell_\(level)_\($0)" }
+            let cells = expressions.enumerated().map { "\($1) AS \(prefix)_\(level)_\($0)" }
             table = "(SELECT *, \(cells.joined(separator: ", ")) FROM \(table))"
         }
         return table
@@ -49,11 +58,12 @@ struct WindowTerms {
         return "_hops_cell_\(level)_\(levels[level].firstIndex(of: expression) ?? 0)"
     }
 
-    /// Names an expression over terms.
+    /// Names an expression over terms and earlier results.
     mutating func result(_ expression: String) -> String {
-        let name = "_hops_result_\(results.count)"
-        results.append("\(expression) AS \(name)")
-        return name
+        let level = (results.indices.last { expression.containsBytes("_hops_result_\($0)_") } ?? -1) + 1
+        if level == results.count { results.append([]) }
+        results[level].append(expression)
+        return "_hops_result_\(level)_\(results[level].count - 1)"
     }
 
     /// - Returns: the name of the term. A count or a sum is never null.
