@@ -117,6 +117,9 @@ struct FileSource: Source {
             context.progress(0.2, "reading \(name)")
             let staged = try files.map { try stage($0, in: area, fields: declared) }
             engine.files += staged.map(\.data)
+            if let first = files.firstIndex(where: { $0.format == "parquet" }) {
+                warnAboutTypes(in: staged[first].path, named: files[first].name, fields: fields, engine: engine)
+            }
             let all =
                 "read_parquet(\(staged.map(\.path).sqlList), union_by_name = true, \(Self.partitionOptions(files)))"
             let isText = files.allSatisfy { $0.format != "parquet" }
@@ -140,6 +143,16 @@ struct FileSource: Source {
                 error.code, "cannot read \(names): \(error.message)",
                 hint: "check that the files are complete and have matching columns; write a Parquet file with default "
                     + "encodings and times in microseconds")
+        }
+    }
+
+    /// It is no error, because a query can convert the column. The files of a table have the same types.
+    private func warnAboutTypes(in path: String, named name: String, fields: [Field], engine: Engine) {
+        // The query reports a file that cannot be read.
+        for column in (try? engine.misreadColumns(inParquet: path)) ?? []
+        where fields.isEmpty || fields.contains(where: { $0.name == Name.folded(column.heading) }) {
+            context.warn(
+                "`\(name)`, column `\(column.heading)`: it has \(column.content), so its values change; \(column.hint)")
         }
     }
 

@@ -60,9 +60,9 @@ public struct RowResult: Codable, Sendable {
     public var rowCount: Int64
     public var rows: [Value]?
     public var file: FileReference?
-    /// For a training dataset, the columns that a model gets, in the order of an online vector.
+    /// For a view or a dataset, the columns that a model gets, in the order of an online vector.
     public var inputColumns: [String]?
-    /// For a training dataset, the labels and the columns that are computed from them.
+    /// For a view or a dataset, the labels and the columns that are computed from them.
     public var labelColumns: [String]?
 
     public init(columns: [Field], rowCount: Int64, rows: [Value]? = nil, file: FileReference? = nil) {

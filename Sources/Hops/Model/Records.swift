@@ -10,10 +10,13 @@ public protocol StoredRecord: Codable, Sendable {
     /// Zero asks the catalog for the next version.
     var version: Int { get set }
     var created: Timestamp { get set }
+    /// The first format of a store whose readers all understand this record.
+    var storeFormat: Int { get }
 }
 
 extension StoredRecord {
     public static var folder: RecordFolder { .files }
+    public var storeFormat: Int { 2 }
     public var reference: Reference { Reference(name, version: version) }
 }
 

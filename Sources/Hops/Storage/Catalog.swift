@@ -199,7 +199,7 @@ extension FeatureStore {
     }
 
     func save(_ record: some StoredRecord, in db: Database) throws {
-        try markFormat(in: db)
+        try markFormat(record.storeFormat, in: db)
         try db.execute(
             sql: "UPDATE records SET json = ? WHERE id = ?", arguments: [try Value(encoding: record).json, record.id])
     }

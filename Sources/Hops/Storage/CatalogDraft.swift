@@ -53,6 +53,7 @@ public final class CatalogDraft {
             )
         }
         let unchanged = Set(records)
+        let format = try store.catalog.version()
         var redefinitions: [Redefinition] = []
         for group in try store.list(FeatureGroup.self) {
             guard let old = try original.find(FeatureGroup.self, id: group.id), old != group else { continue }
@@ -63,7 +64,7 @@ public final class CatalogDraft {
             guard try Row.fetchAll(db, sql: Self.recordsSQL) == records,
                 try Int64.fetchOne(db, sql: Self.lastIDSQL) == lastID
             else { return false }
-            try original.markFormat(in: db)
+            try original.markFormat(format, in: db)
             for row in drafted where !unchanged.contains(row) {
                 try db.execute(
                     sql: Self.insertSQL + " ON CONFLICT (id) DO UPDATE SET json = excluded.json",

@@ -26,7 +26,7 @@ public struct StoreExtensions: Sendable {
 public final class FeatureStore: Sendable {
     /// Format 2 adds kinds of commits and fields of records, but no tables. A store of format 1 stays one until a
     /// transaction writes either; see `markFormat`.
-    /// Format 3 adds widened types and changed TTLs. Only a store that has one gets it.
+    /// Format 3 adds widened types, changed TTLs and more window functions. Only a store that has one gets it.
     public static let formatVersion = 3
     static let usualFormatVersion: Int = 2
     public static let defaultProject = "default"
@@ -76,12 +76,7 @@ public final class FeatureStore: Sendable {
         if Files.size(directory + "/catalog.sqlite") == 0 { try requireNoData() }
         catalog = try SQLiteFile(directory + "/catalog.sqlite")
         let version = try catalog.version()
-        guard version <= Self.formatVersion else {
-            throw HopsError(
-                .conflict,
-                "the store `\(directory)` has format \(version), but this hops reads format \(Self.formatVersion)",
-                hint: "install a newer version of hops")
-        }
+        try Self.requireKnownFormat(version, of: directory)
         if version == 0 {
             try requireNoData()
             // The online store of an earlier catalog would serve its rows for new groups with the same IDs.
@@ -169,6 +164,13 @@ public final class FeatureStore: Sendable {
             let noise = (0..<(1 << 15)).map { (index: UInt64) in index.hashValue }
             try Files.write(reservePath) { try $0.write(noise.withUnsafeBytes(Array.init)) }
         }
+    }
+
+    static func requireKnownFormat(_ version: Int, of directory: String) throws {
+        guard version > formatVersion else { return }
+        throw HopsError(
+            .conflict, "the store `\(directory)` has format \(version), but this hops reads format \(formatVersion)",
+            hint: "install a newer version of hops")
     }
 
     /// Makes older versions of hops refuse the store, as part of the caller's transaction.

@@ -27,6 +27,10 @@ public struct Handler: Sendable {
     public func run(
         _ request: Value, on store: FeatureStore, creator: String, observe: @escaping (JobRun) -> Void = { _ in }
     ) throws(HopsError) -> Value {
+        // A newer hops can change the format while a server has the store open.
+        do { try FeatureStore.requireKnownFormat(store.catalog.version(), of: store.directory) } catch {
+            throw HopsError(wrapping: error)
+        }
         let context = StoreContext(store)
         defer {
             context.release()

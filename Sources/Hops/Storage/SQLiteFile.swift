@@ -27,7 +27,7 @@ final class SQLiteFile: Sendable {
     }
 
     /// The version of the schema; zero in a new file.
-    func version() throws -> Int { try read { try Int.fetchOne($0, sql: "PRAGMA user_version") ?? 0 } }
+    func version() throws -> Int { try read { try Int.fetchOne($0.cachedStatement(sql: "PRAGMA user_version")) ?? 0 } }
 
     /// The caller must keep other processes from creating the file at the same time.
     func create(schema: String, version: Int) throws {

@@ -1,20 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
 internal import HopsModel
+internal import HopsStorage
 
 extension Field {
     /// A value of an entry, in the form in which the offline store returns it.
     /// - Parameter isKey: a key must not be null. It may be out of the type's range, and then matches no row.
     func entryValue(_ given: Value, isKey: Bool) throws(HopsError) -> Value {
         guard let value = type.entryValue(given, isKey: isKey), !isKey || !value.isNull else {
+            let fault = type.roundingFault(in: given.plainText.trimmed)
+            let reason = fault?.reason ?? "is not a valid \(type)"
             throw HopsError(
-                .invalid,
-                "`\(given.plainText.prefix(200))` is not a valid \(type) for \(isKey ? "the key " : "")`\(name)`")
+                .invalid, "`\(given.plainText.prefix(200))` \(reason) for \(isKey ? "the key " : "")`\(name)`",
+                hint: fault?.hint)
         }
         return value
     }
 }
 
+extension Value {
+    /// Whether it has a time of day with digits below a microsecond, which `entryValue` drops.
+    var hasNanoseconds: Bool {
+        guard case .text(let text) = self else {
+            return (list ?? members?.map(\.value) ?? []).contains(where: \.hasNanoseconds)
+        }
+        let parts = text.splitBytes(at: ".")
+        return zip(parts, parts.dropFirst()).contains { before, after in
+            let end = Array(before.utf8.suffix(4))
+            let digits = after.utf8.prefix { (48...57).contains($0) }
+            return end.count == 4 && end[0] != 34 && end[1] == 58 && digits.dropFirst(6).contains { $0 != 48 }
+        }
+    }
+}
+
 extension FeatureType {
+    /// As in an insert, a float or a double must not overflow, and an integer must keep its digits.
+    fileprivate func roundingFault(in text: String) -> (reason: String, hint: String?)? {
+        guard self == .float || self == .double, abs(Double(text) ?? 0) >= 0x1p24 else { return nil }
+        return fault(inNumber: text)
+    }
+
     /// Nil if the value is not of this type, or if it would have to be rounded to be.
     fileprivate func entryValue(_ given: Value, isKey: Bool) -> Value? {
         let isText = self == .string || self == .binary
@@ -46,7 +71,9 @@ extension FeatureType {
         case .tinyint: return isKey || Int8(text) != nil ? .number(text) : nil
         case .smallint: return isKey || Int16(text) != nil ? .number(text) : nil
         case .int: return isKey || Int32(text) != nil ? .number(text) : nil
-        default: return canonical(Double(text)?.isFinite == true ? .number(text) : .text(text))
+        default:
+            guard roundingFault(in: given.plainText.trimmed) == nil else { return nil }
+            return canonical(Double(text)?.isFinite == true ? .number(text) : .text(text))
         }
     }
 

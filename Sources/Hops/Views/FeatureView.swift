@@ -23,6 +23,11 @@ public struct FeatureView: StoredRecord {
     /// It is set in the reply to the creation only.
     public var warnings: [String]?
 
+    public var storeFormat: Int {
+        let functions = joins.flatMap { $0.aggregates ?? [] }.map(\.function)
+        return functions.contains { $0 == .last || $0 == .stddev || $0 == .countDistinct } ? 3 : 2
+    }
+
     /// The request values that no group has. Only a table of entities can supply them for training.
     public var unstoredValues: [Field] {
         (requestValues ?? []).filter { value in !features.contains { $0.name == value.name } }

@@ -60,7 +60,9 @@ public struct OfflineRead {
     ) throws -> String {
         var sources = groups
         if let entities, let entitiesPath {
-            var cells = ["row_number() OVER () AS \(JoinPlan.rowColumn)", "*"]
+            // The window function reads the file on one thread, but a column of this name hides the reader's numbers.
+            let isHidden = entities.columns.contains { $0.name == "file_row_number" }
+            var cells = ["\(isHidden ? "row_number() OVER ()" : "file_row_number + 1") AS \(JoinPlan.rowColumn)", "*"]
             if let clock, let microseconds = query.plan.tables[0].eventMicrosecondsSQL() {
                 cells.append("\(clock.sql(microseconds: microseconds)) AS \(ReadTime.column)")
             }
@@ -113,5 +115,9 @@ func readView(_ request: ReadViewRequest, with runner: JoinRunner, in context: S
             engine: request.engine, with: runner, in: context))
     if let limit = request.limit { rows += " LIMIT \(min(limit, 1 << 60))" }
     rows = try read.transform(rows, statistics: statistics.values, in: context)
-    return ViewRows(result: try context.result(of: rows, format: request.format), warnings: context.warnings)
+    var result = try context.result(of: rows, format: request.format)
+    let labels = view.transformations.columns(from: view.label, statistics: statistics.values)
+    result.inputColumns = view.modelInputs(statistics: statistics.values).map(\.name)
+    result.labelColumns = request.withLabels == true ? result.columns.map(\.name).filter(labels.contains) : []
+    return ViewRows(result: result, warnings: context.warnings)
 }

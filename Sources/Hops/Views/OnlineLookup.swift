@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
 internal import HopsModel
 internal import HopsStorage
 
@@ -40,7 +41,11 @@ struct OnlineLookup: Sendable {
     let inputs: [Field]
     let warnings: [String]
     var outputs: [Field] { transformer.fields }
+    /// A hash of the names and types of `outputs`.
+    let outputsDigest: String
 
+    /// The keys, request values and outputs that have timestamps.
+    private let timeNames: Set<String>
     private let keys: [(field: Field, isKey: Bool)]
     private let tables: [FeatureGroup]
     private let steps: [Step]
@@ -109,8 +114,22 @@ struct OnlineLookup: Sendable {
         timeInput = fields.contains { $0.name == timeName } ? nil : columns.firstIndex { $0.name == timeName }
         let statistics = try store.statistics(of: view, datasetVersion: tdVersion)
         transformer = try view.transformations.online(fields: inputs, statistics: statistics.values, in: store)
+        let description = transformer.fields.map { "\($0.name):\($0.type)" }.joined(separator: ",")
+        // FNV-1a. Swift's own hashes differ between processes.
+        let hash: UInt64 = description.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        outputsDigest = String(hash, radix: 16)
+        timeNames = Set((fields + transformer.fields).filter { $0.type.sql.containsBytes("TIMESTAMP") }.map(\.name))
         let outdated = try steps.flatMap { try store.outdatedWarnings(for: plan.tables[$0.table]) }
         warnings = outdated + [statistics.warning].compactMap { $0 }
+    }
+
+    /// - Parameter objects: entries or replacements.
+    func truncationWarnings(for objects: [Value]) -> [String] {
+        guard !timeNames.isEmpty else { return [] }
+        let members = objects.lazy.flatMap { $0.members ?? [] }.filter(\.value.hasNanoseconds)
+        return Set(members.map { Name.folded($0.name) }).intersection(timeNames).sorted().map {
+            "`\($0)` loses its nanoseconds; drop them first, in pandas with `.dt.floor(\"us\")`"
+        }
     }
 
     /// - Returns: the values of `inputs`.

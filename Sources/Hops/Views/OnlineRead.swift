@@ -29,6 +29,7 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
     var rows = [Value](repeating: .null, count: request.entries.count)
     var (missing, unknown, warnings) = ([Int](), [Int](), [String]())
     var columns: [Field]?
+    var digest: String?
     for (keys, entries) in batches {
         let versions = [request.version, request.tdVersion].map { $0.map { String($0) } ?? "" }
         let cacheKey = Value.list((["vectors", request.name] + versions + keys).map(Value.text)).json
@@ -44,9 +45,11 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
             if vector.match == .unknown || vector.match == .dropped { unknown.append(entry.index) }
         }
         warnings += lookup.warnings
+        warnings += lookup.truncationWarnings(for: entries.map { request.entries[$0.index] } + (replacements ?? []))
+        digest = lookup.outputsDigest
         if request.withColumns == true { columns = lookup.outputs }
     }
     return VectorsReply(
         rows: rows, missing: missing.sorted(), unknown: unknown.sorted(), time: time,
-        warnings: warnings.isEmpty ? nil : warnings.withoutDuplicates, columns: columns)
+        warnings: warnings.isEmpty ? nil : warnings.withoutDuplicates, columns: columns, columnsDigest: digest)
 }

@@ -96,6 +96,8 @@ public struct VectorsReply: Codable, Sendable {
     public var warnings: [String]?
     /// The types of the features, which JSON cannot express.
     public var columns: [Field]?
+    /// It changes with the names or types of the columns, so a client knows when to ask for them again.
+    public var columnsDigest: String?
 }
 
 public struct VerifyRequest: Codable, Sendable {

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Wider types, new TTLs and filled features keep all stored values."""
 
+import contextlib
 import json
 import shutil
+import sqlite3
 import struct
 from pathlib import Path
 
-from support import local_only
+from support import HopsTest, local_only
 
 from store.changes import ChangeTest
 
@@ -69,6 +71,29 @@ class Widening(ChangeTest):
         self.assertRegex(self.hops("apply", "-f", "-", stdin=changed), "(?s)widen the feature n.*set the TTL")
         self.assertEqual({c["action"] for c in self.json("plan", "-f", "-", stdin=changed)["changes"]}, {"unchanged"})
         self.assertEqual(self.json("fv", "get", "w", "--entry=id=1")["impute_mean_n_"], 1)
+
+
+@local_only
+class Formats(HopsTest):
+    def format(self, command="PRAGMA user_version"):
+        with contextlib.closing(sqlite3.connect(self.store / "catalog.sqlite")) as catalog:
+            return catalog.execute(command).fetchone()
+
+    def test_only_the_window_functions_that_older_versions_lack_need_format_3(self):
+        self.hops("apply", "-f", "-", stdin=FILE)
+        self.assertEqual(self.format(), (2,))
+        for function in ("last", "stddev", "count_distinct"):
+            self.hops("fv", "create", function, "--feature-group=h", f"--window=h id 1d {function}:n")
+            self.assertEqual(self.format(), (3,))
+            self.format("PRAGMA user_version = 2")
+        self.hops("apply", "-f", "-", stdin=FILE.replace("name: w", "name: x").replace("max:n", "last:n"))
+        self.assertEqual(self.format(), (3,))
+
+    def test_a_running_server_notices_a_newer_format(self):
+        url = self.serve().url
+        self.hops("fg", "list", "--host", url)
+        self.format("PRAGMA user_version = 99")
+        self.assertIn("has format 99", self.fails("fg", "list", "--host", url, code=7))
 
 
 class NewTTL(ChangeTest):

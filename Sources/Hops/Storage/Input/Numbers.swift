@@ -1,5 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HopsModel
+public import HopsModel
+
+extension FeatureType {
+    /// Why an insert would reject a number for this type, as the end of a sentence. Nil if it would not.
+    public func fault(inNumber text: String) -> (reason: String, hint: String?)? {
+        var bytes = Array(text.utf8)
+        let number: NumberText? = bytes.withUnsafeMutableBufferPointer { buffer in
+            buffer.baseAddress.flatMap { NumberText(Bytes(start: $0, count: buffer.count)) }
+        }
+        do { _ = try number?.text(as: self) } catch { return (error as? CellFault).map { ($0.reason, $0.hint) } }
+        return nil
+    }
+}
 
 extension Column {
     /// Writes a number with a decimal point and without thousands separators.

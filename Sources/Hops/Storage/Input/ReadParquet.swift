@@ -17,6 +17,7 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
             .invalid, "\(name) is not a valid Parquet file: \(error.message.replacingBytes(path, with: "input"))",
             hint: "check that the file is complete")
     }
+    let misread = try context.engine.misreadColumns(inParquet: path)
     var columns: [ParquetColumn] = []
     for row in described {
         let (heading, sql) = (row["column_name"]?.plainText ?? "", row["column_type"]?.plainText ?? "")
@@ -33,9 +34,13 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
         guard !columns.contains(where: { $0.field.name == field.name }) else {
             throw HopsError(.invalid, "\(name), column `\(field.name)`: the file has it twice")
         }
+        let place = "\(name), column `\(field.name)`"
+        if let column = misread.first(where: { $0.heading == heading }) {
+            throw HopsError(.invalid, "\(place): it has \(column.content), which no feature can have", hint: column.hint)
+        }
         columns.append(
             ParquetColumn(
-                cell: "_hops_input." + heading.sqlName, sql: sql, field: field,
+                place: place, cell: "_hops_input." + heading.sqlName, sql: sql, field: field,
                 truncates: options.truncateTimes ?? false))
     }
     if columns.isEmpty, let missing = schema.required.first {
@@ -87,6 +92,8 @@ private func convert(
 private struct ParquetColumn {
     static let inexact = "_hops_inexact"
 
+    /// The file and the column, for a message.
+    let place: String
     let cell: String
     /// DuckDB's name for the type in the file.
     let sql: String
@@ -97,17 +104,22 @@ private struct ParquetColumn {
     var cast: String? {
         let type = field.type
         if sql == type.sql { return cell }
-        let value = "TRY_CAST(\(cell) AS \(type.sql))"
+        var value = "TRY_CAST(\(cell) AS \(type.sql))"
         if sql == "\"NULL\"" || (type == .string && sql == "UUID") { return value }
         if type == .string, sql.containsBytes("MAP(") { return jsonValue }
         if type == .timestamp, sql == "TIMESTAMP_NS", truncates {
             return "make_timestamp(epoch_ns(\(cell)) // 1000 - (epoch_ns(\(cell)) % 1000 < 0)::BIGINT)"
         }
         guard let given = FeatureType(sql: sql) else { return nil }
+        if given == .binary, type == .string { return jsonValue }
+        if given.wholeLimit != nil, case .decimal = type { value = "TRY_CAST(\(cell)::VARCHAR AS \(type.sql))" }
         var isExact = "TRY_CAST(\(value) AS \(sql)) IS NOT DISTINCT FROM \(cell)"
         switch (given, type) {
-        case (.double, .float), (.decimal, .float), (.decimal, .double):
-            isExact = "(\(value) IS NULL) = (\(cell) IS NULL)"
+        case (.double, .float): isExact = "(\(value) IS NULL) = (\(cell) IS NULL)"
+        case (.decimal, .float), (.decimal, .double):
+            isExact = "\(cell) IS NULL OR abs(\(value)) < \(type.wholeLimit ?? 0) OR \(cell) != trunc(\(cell))"
+        case (.float, _) where type.isInteger, (.double, _) where type.isInteger:
+            isExact += " AND (\(cell) IS NULL OR abs(\(cell)) < \(given.wholeLimit ?? 0))"
         case (.array(.double), .array(.float)), (.array(.float), .array(.double)), (.array(.float), .array(.float)):
             isExact = "list_count(\(value)) IS NOT DISTINCT FROM list_count(\(cell))"
         case (.timestamp, .timestamp), (.timestamp, .date), (.date, .timestamp): break
@@ -122,17 +134,46 @@ private struct ParquetColumn {
         guard let given = FeatureType(sql: sql) else {
             return (sql.containsBytes("MAP(") ? "to_json(\(cell))" : cell) + "::VARCHAR"
         }
-        if case .decimal = given, field.type != .string {
-            // The exponent keeps 1.234 from being taken for a number with a thousands separator.
-            return "(\(cell)::VARCHAR || 'e0')"
-        }
-        if given == .double || given == .float, field.type == .string {
-            // One null makes pandas hold integers as floats, and the key 10115 must not become `10115.0`.
-            let isWhole = "\(cell) = trunc(\(cell)) AND abs(\(cell)) < \(given == .float ? 1 << 24 : 1 << 53)"
-            return "CASE WHEN \(isWhole) THEN \(cell)::BIGINT::VARCHAR ELSE \(cell)::VARCHAR END"
-        }
-        return "\(cell)::\(Self.withTextLeaves(given).sql)"
+        return jsonValue(of: cell, given: given, for: field.type, depth: 0)
     }
+
+    private func jsonValue(of value: String, given: FeatureType, for type: FeatureType, depth: Int) -> String {
+        switch (given, type) {
+        case (.array(let element), .array(let target)):
+            let name = "_hops_element_\(depth)"
+            let converted = jsonValue(of: name, given: element, for: target, depth: depth + 1)
+            return converted == name ? value : "list_transform(\(value), lambda \(name): \(converted))"
+        case (.structure(let members), .structure(let targets)):
+            let cells = members.map { member in
+                let target = targets.first { $0.name == Name.folded(member.name) } ?? member
+                let part = "struct_extract(\(value), \(member.name.sqlText))"
+                return member.name.sqlName + " := " + jsonValue(of: part, given: member.type, for: target.type, depth: depth)
+            }
+            return "CASE WHEN \(value) IS NOT NULL THEN struct_pack(\(cells.joined(separator: ", "))) END"
+        case (.binary, .string):
+            let failure = error("it has bytes that are not UTF-8; decode them, or give the feature the type binary")
+            return "CASE WHEN \(value) IS NOT NULL THEN coalesce(try(decode(\(value))), \(failure)) END"
+        case (.decimal, _) where type != .string:
+            // Integers must keep their digits. The exponent keeps 1.234 from being taken for a thousand and more.
+            return "CASE WHEN \(value) = trunc(\(value)) THEN \(value)::HUGEINT::VARCHAR ELSE \(value)::VARCHAR || 'e0' END"
+        case (.float, .decimal): return "\(value)::VARCHAR::DOUBLE"
+        default: break
+        }
+        guard let limit = given.wholeLimit else {
+            let text = Self.withTextLeaves(given)
+            return text == given && depth > 0 ? value : "\(value)::\(text.sql)"
+        }
+        if type == .string {
+            // One null makes pandas hold integers as floats, and the key 10115 must not become `10115.0`.
+            let isWhole = "\(value) = trunc(\(value)) AND abs(\(value)) < \(limit)"
+            return "CASE WHEN \(isWhole) THEN \(value)::BIGINT::VARCHAR ELSE \(value)::VARCHAR END"
+        }
+        guard type.isInteger else { return value }
+        let failure = error("it has floats of \(limit) or more, which may have lost digits; write them as integers")
+        return "CASE WHEN abs(\(value)) BETWEEN \(limit) AND 1e19 THEN \(failure) ELSE \(value) END"
+    }
+
+    private func error(_ reason: String) -> String { "error(\("\(place): \(reason)".sqlText))" }
 
     private static func withTextLeaves(_ type: FeatureType) -> FeatureType {
         switch type {
@@ -142,4 +183,9 @@ private struct ParquetColumn {
         default: type
         }
     }
+}
+
+extension FeatureType {
+    /// For a float or a double, the size from which one value stands for several integers.
+    fileprivate var wholeLimit: Int? { self == .float ? 1 << 24 : self == .double ? 1 << 53 : nil }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import BaseText
 internal import HopsFeatures
 internal import HopsModel
 internal import HopsTerminal
@@ -67,9 +68,21 @@ struct GroupDeleteRows: ParsableCommand {
             })
     }
 
+    /// Unlike an entry, a condition has one column, so its value can have commas and equals signs.
+    private static func members(of condition: String) throws -> [Value.Member] {
+        if condition.hasBytePrefix("{") { return try Value(json: condition).members ?? [] }
+        let sides = condition.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
+        guard sides.count == 2 else {
+            throw HopsError(
+                .invalid, "invalid condition `\(condition)`",
+                hint: "write COLUMN=VALUE, and repeat --where for several columns")
+        }
+        return [Value.Member(try Name.normalized(sides[0], of: "column"), .text(sides[1]))]
+    }
+
     /// One object for each combination of the values of different columns.
     private func combinations() throws -> [Value] {
-        let parsed = try conditions.map { try Value(entry: $0).members ?? [] }
+        let parsed = try conditions.map(Self.members)
         var rows: [[Value.Member]] = [[]]
         for choices in Dictionary(grouping: parsed, by: { Set($0.map(\.name)) }).values {
             guard rows.count * choices.count <= 1_000_000 else {
