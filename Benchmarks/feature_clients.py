@@ -27,7 +27,7 @@ def hops(url: str | None = None) -> Work:
     store = importlib.import_module("hivemind_hops").login(url, store=None if url else "store").get_feature_store()
     views = {view.name: view for view in store.get_feature_views()}
     return {
-        "train": lambda labels: views["history"].get_batch_data(spine=labels),
+        "train": lambda labels: views["history"].get_batch_data(spine=labels, with_spine=True),
         "load": lambda _: store.get_feature_group("live").materialize_online(),
         "vectors": lambda key: views["live"].get_feature_vector({"key": key}, return_type="dict"),
     }

@@ -86,7 +86,8 @@ def feature_types(table: Any) -> dict[str, str]:
 def feature_type(values: Any, column: str) -> str:
     kind = values.type
     if pa.types.is_dictionary(kind):
-        return feature_type(values.cast(kind.value_type), column)
+        decoded = [chunk.dictionary_decode() for chunk in getattr(values, "chunks", [values])]
+        return feature_type(pa.chunked_array(decoded, kind.value_type), column)
     if is_list(kind):
         return f"array<{feature_type(compute.list_flatten(values), column)}>"
     if pa.types.is_struct(kind):
@@ -154,8 +155,14 @@ def to_array(values: Any, column: str, nan_is_null: bool) -> Any:
 
 def exact_type(objects: Any, kind: Any, column: str) -> Any:
     """Arrow infers a type from the first Python object, and cuts or reinterprets the others to fit it."""
-    if not re.search("date32|timestamp|binary", str(kind)):
+    if kind == pa.float64():
+        if any(item_type.__name__ in ("bool", "bool_") for item_type in set(map(type, objects))):
+            raise invalid(column, "mixes booleans with numbers", "give all its values one type, as with `.astype(float)`")
         return kind
+    if not re.search("date32|timestamp|binary|double", str(kind)):
+        return kind
+    # NumPy's arrays of floats have one type, and can be long.
+    objects = (item for item in objects if getattr(getattr(item, "dtype", None), "kind", "") != "f" or not item.ndim)
     objects = [item for item in objects if hasattr(item, "__len__") or item is not None and (item == item) is True]
     if is_list(kind):
         return pa.list_(exact_type((item for items in objects for item in items), kind.value_type, column))
@@ -264,8 +271,6 @@ def to_entries(rows: Any, type_of: Callable[[str], str]) -> list[Any]:
         except HopsError:
             hint = HINTS["duration"] if "timedelta" in type(value).__name__.lower() else TO_TEXT
             raise invalid(column, f"has a value of the type {type(value).__name__}", hint) from None
-        if isinstance(result, str) and re.search(r":\d\d\.\d{9}", result):
-            warn([f'the column `{column}` loses its nanoseconds; drop them first, as with `.dt.floor("us")`'])
         if isinstance(value, bytes) or isinstance(result, float) and result.is_integer():
             target = type_of(column.lower().replace(" ", "_"))
             for name in path:

@@ -68,6 +68,10 @@ class Program:
         self.environment: dict[str, str] = {"HOPS_PYTHON": sys.executable, **os.environ}
         if host:
             self.environment.pop("HOPS_STORE", None)
+        elif store:
+            self.environment.pop("HOPS_HOST", None)
+        elif (directory := self.environment.get("HOPS_STORE")) and self.environment.pop("HOPS_HOST", None):
+            warn([f"HOPS_STORE and HOPS_HOST are both set; using the directory `{directory}` and not the server"])
         if store := store or self.environment.get("HOPS_STORE"):
             store = os.path.abspath(os.path.expanduser(store))
         given = {"HOPS_STORE": store, "HOPS_HOST": host, "HOPS_PROJECT": project, "HOPS_API_KEY": api_key}

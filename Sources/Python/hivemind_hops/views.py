@@ -21,6 +21,13 @@ ENTRIES_MAX = 10000
 EXACT_DECODER = json.JSONDecoder(parse_float=str)
 
 
+def model_inputs(result: Record) -> list[str]:
+    if "inputColumns" not in result:
+        hint = "upgrade hops to the version of this client"
+        raise HopsError("invalid", "this version of hops does not report a model's inputs", hint)
+    return list(result["inputColumns"])
+
+
 class FeatureView:
     """A version of a feature view. `info` is its record.
 
@@ -35,8 +42,8 @@ class FeatureView:
         self._serving_dataset: int | None = None
         self._last_dataset: int | None = None
         self._vectors_path: str = route("views", self.name, "vectors")
-        # The types of online vectors, by the names of their columns. Another dataset can give other columns.
-        self._types: dict[tuple[str, ...], list[str]] = {}
+        # The columns of online vectors, by their digest. Another dataset or a wider type changes them.
+        self._columns: dict[str | None, dict[str, str]] = {}
         self._input_types: dict[str, str] = {}
 
     def __repr__(self) -> str:
@@ -90,19 +97,19 @@ class FeatureView:
             reply, columns = self._read_online(entries[start : start + ENTRIES_MAX])
             if reply["missing"] and not allow_missing:
                 raise HopsError("notFound", f"no features found for {entries[start + reply['missing'][0]]}")
-            rows += [list(map(typed, row.values(), self._types[columns])) for row in reply["rows"]]
+            rows += [list(map(typed, row.values(), columns.values())) for row in reply["rows"]]
         if return_type == "list":
             return rows
         if return_type == "dict":
             return [dict(zip(columns, row, strict=True)) for row in rows]
         arrays = {
             name: pa.array([row[index] for row in rows], conversions.arrow_type(kind))
-            for index, (name, kind) in enumerate(zip(columns, self._types[columns], strict=True))
+            for index, (name, kind) in enumerate(columns.items())
         }
         return tables.to_frame(pa.table(arrays), return_type)
 
-    def _read_online(self, entries: Sequence[Any], with_types: bool = False) -> tuple[Record, tuple[str, ...]]:
-        """The reply and the names of its columns. It asks for their types only if they are not known yet."""
+    def _read_online(self, entries: Sequence[Any], with_types: bool = False) -> tuple[Record, dict[str, str]]:
+        """The reply and the types of its columns. It asks for them only if they are not known yet."""
         reply = self._connection.call(
             "POST",
             self._vectors_path,
@@ -110,13 +117,15 @@ class FeatureView:
             version=self.version,
             tdVersion=self._serving_dataset,
             entries=entries,
-            withColumns=with_types or not self._types or not entries or None,
+            withColumns=with_types or not self._columns or not entries or None,
         )
+        digest = reply.get("columnsDigest")
         if "columns" not in reply:
-            columns = tuple(reply["rows"][0])
-            return (reply, columns) if columns in self._types else self._read_online(entries, with_types=True)
-        columns = tuple(column["name"] for column in reply["columns"])
-        self._types[columns] = [column["type"] for column in reply["columns"]]
+            known = self._columns.get(digest)
+            return self._read_online(entries, with_types=True) if known is None else (reply, known)
+        columns = {column["name"]: column["type"] for column in reply["columns"]}
+        if digest:
+            self._columns[digest] = columns
         return reply, columns
 
     def get_batch_data(
@@ -129,11 +138,15 @@ class FeatureView:
         read_options: InputOptions | None = None,
         extra_filter: str | None = None,
         with_labels: bool = False,
+        with_spine: bool = False,
         limit: int | None = None,
         engine: Literal["duckdb", "spark"] | None = None,
         dataframe_type: FrameType = "pandas",
     ) -> Frame:
-        """The rows of the first group or of `spine`, each with the features at its time. Nothing is stored."""
+        """The rows of the first group or of `spine`, each with the features at its time. Nothing is stored.
+
+        The columns are those of an online vector. `with_labels` adds the labels, and `with_spine` the spine's columns.
+        """
         reply = self._call(
             "POST",
             "rows",
@@ -147,7 +160,11 @@ class FeatureView:
             engine=engine,
             format="parquet",
         )
-        return tables.to_frame(tables.download(self._connection, reply["result"]), dataframe_type)
+        result = reply["result"]
+        table = tables.download(self._connection, result)
+        if spine is not None and not with_spine:
+            table = table.select(model_inputs(result) + result["labelColumns"])
+        return tables.to_frame(table, dataframe_type)
 
     def create_training_data(
         self,
@@ -333,11 +350,8 @@ class TrainingDataset:
         y has `labels`, or else the labels of the dataset and all columns that are computed from them.
         """
         result = self._rows(split, names(labels))
-        if "inputColumns" not in result:
-            hint = "upgrade hops to the version of this client"
-            raise HopsError("invalid", "this version of hops does not report a model's inputs", hint)
+        inputs, targets = model_inputs(result), result["labelColumns"]
         table = tables.download(self._view._connection, result)
-        inputs, targets = result["inputColumns"], result["labelColumns"]
         # Up to 0.4.0, a function of a label and a feature could drop the feature.
         if missing := set(inputs) - set(table.column_names):
             command = f"hops td compute {self._view.name} {self._view.version} --td-version {self.version}"

@@ -238,7 +238,8 @@ class Features:
         rows = []
         for start in range(0, len(entries), LOOKUP_ENTRIES_MAX):
             part = slice(start, start + LOOKUP_ENTRIES_MAX)
-            request = {**self.request, "entries": [self.exact(entry) for entry in entries[part]]}
+            request: dict[str, Any] = {**self.request, "entries": [self.exact(entry) for entry in entries[part]]}
+            request["withColumns"] = True
             if replacements and any(replacements[part]):
                 request["replacements"] = replacements[part]
             # A double cannot hold all digits of a decimal.
@@ -247,14 +248,17 @@ class Features:
             if unknown := reply.get("unknown", reply["missing"]):
                 entry = json.dumps(entries[start + unknown[0]], default=plain)
                 raise Failure(404, f"the online store has no features for {entry}")
-            rows += reply["rows"]
+            # A feature can get a wider type while the deployment runs.
+            types = {column["name"]: column["type"] for column in reply.get("columns", [])} or dict(self.types)
+            self.types.update(types)
+            rows += [{name: typed(value, types[name]) for name, value in row.items()} for row in reply["rows"]]
             known, self.warnings = self.warnings, reply.get("warnings", [])
             for warning in self.warnings:
                 if warning not in known:
                     LOG.event(f"warning: {warning}")
         with LOG.transformer():
             LOG.event(f"looked up the features of {len(entries)} instance(s)")
-        return [{name: typed(value, self.types[name]) for name, value in row.items()} for row in rows]
+        return rows
 
 
 class PickledModel:

@@ -47,7 +47,7 @@ online = [
 ]
 
 now, served = pd.Timestamp.now("UTC"), model.get_feature_view()
-batch = served.get_batch_data(spine=requests.assign(event_timestamp=now))[X.columns]
+batch = served.get_batch_data(spine=requests.assign(event_timestamp=now))
 vectors = served.get_feature_vectors(requests, return_type="pandas")
 pd.testing.assert_frame_equal(vectors, batch, check_exact=True)
 counts = flights[flights.known >= now - pd.Timedelta(days=30)].tailnum.value_counts()

@@ -265,7 +265,9 @@ class Cases:
         view.init_serving(1)
         self.assertEqual([*view.get_feature_vector({"id": 1}, return_type="dict")], inputs)
         self.assertEqual([*view.get_batch_data()], inputs)
-        self.assertEqual([*view.get_batch_data(spine=spine)], [*spine, *inputs])
+        self.assertEqual([*view.get_batch_data(spine=spine)], inputs)
+        self.assertEqual([*view.get_batch_data(spine=spine, with_labels=True)], inputs + targets)
+        self.assertEqual([*view.get_batch_data(spine=spine, with_spine=True)], [*spine, *inputs])
 
     def test_the_outputs_of_labels_are_not_inputs(self):
         steps = ["log_transform:price", "min_max_scaler:log_transform_price_", "one_hot_encoder:kind", "twice:rooms"]

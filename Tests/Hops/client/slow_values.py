@@ -4,16 +4,19 @@
 import datetime as dt
 import itertools
 import math
+import os
 import random
 import subprocess
 import sys
 from decimal import Decimal
+from unittest import mock
 
 import numpy as np
 import pandas as pd
 import polars as pl
 import pyarrow as pa
-from support import CHECKOUT
+from pyarrow import parquet
+from support import CHECKOUT, free_port
 
 from client.slow_client import ClientTest, HopsWarning
 
@@ -68,7 +71,7 @@ class ValuesTest(ClientTest):
             view = self.fs.create_feature_view(name, group.select_all())
             keys = self.fs.create_feature_view(f"{name}_keys", group.select("id"))
             results = {"online": view.get_feature_vectors(given.select(["id"]), return_type="arrow")}
-            results["labels"] = keys.get_batch_data(spine=rows, dataframe_type="arrow")
+            results["labels"] = keys.get_batch_data(spine=rows, with_spine=True, dataframe_type="arrow")
             for library in ("arrow", "polars", "pandas"):
                 results[f"before {library}"] = group.read(dataframe_type="arrow")
                 group.insert(group.read(dataframe_type=library))
@@ -96,6 +99,13 @@ class ValuesTest(ClientTest):
             ("date", [dt.date(2024, 1, 1), dt.datetime(2024, 1, 1, 12)], "to_datetime|valid date"),
             ("decimal(38,0)", [Decimal(10**40)], "38 digits|valid decimal"),
             ("bigint", [2**64], "Decimal|valid bigint"),
+            ("float", [1e300], "out of range"),
+            ("float", [2**24 + 1], "would become"),
+            ("double", [2**53 + 1], "would become"),
+            ("double", [Decimal("12345678901234567891")], "would become"),
+            ("array<double>", [[2**53 + 1]], "would become|valid array"),
+            ("double", [1.5, True], "booleans|valid double"),
+            ("array<double>", [[1.5, True]], "booleans|valid array"),
         ]
         keys = self.group("keys", [{"id": 1}]).select_all()
         for index, (kind, values, hint) in enumerate(cases):
@@ -139,6 +149,80 @@ class ValuesTest(ClientTest):
         self.hops("fg", "insert", "g", "--file", path)
         self.assertEqual(group.read(dataframe_type="arrow").to_pydict(), {"id": ["1.5", "10115"], "x": [2, None]})
         self.raises("invalid", "not a valid Parquet", group.insert, self.write("cut.parquet", path.read_bytes()[:-9]))
+
+    def test_the_command_rejects_parquet_columns_that_the_engine_would_misread(self):
+        hour, wide = dt.timedelta(hours=1), pa.array([Decimal("12345678901234567.891")], pa.decimal256(50, 3))
+        cases = [
+            ("decimal(38,3)", pa.table({"x": wide}), "38 digits"),
+            ("array<double>", pa.table({"x": pa.ListArray.from_arrays([0, 1], wide)}), "38 digits"),
+            ("bigint", pa.table({"x": [hour]}), "durations"),
+            ("double", pl.DataFrame({"x": [hour]}), "durations"),
+            ("struct<a:array<bigint>>", pa.table({"x": [{"a": [hour]}]}), "durations"),
+            ("string", pa.table(pd.DataFrame({"x": pd.period_range("2024-01", periods=1, freq="M")})), "periods"),
+            ("string", pl.DataFrame({"x": pl.Series([65], dtype=pl.Int128)}), "128 bits"),
+            ("string", pa.table({"x": [b"\xff"]}), "UTF-8"),
+            ("array<string>", pa.table({"x": [[b"\xff"]]}), "UTF-8"),
+            ("double", pa.table({"x": [Decimal("12345678901234567891.00")]}), "would become"),
+            ("bigint", pa.table({"x": [2.0**53]}), "lost digits"),
+        ]
+        keys, path = self.group("keys", [{"id": 1}]).select_all(), self.directory / "t.parquet"
+        for index, (kind, table, cause) in enumerate(cases):
+            group = self.fs.create_feature_group(f"g{index}", primary_key="id", features={"id": "int", "x": kind})
+            self.fs.create_feature_view(f"v{index}", keys, request_values=f"x:{kind}")
+            if isinstance(table, pl.DataFrame):
+                table.with_columns(id=1).write_parquet(path)
+            else:
+                parquet.write_table(table.add_column(0, "id", [[1]]), path)
+            with self.subTest(kind, cause=cause):
+                self.assertRegex(self.fails("fg", "insert", f"g{index}", "--file", path, code=2), f"`x`.*{cause}")
+                self.assertRegex(self.fails("fv", "read", f"v{index}", "--entities", path, code=2), f"`x`.*{cause}")
+                self.raises("invalid", "`x`", group.insert, path)
+
+    def test_the_command_converts_parquet_columns_as_the_client_does(self):
+        types = {"id": "int", "text": "string", "texts": "struct<a:array<string>>", "small": "decimal(38,20)"}
+        rows = {"id": [1], "text": ["å\\".encode()], "texts": [{"a": ["å".encode(), None]}], "wait": [dt.timedelta(1)]}
+        expected = {"id": 1, "text": "å\\", "texts": {"a": ["å", None]}, "small": Decimal("0.1")}
+        for name, kind in [("a", pa.float32()), ("b", pa.float64())]:
+            for features in (types, {"id": "int", "text": "string", "small": "decimal(38,20)"}):
+                group = self.fs.create_feature_group(f"{name}{len(features)}", primary_key="id", features=features)
+                parquet.write_table(pa.table(rows | {"small": pa.array([0.1], kind)}), self.directory / "t.parquet")
+                self.hops("fg", "insert", group.name, "--file=t.parquet", "--ignore-unknown-columns")
+                self.assertEqual(group.read(dataframe_type="arrow").to_pylist(), [{n: expected[n] for n in features}])
+        self.hops("connector", "create", "file", "here", "--path", self.directory)
+        external = ["--connector=here", "--table=t.parquet", "--primary-key=id", "--features=id:int,wait:bigint"]
+        self.hops("fg", "create-external", "outside", *external)
+        self.assertRegex(self.run_hops("fg", "preview", "outside").stderr, "warning: .*`wait`.*durations")
+
+    def test_a_first_insert_names_a_column_of_intervals(self):
+        group = self.fs.create_feature_group("g", primary_key="id")
+        self.raises("invalid", "(?s)`x`.*astype", group.insert, pd.DataFrame({"id": [1], "x": pd.cut([1], [0, 2])}))
+
+    def test_a_view_and_a_deployment_in_use_follow_wider_types(self):
+        types = {"id": "int", "a": "int", "b": "int", "c": "int", "f": "float"}
+        group = self.fs.create_feature_group("g", primary_key="id", features=types, online_enabled=True)
+        group.insert([{"id": 1, "a": 1, "b": 1, "c": 1, "f": 0.5}])
+        view = self.fs.create_feature_view("v", group.select_except("id"))
+        (self.directory / "model").mkdir()
+        self.write("model/mine.py", "class Show:\n    def predict(self, rows): return [repr(row) for row in rows]")
+        self.write("model/model.pkl", "cmine\nShow\n(tR.")
+        deployment = self.registry.python.create_model("m", feature_view=view).save(self.directory / "model").deploy()
+        self.addCleanup(deployment.delete)
+        self.assertEqual(view.get_feature_vector({"id": 1}), [1, 1, 1, 0.5])
+        group.widen_features({"a": "double", "b": "decimal(12,2)", "c": "bigint", "f": "double"})
+        row = {"a": 1.5, "b": Decimal("2.75"), "c": 2**40, "f": 0.123456789012}
+        group.insert([row | {"id": 2}])
+        self.assertEqual(view.get_feature_vector({"id": 2}, return_type="dict"), row)
+        self.assertEqual(view.get_feature_vector({"id": 2}, return_type="arrow").to_pylist(), [row])
+        self.assertEqual(deployment.predict(inputs=[{"id": 2}])["predictions"], [repr([*row.values()])])
+
+    def test_a_directory_wins_over_a_server_with_a_warning(self):
+        both = {"HOPS_HOST": f"http://127.0.0.1:{free_port()}"}
+        self.group("g", [{"id": 1}])
+        run = self.run_hops("fg", "list", "--json", env=both)
+        self.assertEqual((run.stderr.count("HOPS_STORE and HOPS_HOST"), '"g"' in run.stdout), (1, True))
+        self.assertEqual(self.run_hops("fg", "list", "--json", "--store", self.store, env=both).stderr, "")
+        with mock.patch.dict(os.environ, both), self.assertWarnsRegex(HopsWarning, "HOPS_STORE and HOPS_HOST"):
+            self.enterContext(self.login()).get_feature_store().get_feature_group("g", 1)
 
     def test_a_deployment_finds_a_string_key_by_a_float(self):
         view = self.fs.create_feature_view("v", self.group("g", [{"id": "10115", "x": 21}]).select("x"))

@@ -18,7 +18,7 @@ for label, row in zip(labels.head(30).itertuples(), X_train.head(30).itertuples(
     assert row.departures_count_1d == len(recent), (label, row)
 
 now = pd.DataFrame([request | {"event_timestamp": pd.Timestamp.now("UTC")}])
-offline = served.get_batch_data(spine=now)[X_train.columns]
+offline = served.get_batch_data(spine=now)
 pd.testing.assert_frame_equal(vector, offline, check_exact=True)
 assert vector.departures_count_1d[0] > 0
 assert deployment.predict(inputs=[request])["predictions"] == classifier.predict(offline).tolist()

@@ -12,6 +12,6 @@ class ValuesTest(ClientTest):
         group = self.group("g", rows)
         group.insert(group.read())
         view = self.fs.create_feature_view("v", group.select("device"))
-        found = view.get_batch_data(spine=pd.DataFrame({"id": [10115, None]}), dataframe_type="arrow")
+        found = view.get_batch_data(spine=pd.DataFrame({"id": [10115, None]}), with_spine=True, dataframe_type="arrow")
         self.assertEqual(found.to_pylist(), [rows[0], {"id": None, "device": None}])
         self.assertEqual(view.get_feature_vector({"id": 10115.0}), [1234567890123456789])

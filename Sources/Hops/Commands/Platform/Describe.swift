@@ -85,7 +85,9 @@ struct Describe: ParsableCommand {
         -> Value
     {
         let namespace = try platform.namespace()
-        let lists = [("ingress", NetworkPolicyAPI.list.description), ("egress", NetworkPolicyAPI.listEgress.description)]
+        let lists = [
+            ("ingress", NetworkPolicyAPI.list.description), ("egress", NetworkPolicyAPI.listEgress.description),
+        ]
         var all: [Value] = []
         for (direction, endpoint) in lists {
             let heading: [Value.Member] = [.init("kind", .text("networkpolicy")), .init("direction", .text(direction))]

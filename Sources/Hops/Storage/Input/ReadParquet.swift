@@ -36,7 +36,8 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
         }
         let place = "\(name), column `\(field.name)`"
         if let column = misread.first(where: { $0.heading == heading }) {
-            throw HopsError(.invalid, "\(place): it has \(column.content), which no feature can have", hint: column.hint)
+            throw HopsError(
+                .invalid, "\(place): it has \(column.content), which no feature can have", hint: column.hint)
         }
         columns.append(
             ParquetColumn(
@@ -147,7 +148,8 @@ private struct ParquetColumn {
             let cells = members.map { member in
                 let target = targets.first { $0.name == Name.folded(member.name) } ?? member
                 let part = "struct_extract(\(value), \(member.name.sqlText))"
-                return member.name.sqlName + " := " + jsonValue(of: part, given: member.type, for: target.type, depth: depth)
+                return member.name.sqlName + " := "
+                    + jsonValue(of: part, given: member.type, for: target.type, depth: depth)
             }
             return "CASE WHEN \(value) IS NOT NULL THEN struct_pack(\(cells.joined(separator: ", "))) END"
         case (.binary, .string):
@@ -155,7 +157,8 @@ private struct ParquetColumn {
             return "CASE WHEN \(value) IS NOT NULL THEN coalesce(try(decode(\(value))), \(failure)) END"
         case (.decimal, _) where type != .string:
             // Integers must keep their digits. The exponent keeps 1.234 from being taken for a thousand and more.
-            return "CASE WHEN \(value) = trunc(\(value)) THEN \(value)::HUGEINT::VARCHAR ELSE \(value)::VARCHAR || 'e0' END"
+            return
+                "CASE WHEN \(value) = trunc(\(value)) THEN \(value)::HUGEINT::VARCHAR ELSE \(value)::VARCHAR || 'e0' END"
         case (.float, .decimal): return "\(value)::VARCHAR::DOUBLE"
         default: break
         }

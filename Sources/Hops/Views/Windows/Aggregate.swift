@@ -34,7 +34,9 @@ public struct Aggregate: Codable, Hashable, Sendable {
     }
 
     private var hasWholeNumbers: Bool { feature?.type.isInteger == true || feature?.type == .boolean }
-    private var numberParts: ExactSum { hasWholeNumbers ? .integers : function == .stddev ? .largeFractions : .fractions }
+    private var numberParts: ExactSum {
+        hasWholeNumbers ? .integers : function == .stddev ? .largeFractions : .fractions
+    }
     private var squareParts: ExactSum { hasWholeNumbers ? .squaredIntegers : .squaredFractions }
 
     /// An expression over the terms that it adds to `terms`.
