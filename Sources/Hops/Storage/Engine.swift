@@ -5,6 +5,9 @@ public import HopsModel
 
 /// Runs SQL in DuckDB. Calls may share a child process, so SQL must drop the temporary tables that it creates.
 public struct Engine: Sendable {
+    /// Options for `copy`. Compression takes longer than it saves in a file that is read once, on this machine.
+    public static let plainParquet: String = "FORMAT parquet, COMPRESSION uncompressed, DICTIONARY_SIZE_LIMIT 0"
+
     /// The SQL can read and write only these directories and files.
     public var directories: [String]
     public var files: [String] = []

@@ -5,11 +5,13 @@ public import HopsModel
 
 extension StoreContext {
     /// Runs a query for a client, in bounded memory. The default format is JSON.
-    public func result(of query: String, format: ResultFormat? = nil) throws -> RowResult {
+    public func result(of query: String, format: ResultFormat? = nil, isCompressed: Bool = true) throws -> RowResult {
         guard let format, format != .jsonLines else { return try jsonResult(of: query) }
         let path = try scratchPath()
+        let options = isCompressed ? "FORMAT parquet" : Engine.plainParquet
         let (columns, rows) =
-            format == .csv ? try writeSpreadsheetCSV(query, to: path) : try engine.copy(query, to: path)
+            format == .csv
+            ? try writeSpreadsheetCSV(query, to: path) : try engine.copy(query, to: path, options: options)
         return RowResult(columns: columns, rowCount: rows, file: try export(path, name: "rows.\(format.rawValue)"))
     }
 

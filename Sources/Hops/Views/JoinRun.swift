@@ -48,10 +48,8 @@ public struct JoinRunner: Sendable {
         }
         func firstRow(_ query: String) throws -> Value? { try context.engine.run(query).first }
         return try plan.sql(relations: relations, time: time, firstRow: firstRow) {
-            // Compression takes longer than it saves in a file that only the next query reads.
             let path = try context.scratchPath(".parquet")
-            try context.engine.copy(
-                $0, to: path, options: "FORMAT parquet, COMPRESSION uncompressed, DICTIONARY_SIZE_LIMIT 0")
+            try context.engine.copy($0, to: path, options: Engine.plainParquet)
             return "SELECT * FROM \(Engine.parquet([path]))"
         }
     }

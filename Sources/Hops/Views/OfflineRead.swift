@@ -115,7 +115,7 @@ func readView(_ request: ReadViewRequest, with runner: JoinRunner, in context: S
             engine: request.engine, with: runner, in: context))
     if let limit = request.limit { rows += " LIMIT \(min(limit, 1 << 60))" }
     rows = try read.transform(rows, statistics: statistics.values, in: context)
-    var result = try context.result(of: rows, format: request.format)
+    var result = try context.result(of: rows, format: request.format, isCompressed: request.compressed ?? true)
     let labels = view.transformations.columns(from: view.label, statistics: statistics.values)
     result.inputColumns = view.modelInputs(statistics: statistics.values).map(\.name)
     result.labelColumns = request.withLabels == true ? result.columns.map(\.name).filter(labels.contains) : []

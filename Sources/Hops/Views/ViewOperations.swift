@@ -54,6 +54,8 @@ public struct ReadViewRequest: Codable, Sendable {
     public var withLabels: Bool?
     public var limit: Int?
     public var format: ResultFormat?
+    /// False gives a larger Parquet file, which is faster for a client on the store's machine.
+    public var compressed: Bool?
     public var engine: EngineName?
 
     public init(_ view: Reference) { (name, version) = (view.name, view.version) }

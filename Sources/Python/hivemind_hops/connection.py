@@ -44,6 +44,8 @@ class Connection:
             raise HopsError("invalid", "invalid host", "write it as http://127.0.0.1:8080") from None
         self._prefix: str = self._url.path.rstrip("/")
         self._socket_path: str | None = address.get("socket")
+        # A session with a socket forwards to a cluster.
+        self.is_local: bool = bool(address.get("isPrivate")) and not self._socket_path
         self._name: str = "the session of `hops`" if address.get("isPrivate") else f"`{address['url']}`"
         self._proxy = None if self._socket_path else proxy_for(self._url, program.environment)
         if self._proxy:

@@ -70,7 +70,8 @@ def upload(connection: Connection, source: Source | None, type_of: Callable[[str
         return connection.upload(io.BytesIO(b"[]"), type(source).__name__)
     with tempfile.TemporaryFile() as scratch:
         # Dictionaries take longer to build than they save in a file that is read once.
-        parquet.write_table(table, scratch, use_dictionary=False, store_schema=False)
+        compression = "none" if connection.is_local else "snappy"
+        parquet.write_table(table, scratch, use_dictionary=False, store_schema=False, compression=compression)
         del table
         # The store needs the memory next.
         pa.default_memory_pool().release_unused()

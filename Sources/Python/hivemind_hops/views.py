@@ -159,6 +159,7 @@ class FeatureView:
             limit=limit,
             engine=engine,
             format="parquet",
+            compressed=not self._connection.is_local,
         )
         result = reply["result"]
         table = tables.download(self._connection, result)
