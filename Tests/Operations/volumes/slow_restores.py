@@ -229,8 +229,8 @@ class Bucket(RestoreTest):
         self.assertEqual(eventually(lambda: sql(node, "TABLE steps")), "1\n3")
 
     def test_the_next_deploy_creates_a_route_that_the_restore_left_out(self):
-        node = self.first_machine()
-        deploy = ["--image", FILES_IMAGE, "--port", "18080:8080", "--domain", "shop.test"]
+        node = self.first_machine(has_database=False)
+        deploy = ["--image", FILES_IMAGE, "--volume", "data:/data", "--port", "18080:8080", "--domain", "shop.test"]
         node.cli("deploy", "web", *deploy)
         back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
         node.cli("app", "rm", "web", "--yes")
