@@ -106,6 +106,7 @@ class DeadNode(NodeTest):
         for name in ("gone", "kept"):
             self.deploy_on_dead(name, "--volume", f"{name}:/data")
         self.deploy_on_dead("pinned")
+        self.deploy_on_dead("shard", "--volume", "shard-{replica}:/data")
         first.cli("deploy", "web", *IMAGE, "--replicas", "3")
         first.cli("volume", "backup", "kept", "--to", first.directory / "backups", "--schedule", "@daily", "--now")
         self.cut_off()
@@ -115,10 +116,10 @@ class DeadNode(NodeTest):
 
         for command in ("logs kept", "system df", "cluster risks", "stats --no-stream", "image ls", "restart web"):
             first.cli(*command.split(), timeout=PROMPT)
-        for command in ("restart kept", "restart pinned"):
+        for command in ("restart kept", "restart pinned", "restart shard"):
             self.assertIn(f"needs node `{dead.name}`", first.cli(*command.split(), code=10, timeout=PROMPT).stderr)
         first.cli("down", "gone", timeout=PROMPT)
-        first.cli("app", "rm", "web", "pinned", "--yes", timeout=PROMPT)
+        first.cli("app", "rm", "web", "pinned", "shard", "--yes", timeout=PROMPT)
         self.assertEqual(first.cli("app", "ls", "-o", "name").stdout.split(), ["kept"])
         _, problem = first.http("DELETE", "/v1/volumes/kept")
         self.assertEqual([action["action"] for action in problem["actions"]], ["volume.restore"])

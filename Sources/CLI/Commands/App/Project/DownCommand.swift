@@ -106,7 +106,12 @@ package struct DownCommand: AsyncParsableCommand {
         let declared = named.filter { !foreign.contains($0) }
         let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {
-            for name in own { _ = try await client.send(VolumeAPI.delete, name) }
+            // A volume on a node that is down fails, which must not keep the others.
+            var failure: (any Error)?
+            for name in own {
+                do { _ = try await client.send(VolumeAPI.delete, name) } catch { failure = failure ?? error }
+            }
+            if let failure { throw failure }
         }
         if let plan { try await Self.removeFiles(of: plan, current, client) }
         if let reply { try output.show(json: reply.body, names: [app]) { _ in "app `\(app)` deleted\n" } }

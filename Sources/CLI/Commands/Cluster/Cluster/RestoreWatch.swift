@@ -84,8 +84,9 @@ extension ClusterRestoreView {
 
     /// One line for each app, worst first, and one for each other item that needs attention.
     private func summary(_ style: Style) -> String {
-        func rank(_ app: App) -> (Int, Int64) {
-            ([.done, .running, .skipped, .waiting, .failed].firstIndex(of: app.state) ?? 0, app.gapSeconds ?? 0)
+        func rank(_ app: App) -> (Int, Int, Int64) {
+            let state: Int = [.done, .running, .skipped, .waiting, .failed].firstIndex(of: app.state) ?? 0
+            return (state, app.reason == nil ? 0 : 1, app.gapSeconds ?? 0)
         }
         let sorted: [App] = (apps ?? items.filter { $0.kind == .app }.map(App.init)).sorted { rank($0) > rank($1) }
         let rows: [[Cell]] = sorted.map { app in

@@ -59,7 +59,8 @@ package struct DoctorCommand: AsyncParsableCommand {
         block.add("log", finding.log.last?.printable)
         // A volume or a database has a fix of its own, in case the cause lasts.
         for other in consequences where other.object.kind != "app" {
-            block.add("also", lines: [other.message] + (other.object == .cluster ? [] : other.fixLines))
+            let subject: String = other.object.kind == "database" ? "database `\(other.object.name)`: " : ""
+            block.add("also", lines: [subject + other.message] + (other.object == .cluster ? [] : other.fixLines))
         }
         return block
     }

@@ -10,8 +10,8 @@ enum NodeWait {
         let nodes: [NodeRow] = try state.nodes()
         guard nodes.contains(where: { $0.liveness == .down }) else { return nil }
         for service in app.services where !service.removed && !app.stoppedServices.contains(service.name) {
-            // These services converge without the replicas of a node that is down.
-            guard !service.spec.isGlobal, !service.spec.hasReplicaVolumes else { continue }
+            // A global service converges without the replicas of a node that is down.
+            guard !service.spec.isGlobal else { continue }
             let tasks: [TaskRow] = app.tasks.filter { task in
                 guard task.service == service.name, task.goal == .run else { return false }
                 // A release that leaves a service unchanged does not wait for it.
@@ -31,11 +31,18 @@ enum NodeWait {
     private static func awaitedNode(of service: ServiceRow, among nodes: [NodeRow], _ state: StateView) throws
         -> NodeRow?
     {
-        for name in service.spec.volumes(of: [Int]()) {
-            let key = ObjectKey(namespace: service.app.namespace, name: name)
-            let home: NodeID? = try state.volume(key)?.node
-            if let node = nodes.first(where: { $0.id == home && $0.liveness == .down }) { return node }
+        func downHome(of name: String) throws -> NodeRow? {
+            let home: NodeID? = try state.volume(ObjectKey(namespace: service.app.namespace, name: name))?.node
+            return nodes.first { $0.id == home && $0.liveness == .down }
         }
+        if service.spec.hasReplicaVolumes {
+            // Such a service converges while any of its replicas can run.
+            let homes: [NodeRow?] = try ReplicaVolumes.numbers(of: service.replicas).map { number in
+                try service.spec.volumes(of: [number]).compactMap(downHome).first
+            }
+            return homes.contains { $0 == nil } ? nil : homes.first ?? nil
+        }
+        if let node = try service.spec.volumes(of: [Int]()).compactMap(downHome).first { return node }
         let suitable: [NodeRow] = nodes.filter { Scheduler.suits(service.spec, $0) }
         return suitable.allSatisfy { $0.liveness == .down } ? suitable.first : nil
     }

@@ -232,6 +232,7 @@ public struct AlertPlan: Sendable {
         }
         // While a release is under way, that says how it goes. One that rests says nothing for days.
         guard picture.rollout?.state != .running || picture.guide?.rest != nil else { return alerts }
+        var short: [(service: ServiceRow, ready: Int)] = []
         for service in picture.services
         where !service.removed && !picture.stoppedServices.contains(service.name) {
             let mine = wanted.filter { $0.service == service.name && !$0.isQuiet }
@@ -239,13 +240,15 @@ public struct AlertPlan: Sendable {
                 ($0.status.ready && picture.silent[$0.node] == nil) || $0.isCompleted || $0.isPaused
             }
             // What a job has borrowed comes back by itself.
-            guard well + (picture.lent[service.name] ?? 0) < service.replicas else { continue }
+            if well + (picture.lent[service.name] ?? 0) < service.replicas { short.append((service, well)) }
+        }
+        // A service that is down matters more than one that lacks a replica.
+        if let (service, well) = short.first(where: { $0.ready == 0 }) ?? short.first {
             let name = service.name == key.name ? "`\(key)`" : "`\(key)/\(service.name)`"
             alerts.append(
                 alert(
                     "app_short", "\(name) has \(well) of \(plural(service.replicas, "replica")) ready",
                     "hivemind why app \(key.name)"))
-            break
         }
         return alerts
     }

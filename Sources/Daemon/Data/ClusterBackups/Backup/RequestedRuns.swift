@@ -119,6 +119,10 @@ struct RequestedRuns: Controller {
             piece.reason = Reason(.stopped, database.hasData ? "it is stopped" : "it has no data yet")
             return piece
         }
+        if database.isUnreachable {
+            let hint = "hivemind database info \(database.key.name)\(database.key.namespaceFlag)"
+            return piece.failed(Reason(.nodeDown, "the nodes of all its replicas are down", hint: hint))
+        }
         (piece.status, piece.reason) = (.pending, nil)
         guard database.hasData else { return piece }
         let control: DatabaseControl = DatabaseControl(backend)

@@ -24,7 +24,16 @@ extension ClusterRestoreView {
                     files.append(time)
                 }
             }
-            summaries.append(Self.summary(of: item, files: files, databases: databases, earliest: part.app?.earliestAt))
+            var app = Self.summary(of: item, files: files, databases: databases, earliest: part.app?.earliestAt)
+            // A volume without a backup is the worst news about its app.
+            let missing = part.needs.compactMap { known[$0] }.first { data in
+                data.volume?.withoutBackup == .startEmpty && data.item.dataAt == nil && data.item.reason != nil
+                    && data.volume?.database == nil
+            }
+            if app.reason == nil, let missing, let reason = missing.item.reason {
+                app.reason = Reason(reason.code, "volume `\(missing.key)`: \(reason.message)")
+            }
+            summaries.append(app)
         }
         apps = summaries
         notes = summaries.sorted { $0.gapSeconds ?? 0 > $1.gapSeconds ?? 0 }.compactMap(note) + notes

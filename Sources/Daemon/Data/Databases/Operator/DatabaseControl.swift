@@ -20,6 +20,8 @@ package struct DatabaseSummary: Hashable, Sendable {
     package var hasData: Bool
     package var isLost: Bool
     package var isStopped: Bool
+    /// The nodes of all its replicas are down.
+    package var isUnreachable: Bool = false
     package var ownRule: DatabaseBackupRule?
     package var clusterRule: DatabaseBackupRule?
     /// In the cluster's target, oldest first.
@@ -34,7 +36,9 @@ package struct DatabaseSummary: Hashable, Sendable {
                 volumes: database.replicas.map { database.volume(of: $0.number) },
                 primaryVolume: database.volume(of: state.holder ?? state.lastPrimary),
                 hasData: state.systemId != nil && state.lost == nil, isLost: state.lost != nil,
-                isStopped: database.view.status == .stopped, ownRule: state.backup,
+                isStopped: database.view.status == .stopped,
+                isUnreachable: !database.replicas.isEmpty && database.replicas.allSatisfy { $0.nodeState == .down },
+                ownRule: state.backup,
                 clusterRule: state.clusterBackup?.rule, clusterBackups: state.clusterBackup?.backups ?? [])
         }
     }

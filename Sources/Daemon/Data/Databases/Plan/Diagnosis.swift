@@ -72,7 +72,10 @@ extension RolePlan {
             hasFailed
             ? "see `hivemind logs \(view.name)`; if it fails since a deploy, deploy the previous image and settings"
             : "bring that replica back"
-        if !hasFailed || members.contains(where: { canTakeOver($0.number) }) {
+        if !hasFailed, members.count == 1 {
+            hint += "; if its node is permanently lost, remove the node and run "
+            hint += "`hivemind database restore \(view.name)\(ObjectKey.flag(namespace: view.namespace))`"
+        } else if !hasFailed || members.contains(where: { canTakeOver($0.number) }) {
             hint += "; if its data is gone, accept the loss of commits with "
             hint += "`hivemind database switchover \(view.name) --to REPLICA --force`"
         }

@@ -111,7 +111,7 @@ function contents(pieces) {
 let followed = 'cluster';
 
 const gapNote = ({ name, gap_seconds: gap, to_time: time }) => gap > 0 && note('warn', h('p', { 'data-test': 'gap' }, prose(`The data of \`${name}\` is from times that are ${span(gap)} apart, so its parts may not match.`),
-  time && ` To get one moment, choose the point in time ${moment(time)}.`));
+  time && ` To make this gap as small as possible, choose the point in time ${moment(time)}. That loses the later writes and deploys.`));
 
 function restoreItems(view) {
   const isRoutine = item => item.kind === 'image' && item.state !== 'failed', images = view.items.filter(isRoutine);
