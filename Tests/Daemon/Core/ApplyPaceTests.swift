@@ -29,25 +29,6 @@ import Testing
         }
     }
 
-    @Test func `a batch waits for most of many clients, and never beyond its deadline`() {
-        var pace = BatchPace()
-        pace.startBatch(at: 100)
-        pace.note(writesInProgress: 64)
-        pace.note(writesInProgress: 10)
-        expectEqual([10, 47, 48].map { pace.holds($0, isBusy: false, at: 101) }, [true, true, false])
-        expectEqual(
-            [101, 100 + BatchPace.waitMilliseconds].map { pace.holds(48, isBusy: true, at: $0) }, [true, false])
-        #expect(!pace.holds(1, isBusy: false, at: 100 + BatchPace.waitMilliseconds))
-    }
-
-    @Test func `a few clients wait only for the batch before theirs`() {
-        var pace = BatchPace()
-        pace.note(writesInProgress: 64)
-        pace.startBatch(at: 100)
-        pace.note(writesInProgress: 8)
-        expectEqual([true, false].map { pace.holds(1, isBusy: $0, at: 100) }, [true, false])
-    }
-
     private func proposal(_ token: UInt64, _ change: Change, term: UInt64? = nil) throws -> Proposal {
         Proposal(token: token, payload: try Command(at: .epoch, change: change).encoded(), term: term)
     }

@@ -47,6 +47,9 @@ package final class ConsensusOwner: Sendable {
     }
 
     package static let tickMilliseconds: Int64 = 50
+    /// How long proposals wait at most for the batch before them to be applied, so that many share one write, one message
+    /// to each member and one transaction. One client alone never waits: nothing is before it.
+    static let gatherMilliseconds: Int64 = 4
     /// A node that needs no ticks gets them this rarely, once it has had no input for `quietMilliseconds`.
     private static let restMilliseconds: Int64 = 5_000
     private static let quietMilliseconds: Int64 = 1_000
@@ -61,7 +64,8 @@ package final class ConsensusOwner: Sendable {
         var nextTick: Int64 = 0
         /// Proposals for the next batch.
         var gathered: [Proposal] = []
-        var pace: BatchPace = BatchPace()
+        /// Until then they wait for the batch before them.
+        var gatherUntil: Int64 = 0
         /// They join `gathered` in a later turn, at the latest with the tick after their pause.
         var reports: HeldReports = HeldReports()
         /// Nothing is taken any more.
@@ -80,10 +84,10 @@ package final class ConsensusOwner: Sendable {
                 || raft.membership.membership.members.count > 1
         }
 
-        /// Whether the next batch waits for more proposals.
+        /// A batch of this leader is on its way and not for long.
         func gathers(now: Int64) -> Bool {
-            guard let raft, raft.isLeader else { return false }
-            return pace.holds(gathered.count, isBusy: raft.appliedIndex < raft.lastPosition.index, at: now)
+            guard let raft else { return false }
+            return now < gatherUntil && raft.isLeader && raft.appliedIndex < raft.lastPosition.index
         }
     }
 
@@ -257,7 +261,7 @@ package final class ConsensusOwner: Sendable {
                     return (max(core.nextTick, expiry), false, core.isOver)
                 }
                 let gathers = !core.gathered.isEmpty && core.gathers(now: Clock.monotonic())
-                return (gathers ? min(core.nextTick, core.pace.deadline) : core.nextTick, gathers, core.isOver)
+                return (gathers ? min(core.nextTick, core.gatherUntil) : core.nextTick, gathers, core.isOver)
             }
             if isOver { return }
             mailbox.wait(milliseconds: wakeAt - Clock.monotonic(), isPatient: isPatient)
@@ -292,11 +296,10 @@ package final class ConsensusOwner: Sendable {
         }
         let reports: [Proposal] = core.reports.release(at: now, in: size)
         core.gathered += reports
-        core.pace.note(writesInProgress: proposals.waiting)
         do {
             if !inputs.isEmpty { try step(&core, inputs, sinks) }
             guard !core.gathered.isEmpty, !core.gathers(now: now) else { return }
-            core.pace.startBatch(at: now)
+            core.gatherUntil = now + Self.gatherMilliseconds
             // The leader's time counts, whoever proposed.
             let time = Clock.now()
             var batch = core.gathered
