@@ -35,7 +35,6 @@ import Testing
         - A `command` with `&&`, `;` or `|` does not run in a shell. As in Docker, the rest is dropped.
         - A volume of type `tmpfs` starts empty. If several containers mount it, it is an ordinary volume on disk.
         - `stop_grace_period` is at most 7 days, and each time of a health check at most 1 day.
-        - While a node older than 0.4.0 is in the cluster, newer options such as `cpu_shares` are left out.
 
         A service can share its network, IPC and PID namespaces with one other service of the file, which must share none itself.
         Mounts of type `image`, `cifs` volumes, volume drivers and `sctp` ports are refused.

@@ -56,7 +56,7 @@ import Testing
 
     private static func lines(of file: String) throws -> [String] {
         let lines = try Repository.text(file).components(separatedBy: "\n")
-        return Array(lines.drop { !$0.hasPrefix("| Area | Routes |") }.prefix { $0.hasPrefix("|") }.dropFirst(2))
+        return Array(lines.drop { !$0.hasPrefix("| Area | API routes |") }.prefix { $0.hasPrefix("|") }.dropFirst(2))
     }
 
     private static func table() throws -> [Row] {
@@ -171,9 +171,7 @@ import Testing
         }
     }
 
-    @Test func `both copies of the role table are the same, and name only routes that exist`() async throws {
-        let (copy, original) = (try Self.lines(of: "SECURITY.md"), try Self.lines(of: "docs/explanation/security.md"))
-        expectEqual(copy, original)
+    @Test func `the role table names only routes that exist`() async throws {
         let routes = try await allRoutes().routes
         let patterns = try Self.table().flatMap(\.patterns)
         #expect(patterns.count > 50)

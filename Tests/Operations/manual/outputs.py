@@ -7,10 +7,10 @@ NUMBER = r"\d+(?:\.\d+)?"
 CLOCK = r"\d\d:\d\d(?::\d\d(?:\.\d+)?)?Z?"
 # Text that differs from run to run. Any text of a kind stands for any other of that kind.
 VARYING = {
-    "token": r"hm[a-z]_[\w-]*[\w…-]",
+    "token": r"hm[a-z]?_[\w-]*[\w…-]",
     "recovery_code": r"(?:\w{4}-){12}\w{4}",
     "time": rf"\d{{4}}-\d\d-\d\d(?:[T ]{CLOCK})?|{CLOCK}",
-    "stamp": r"\d{8}[T-]?\d{6}[ZF]?",
+    "stamp": r"\d{8}[T-]?\d{6}(?:\d{3})?[ZF]?",
     "address": r"(?!127\.|0\.)\d+\.\d+\.\d+\.\d+",
     "id": r"[a-z0-9]{12}|[0-9a-f]{8,}…?",
     "host": r"from [\w-]+-[a-z0-9]{6}",
@@ -71,7 +71,7 @@ def match(shown, real, numbers=False, unordered=False):
 def shortened(text):
     """Real output for a page: without complete tokens, and without progress, which depends on timing."""
     text = PROGRESS.sub("...\n", text)
-    return re.sub(r"(hm[a-z]_[\w-]{4})[\w-]{12,}", r"\1…", text)
+    return re.sub(r"(hm[a-z]?_[\w-]{4})[\w-]{12,}", r"\1…", text)
 
 
 def replaced(text, replacements):

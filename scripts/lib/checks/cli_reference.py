@@ -100,7 +100,8 @@ def table(heading: str, rows: list[Entry]) -> list[str]:
 def overview_lines(overview: str) -> Iterator[str]:
     """Puts indented lines into code blocks, because Markdown would join them."""
     for paragraph in "\n".join(unwrapped(overview)).split("\n\n"):
-        for is_indented, lines in itertools.groupby(paragraph.split("\n"), lambda line: line.startswith(" ")):
+        for is_indented, group in itertools.groupby(paragraph.split("\n"), lambda line: line.startswith(" ")):
+            lines = list(group)
             yield from ["```text", *(line.removeprefix("  ") for line in lines), "```"] if is_indented else lines
             yield ""
 

@@ -37,7 +37,8 @@ REJECTED = {
     r"rights": "`permissions`",
     r"packed": "`compressed`",
     r"(?:is|are|was|were|falls?|fell|been) silent": "`unreachable` or `not responding`",
-    r"(?<!certificate )(?<!route )authorit(?:y|ies)": "`certificate authority` or `CA`",
+    # Released tables have the heading AUTHORITY.
+    r"(?!(?-i:AUTHORITY))(?<!certificate )(?<!route )authorit(?:y|ies)": "`certificate authority` or `CA`",
 }
 PATTERN = re.compile("|".join(rf"(?<![\w./:-])({words})(?![\w/=-]|\.\w)" for words in REJECTED), re.IGNORECASE)
 ADVICE = list(REJECTED.values())
