@@ -104,6 +104,15 @@ import Testing
         expectEqual(ManagerName.read(["--version"]), .command(["--version"]))
     }
 
+    @Test(arguments: [
+        ("help backup", "run --to"), ("backup --help", "restore --from"), ("help backup run", "--to <target>"),
+        ("backup restore -h", "--from <target>"), ("help backup restore", "restore <file>"),
+    ])
+    func `the help of a backup command has all its forms`(line: String, form: String) async {
+        let result = await mllm(line, FakeDaemon())
+        #expect(result.status == 0 && result.out.contains("USAGE: mllm backup") && result.out.contains(form), "\(result)")
+    }
+
     @Test(arguments: ["delete", "info", "record"])
     func `no backup is written into a file that is called like a verb`(verb: String) async {
         let daemon = FakeDaemon()

@@ -89,6 +89,7 @@ enum ManagerName {
         let (options, given) = parted(arguments)
         guard let first = given.first else { return options.isEmpty ? .text(help) : .command(arguments) }
         if given == ["help"] || ["-h", "--help"].contains(first) { return .text(help) }
+        if !isForHelp, let text = ManagerBackupHelp.text(for: given) { return .text(text) }
         if first == "help" {
             guard case .command(let words) = read(Array(given.dropFirst()), isForHelp: true) else { return .text(help) }
             return .command(["help"] + words)
