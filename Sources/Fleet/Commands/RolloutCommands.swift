@@ -130,6 +130,15 @@ extension HubClient {
         } catch { return ["warning: cannot read the result: \((error as? CLIError)?.message ?? "\(error)")"] }
     }
 
+    /// - Parameter printed: the number of bytes of the step's output that were handled before.
+    private func printOutput(of step: CommandView, after printed: inout Int) {
+        guard let text = step.output?.utf8, let end = step.outputEnd, end > printed else { return }
+        var lines = String(decoding: text.suffix(end - printed), as: UTF8.self).split(whereSeparator: \.isNewline)
+        if end - printed > text.count { lines = ["[earlier output is skipped]"] + lines.dropFirst() }
+        for line in lines { output.note("\(step.cluster) | \(line)".printable) }
+        printed = end
+    }
+
     private static let releasing: [String] = [CommandType.deploy, .project, .rollback].map(\.rawValue)
 
     /// Prints progress until the rollout ends. The hub drives it, so this process may end at any time.
@@ -140,7 +149,9 @@ extension HubClient {
             output.note("rollout \(start.id): \(start.type) \(start.app) on \(plural(start.total, "cluster"))")
         } _: { () async throws -> FleetRollout in
             var (rollout, reported) = (start, Set<String>())
+            var printed: [String: Int] = [:]
             while true {
+                for step in rollout.steps ?? [] { printOutput(of: step, after: &printed[step.id, default: 0]) }
                 for step in rollout.steps ?? [] where step.state.hasEnded && reported.insert(step.id).inserted {
                     for line in await remarks(of: step) { output.terminal.note("\(step.cluster): \(line)".printable) }
                     output.note("\(step.cluster.printable): \(step.state.rawValue)")

@@ -97,6 +97,16 @@ package struct AgentCommand: Codable, Sendable {
     }
 }
 
+/// `POST /api/v1/agents/{id}/commands/{command}/output`: the next lines of a running command. A hub may lack this call.
+package struct PartialOutput: Codable, Sendable {
+    /// Both sides keep only this much of the end.
+    package static let bytesMax: Int = 16 << 10
+
+    package var output: String
+
+    package init(_ output: String) { self.output = output }
+}
+
 /// `POST /api/v1/agents/{id}/commands/{command}/result`
 package struct CommandResult: Codable, Sendable {
     package var success: Bool

@@ -71,6 +71,10 @@ struct Routes: Sendable {
             try await perform { _ in }
             let result = try await exchange.decoded(CommandResult.self, bytesMax: FleetLimits.largeBodyBytesMax)
             try await perform { try $0.record(result, of: command, from: id) }
+        case "POST agents/*/commands/*/output":
+            try await perform { _ in }
+            let piece = try await exchange.decoded(PartialOutput.self, bytesMax: 8 * PartialOutput.bytesMax)
+            try await perform { try $0.record(piece, of: command, from: id) }
         case "GET agents/*/commands":
             let seconds = try exchange.waitSeconds()
             // Subscribing in the transaction leaves no gap in which a new command could be missed.
@@ -87,8 +91,6 @@ struct Routes: Sendable {
             return try .json(CommandList(commands: await perform { try $0.offer(to: id).commands }))
         default:
             _ = try await store.perform { try $0.authenticate(token) }
-            // The protocol's optional call for partial output is given up after a 404.
-            if route == "POST agents/*/commands/*/output" { throw unknownRoute(exchange) }
             throw Problem(.forbidden, "a cluster's token cannot make this request", hint: "use the admin token")
         }
         return .noContent
@@ -131,7 +133,8 @@ struct Routes: Sendable {
                 try hub.rollout(id)
             }
         case "POST rollouts/*/cancel": return try .json(await change { try $0.cancelRollout(id) })
-        case "POST register", "POST agents/*/heartbeat", "POST agents/*/status", "POST agents/*/commands/*/result":
+        case "POST register", "POST agents/*/heartbeat", "POST agents/*/status", "POST agents/*/commands/*/result",
+            "POST agents/*/commands/*/output":
             throw Problem(
                 .forbidden, "a cluster cannot use the admin token",
                 hint: "create a token for it with `hivemind-fleet token create`")

@@ -21,7 +21,7 @@ struct CommandRunner: Sendable {
     let backend: NodeBackend
     let hub: HubConnection
     let records: CommandRecords
-    let work: CommandWork
+    var work: CommandWork
 
     /// - Throws: when the command has no result yet. It continues when the hub offers it again, or on the next leader.
     func run(_ offer: Offer) async throws -> CommandResult {

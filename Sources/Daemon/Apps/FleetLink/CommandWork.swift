@@ -3,6 +3,7 @@ internal import APIModel
 internal import Backend
 internal import BaseText
 internal import DaemonSupport
+internal import FeatureAPI
 internal import FleetProtocol
 internal import FoundationEssentials
 internal import HTTPAPI
@@ -24,6 +25,8 @@ struct CommandWork: Sendable {
     let dataDirectory: String
     /// Replaces the API's hint for a viewer, which cannot name the link's settings.
     var operatorHint: String?
+    /// Gets the build log and the progress of a change.
+    var output: CommandOutput?
 
     private var defaultNamespace: String { caller.namespace ?? ObjectKey.defaultNamespace }
 
@@ -95,8 +98,25 @@ struct CommandWork: Sendable {
         }
         var rest: ByteBuffer? = command.archive.map { ByteBuffer(bytes: $0) }
         guard rest != nil else { return await call(archive: nil) }
-        return try await api.withUpload(
-            of: caller, in: dataDirectory, declaredBytes: nil, next: { rest.take() }, call)
+        return try await withThrowingDiscardingTaskGroup { [app = command.key] group in
+            defer { group.cancelAll() }
+            if offer.lane != nil { group.addTask { [start = Clock.now()] in await copyBuildLog(of: app, since: start) } }
+            return try await api.withUpload(
+                of: caller, in: dataDirectory, declaredBytes: nil, next: { rest.take() }, call)
+        }
+    }
+
+    /// Returns when its task is cancelled.
+    private func copyBuildLog(of app: ObjectKey, since start: Timestamp) async {
+        var position = ""
+        while let output, (try? await Task.sleep(for: .milliseconds(500))) != nil {
+            let target = "/v1/apps/\(app.name)/build-log?namespace=\(app.namespace)\(position)"
+            let reply = await api.call(LocalCall("GET", target), as: caller)
+            // Until the build starts, there is no log or that of an earlier build.
+            guard let log = try? reply.json(BuildLogView.self), log.startedAt >= start else { continue }
+            output.append(log.text)
+            position = "&id=\(percentEncoded(log.id))&after=\(log.end)"
+        }
     }
 
     /// Waits for the end of a change whose request had this outcome.
@@ -121,7 +141,9 @@ struct CommandWork: Sendable {
             do {
                 switch try await progress(of: command, operation: operation) {
                 case .ended(let result): return result
-                case .waiting(let text): state = text
+                case .waiting(let text):
+                    if text != state { output?.append("\(text)\n") }
+                    state = text
                 case .rollingOut(let id):
                     operation = id
                     continue

@@ -10,7 +10,7 @@ internal import Synchronization
 
 /// The calls of the fleet protocol. Each throws a `FleetPlan.Failure` when the hub does not accept it.
 final class HubConnection: Sendable {
-    enum Call: String, CaseIterable { case register, heartbeat, status, commands, result }
+    enum Call: String, CaseIterable { case register, heartbeat, status, commands, output, result }
 
     private struct State {
         var agentId: String
@@ -65,6 +65,11 @@ final class HubConnection: Sendable {
             .result, "\(agentPath)/commands/\(percentEncoded(id))/result", body: jsonText(result), seconds: 30)
     }
 
+    func report(_ output: PartialOutput, of id: String) async throws {
+        try await send(
+            .output, "\(agentPath)/commands/\(percentEncoded(id))/output", body: jsonText(output), seconds: 10)
+    }
+
     func commands(waitSeconds: Int) async throws -> [Offer] {
         let path: String = "\(agentPath)/commands?wait=\(waitSeconds)"
         let reply: JSONValue = try json(await send(.commands, path, body: nil, seconds: waitSeconds + 10))
@@ -101,7 +106,8 @@ final class HubConnection: Sendable {
         }
         // The client's timeout does not count a suspend of the machine, after which the reply's commands may have expired.
         guard Clock.monotonic() - start < Int64(seconds + 5) * 1000 else { throw unusable("is too old") }
-        observe(response.isSuccess ? "success" : "failure")
+        // A hub without the optional call has not failed.
+        if response.isSuccess || call != .output { observe(response.isSuccess ? "success" : "failure") }
         guard response.isSuccess else { throw failure(response, of: call) }
         let now: Timestamp = Clock.now()
         let skew: Int64? = response.headers["Date"].flatMap { HubClock.skew(header: $0, now: now) }

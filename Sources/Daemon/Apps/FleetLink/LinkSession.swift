@@ -167,7 +167,7 @@ final class LinkSession: Sendable {
         guard state.withLock({ $0.results[offer.id] == nil }) else { return true }
         var metadata: Logger.Metadata = ["id": "\(percentEncoded(offer.id))", "type": "\(percentEncoded(offer.type))"]
         do {
-            var result: CommandResult = try await runner.run(offer)
+            var result: CommandResult = try await runWithOutput(offer)
             try Task.checkCancellation()
             result.timestamp = result.timestamp ?? Clock.now()
             state.withLock { [result] in $0.results.add(result, of: offer.id) }
@@ -180,6 +180,17 @@ final class LinkSession: Sendable {
                 backend.log.warning("fleet command was interrupted", metadata: metadata)
             }
             return false
+        }
+    }
+
+    private func runWithOutput(_ offer: Offer) async throws -> CommandResult {
+        let output = CommandOutput()
+        var runner = runner
+        runner.work.output = output
+        return try await withThrowingDiscardingTaskGroup { [hub] group in
+            defer { group.cancelAll() }
+            group.addTask { await output.send(to: hub, command: offer.id) }
+            return try await runner.run(offer)
         }
     }
 

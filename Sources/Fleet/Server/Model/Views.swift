@@ -121,9 +121,13 @@ package struct CommandView: Codable, Sendable {
     package var error: String?
     /// Lists leave it out.
     package var result: CommandResult?
+    /// While the command runs: the end of its output, and the size of all of it in bytes.
+    package var output: String?
+    package var outputEnd: Int?
 
     enum CodingKeys: String, CodingKey {
-        case id, type, cluster, state, stage, error, result
+        case id, type, cluster, state, stage, error, result, output
+        case outputEnd = "output_end"
         case agentId = "agent_id"
         case createdAt = "created_at"
         case expiresAt = "expires_at"

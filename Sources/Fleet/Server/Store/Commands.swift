@@ -7,7 +7,8 @@ internal import Model
 
 extension HubTransaction {
     static let defaultTimeoutSeconds = 600
-    static let commandColumns = "id, type, cluster, cluster_name, state, stage, created_at, expires_at, ended_at, error"
+    static let commandColumns =
+        "id, type, cluster, cluster_name, state, stage, created_at, expires_at, ended_at, error, output, output_end"
     private static let openCommandsMax = 100
     /// Counts the ended commands that belong to no rollout.
     private static let historyMax = 500
@@ -97,6 +98,21 @@ extension HubTransaction {
         return (commands, !new.isEmpty)
     }
 
+    /// Adds to the output of a running command. Output that arrives after the command's end is dropped.
+    package func record(_ piece: PartialOutput, of id: String, from cluster: String) throws {
+        let sql = "SELECT output FROM commands WHERE id = ? AND cluster = ?"
+        guard let row = try rows(sql, id, cluster).first else { throw unknownCommand(id) }
+        // SQLite would end the text at a NUL.
+        let added = piece.output.utf8.filter { $0 != 0 }
+        let all = Array((row["output"] as String? ?? "").utf8) + added
+        let kept = all.suffix(PartialOutput.bytesMax).drop(while: UTF8.isContinuation)
+        try run(
+            """
+            UPDATE commands SET output = ?, output_end = coalesce(output_end, 0) + ?
+            WHERE id = ? AND state = 'delivered'
+            """, String(decoding: kept, as: UTF8.self), added.count, id)
+    }
+
     /// The first result counts. A late one is stored, but it changes neither the command's state nor its rollout.
     package func record(_ result: CommandResult, of id: String, from cluster: String) throws {
         try expireCommands()
@@ -144,9 +160,10 @@ extension HubTransaction {
     func end(_ id: String, _ state: CommandState, error: String?) throws {
         noteErased(try rows("SELECT type FROM commands WHERE id = ? AND payload IS NOT NULL", id))
         try run(
-            "UPDATE commands SET state = ?, error = ?, ended_at = ?, payload = NULL WHERE id = ?", state.rawValue,
-            error,
-            now.milliseconds, id)
+            """
+            UPDATE commands SET state = ?, error = ?, ended_at = ?, payload = NULL, output = NULL, output_end = NULL
+            WHERE id = ?
+            """, state.rawValue, error, now.milliseconds, id)
         changed.insert(.commandEnded(id))
     }
 
@@ -163,6 +180,7 @@ extension HubTransaction {
         (view.stage, view.error) = (row["stage"], row["error"])
         (view.createdAt, view.expiresAt) = (row.time("created_at"), row.time("expires_at"))
         view.endedAt = row.time("ended_at")
+        (view.output, view.outputEnd) = (row["output"], row["output_end"])
         return view
     }
 

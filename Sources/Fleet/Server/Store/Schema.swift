@@ -32,6 +32,7 @@ enum Schema {
         CREATE INDEX commands_by_expiry ON commands (state, expires_at);
         """,
         "ALTER TABLE clusters ADD COLUMN revoked_labels BLOB",
+        "ALTER TABLE commands ADD COLUMN output TEXT; ALTER TABLE commands ADD COLUMN output_end INTEGER",
     ]
 
     static func migrate(_ db: Database) throws {
