@@ -106,6 +106,7 @@ extension RouteTable {
             ProjectRoutes.routes(backend, builder: builder),
             TemplateRoutes.routes(backend, builder: builder),
             HelmRoutes.routes(backend),
+            [HelmRunRoute.route(backend)],
             ManifestRoutes.routes(backend),
             OpenAIRoutes.routes(backend),
             ModelRoutes.routes(backend),

@@ -110,7 +110,8 @@ import Testing
     ])
     func `the help of a backup command has all its forms`(line: String, form: String) async {
         let result = await mllm(line, FakeDaemon())
-        #expect(result.status == 0 && result.out.contains("USAGE: mllm backup") && result.out.contains(form), "\(result)")
+        #expect(
+            result.status == 0 && result.out.contains("USAGE: mllm backup") && result.out.contains(form), "\(result)")
     }
 
     @Test(arguments: ["delete", "info", "record"])

@@ -145,6 +145,7 @@ import Testing
                 ("GET", "/v1/helm-releases/h", "", 200), ("POST", "/v1/helm-releases/h/content?revision=1", "", 200),
                 ("POST", "/v1/helm-releases/h/renew", #"{"id":"a"}"#, 204),
                 ("POST", "/v1/helm-releases/h/renew", #"{"id":"a","revoke":true}"#, 409),
+                ("POST", "/v1/helm-releases/h/run", #"{"action":"install"}"#, 400),
                 ("POST", "/v1/manifest-runs", "{}", 400), ("POST", "/v1/manifest-runs/a/interrupt", "", 404),
                 ("POST", "/v1/helm-releases/h/end", #"{"id":"a","purge":true}"#, 204),
                 ("GET", "/v1/template-sources", "", 200), ("GET", "/v1/template-sources/a", "", 404),

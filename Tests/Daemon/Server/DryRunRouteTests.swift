@@ -27,6 +27,7 @@ struct DryRunRouteTests {
         PUT:/v1/oidc/provider DELETE:/v1/oidc/provider PUT:/v1/oidc/trust-rules/{name} DELETE:/v1/oidc/session
         DELETE:/v1/oidc/trust-rules/{name} POST:/v1/oidc/device POST:/v1/oidc/device/token POST:/v1/oidc/exchange
         POST:/v1/helm-releases/{name}/begin POST:/v1/helm-releases/{name}/renew POST:/v1/helm-releases/{name}/end
+        POST:/v1/helm-releases/{name}/run
         POST:/v1/helm-releases/{name}/content POST:/v1/manifest-runs POST:/v1/manifest-runs/{id}/interrupt
         PUT:/v1/template-sources/{name} POST:/v1/template-sources/{name}/update
         POST:/v1/apps/{name}/source/webhook POST:/v1/apps/{name}/source/plan

@@ -39,7 +39,7 @@ UNUSED: dict[str, list[str]] = {
         "PUT /v1/sessions/{id}/input",
         "POST /v1/sessions/{id}/signal",
     ],
-    "A step of the CLI's Helm client, which renders charts on the user's machine.": [
+    "A step of the CLI's Helm client. The UI asks a node to run all steps.": [
         "POST /v1/helm-releases/{name}/begin",
         "POST /v1/helm-releases/{name}/content",
         "POST /v1/helm-releases/{name}/end",

@@ -100,7 +100,9 @@ struct CommandWork: Sendable {
         guard rest != nil else { return await call(archive: nil) }
         return try await withThrowingDiscardingTaskGroup { [app = command.key] group in
             defer { group.cancelAll() }
-            if offer.lane != nil { group.addTask { [start = Clock.now()] in await copyBuildLog(of: app, since: start) } }
+            if offer.lane != nil {
+                group.addTask { [start = Clock.now()] in await copyBuildLog(of: app, since: start) }
+            }
             return try await api.withUpload(
                 of: caller, in: dataDirectory, declaredBytes: nil, next: { rest.take() }, call)
         }
