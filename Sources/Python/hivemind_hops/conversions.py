@@ -157,7 +157,9 @@ def exact_type(objects: Any, kind: Any, column: str) -> Any:
     """Arrow infers a type from the first Python object, and cuts or reinterprets the others to fit it."""
     if kind == pa.float64():
         if any(item_type.__name__ in ("bool", "bool_") for item_type in set(map(type, objects))):
-            raise invalid(column, "mixes booleans with numbers", "give all its values one type, as with `.astype(float)`")
+            raise invalid(
+                column, "mixes booleans with numbers", "give all its values one type, as with `.astype(float)`"
+            )
         return kind
     if not re.search("date32|timestamp|binary|double", str(kind)):
         return kind

@@ -189,9 +189,16 @@ class Network(HowToTest):
 class Data(HowToTest):
     def test_cluster_backups(self):
         reader = self.page("cluster-backups", f"{SHOP} --volume uploads:/data", real=True, joined=True)
-        reader.extend["--credentials backup-keys"] = f"--credentials backup-keys --endpoint {self.bucket(reader)}"
+        endpoint = self.bucket(reader)
+        reader.extend["s3://backups/prod"] = f"s3://backups/prod --endpoint {endpoint}"
         reader.follow(until="cluster restore")
         reader.sh("hivemind rm shop --yes; hivemind volume rm uploads --yes")
+        reader.follow(until="--from s3")
+        reader.sh("hivemind rm shop --namespace drill --yes; hivemind cluster backup; cp ~/.aws/credentials keys")
+        shutil.copy(reader.nodes[0].data / "identity/cluster.key", reader.folder / "recovery-code")
+        reader.nodes[0].kill()
+        reader.nodes[0] = new = reader.cluster.new_node().start()
+        new.cli("cluster", "init", "--advertise", new.address)
         reader.follow()
 
     def test_restore_of_the_state(self):
