@@ -27,8 +27,9 @@ extension ClusterRestoreView {
             var app = Self.summary(of: item, files: files, databases: databases, earliest: part.app?.earliestAt)
             // A volume without a backup is the worst news about its app.
             let missing = part.needs.compactMap { known[$0] }.first { data in
-                data.volume?.withoutBackup == .startEmpty && data.item.dataAt == nil && data.item.reason != nil
-                    && data.volume?.database == nil
+                guard let volume = data.volume, volume.database == nil, data.item.dataAt == nil else { return false }
+                let isKnown = state == .planned || data.item.state == .skipped
+                return isKnown && [.startEmpty, .stayLost].contains(volume.withoutBackup)
             }
             if app.reason == nil, let missing, let reason = missing.item.reason {
                 app.reason = Reason(reason.code, "volume `\(missing.key)`: \(reason.message)")
