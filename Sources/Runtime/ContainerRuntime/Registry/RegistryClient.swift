@@ -318,7 +318,10 @@ final class RegistryClient: Sendable {
 
     static func limits(_ way: RegistrySources.Way, bytesMax: Int) -> HTTPLimits {
         // Connecting has its own limit, which says more.
-        HTTPLimits(connect: way.connect, stall: way.connect + .seconds(10), bodyBytesMax: bytesMax)
+        var limits = HTTPLimits(connect: way.connect, stall: way.connect + .seconds(10), bodyBytesMax: bytesMax)
+        // Each piece of a layer is copied several times. From 1 MiB on, malloc maps new pages for every copy.
+        limits.bufferBytesMax = 256 << 10
+        return limits
     }
 
     // MARK: Errors
