@@ -112,6 +112,7 @@ def use_pinned_docker() -> None:
         if not (CACHE / name).exists():
             raise SystemExit(f"error: {name} is missing\nhint: scripts/setup bench")
         link.parent.mkdir(parents=True, exist_ok=True)
+        link.unlink(missing_ok=True)
         link.symlink_to(CACHE / name)
     os.environ.update(PATH=f"{programs}:{os.environ['PATH']}", DOCKER_CONFIG=str(plugins.parent))
 

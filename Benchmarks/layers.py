@@ -25,8 +25,8 @@ TEXT_FILE_BYTES = 50_000
 NOISE_FILE_BYTES = 5_000_000
 
 
-def packed(data):
-    return gzip.compress(data, compresslevel=6, mtime=0)
+def packed(data, level):
+    return gzip.compress(data, compresslevel=level, mtime=0)
 
 
 def make_text():
@@ -39,24 +39,22 @@ def make_layer(folder, files):
     return demo.layer([demo.entry(f"{folder}/", 0o755), *entries])
 
 
-def make_tars():
+def make_tars(scale=1, level=6):
     text = make_text()
-    packed_file_bytes = len(packed(text)) / len(text) * TEXT_FILE_BYTES
+    packed_file_bytes = len(packed(text, level)) / len(text) * TEXT_FILE_BYTES
     for number, (megabytes, is_text) in enumerate(LAYERS):
         if is_text:
-            count = round(megabytes * 1e6 / packed_file_bytes)
+            count = round(scale * megabytes * 1e6 / packed_file_bytes)
             starts = [dice.randrange(len(text) - TEXT_FILE_BYTES) for _ in range(count)]
             files = [text[start:start + TEXT_FILE_BYTES] for start in starts]
         else:
-            files = [dice.randbytes(NOISE_FILE_BYTES) for _ in range(megabytes * 1_000_000 // NOISE_FILE_BYTES)]
+            files = [dice.randbytes(NOISE_FILE_BYTES) for _ in range(round(scale * megabytes * 1e6 / NOISE_FILE_BYTES))]
         yield make_layer(f"layer{number}", files)
 
 
-def main():
-    if len(sys.argv) != 4:
-        raise SystemExit(__doc__)
-    tars = list(make_tars())
-    layers = [packed(tar) for tar in tars]
+def push(tars, registry, name, tag, level=6):
+    """Returns the compressed layers."""
+    layers = [packed(tar, level) for tar in tars]
     config = demo.canonical({
         "architecture": demo.architecture(),
         "os": "linux",
@@ -69,8 +67,14 @@ def main():
         "config": demo.Image.descriptor("application/vnd.oci.image.config.v1+json", config),
         "layers": [demo.Image.descriptor("application/vnd.oci.image.layer.v1.tar+gzip", data) for data in layers],
     })
-    demo.push(types.SimpleNamespace(manifest=manifest, blobs=lambda: layers + [config]), *sys.argv[1:])
-    for data in layers:
+    demo.push(types.SimpleNamespace(manifest=manifest, blobs=lambda: layers + [config]), registry, name, tag)
+    return layers
+
+
+def main():
+    if len(sys.argv) != 4:
+        raise SystemExit(__doc__)
+    for data in push(list(make_tars()), *sys.argv[1:]):
         print(demo.sha256(data).removeprefix("sha256:"))
 
 

@@ -46,7 +46,7 @@ struct PullBench {
         }
         report.row(
             "`image pull` of 60 MB in \(digests.count) layers, nothing of it present", turns, beside: "ctr image pull",
-            aim: "<= 0.8 x")
+            aim: "<= 0.6 x")
     }
 
     /// Whether containerd's directory has each layer as it was sent, and whether it has its files.
