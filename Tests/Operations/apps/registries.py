@@ -10,6 +10,7 @@ import io
 import json
 import os
 import re
+import subprocess
 import tarfile
 import tempfile
 import threading
@@ -21,6 +22,11 @@ from nodes import Network, NodeTest
 
 OCI = "application/vnd.oci.image"
 MIB = 1 << 20
+COMPRESSIONS = {
+    "": bytes,
+    "+gzip": lambda layer: gzip.compress(layer, 0, mtime=0),
+    "+zstd": lambda layer: subprocess.run(["zstd"], input=layer, capture_output=True, check=True).stdout,
+}
 
 
 def digest_of(content):
@@ -72,17 +78,21 @@ class Registry(http.server.ThreadingHTTPServer):
 
     def push(self, name, *sizes):
         """Adds the base image with further layers, under an index. Returns its reference and the digests of these layers."""
-        config, layers = json.loads(base()[0]), [random_layer(size) for size in sizes]
-        config["rootfs"]["diff_ids"] += [digest_of(layer) for layer in layers]
+        return self.push_layers(name, [random_layer(size) for size in sizes])
+
+    def push_layers(self, name, layers, compression="+gzip", diff_ids=None, has_base=True):
+        """The same for tar streams. `diff_ids` replaces their true digests."""
+        config, lower = json.loads(base()[0]), base()[1] if has_base else []
+        config["rootfs"]["diff_ids"] = [*map(digest_of, lower), *(diff_ids or map(digest_of, layers))]
         config.pop("history", None)
         config["author"] = name
-        blobs = [gzip.compress(layer, 0, mtime=0) for layer in base()[1] + layers]
-        listed = [self.add(f"{OCI}.layer.v1.tar+gzip", blob) for blob in blobs]
+        blobs = [COMPRESSIONS[compression](layer) for layer in lower + layers]
+        listed = [self.add(f"{OCI}.layer.v1.tar{compression}", blob) for blob in blobs]
         parts = {"config": self.add(f"{OCI}.config.v1+json", json.dumps(config).encode()), "layers": listed}
         manifest = self.add(f"{OCI}.manifest.v1+json", {"schemaVersion": 2} | parts)
         manifest["platform"] = {"os": "linux", "architecture": config["architecture"]}
         self.tags[name] = self.add(f"{OCI}.index.v1+json", {"schemaVersion": 2, "manifests": [manifest]})["digest"]
-        return f"{self.host}/{name}:1", [layer["digest"] for layer in listed[len(base()[1]) :]]
+        return f"{self.host}/{name}:1", [layer["digest"] for layer in listed[len(lower) :]]
 
     def size(self, digest):
         return len(self.content[digest][1])

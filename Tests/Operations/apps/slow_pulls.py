@@ -1,21 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Interrupted and slow pulls, and logins that expire."""
+"""Interrupted and slow pulls, unusual layers, pulls on two nodes, and logins that expire."""
 
 import json
+import os
+import shutil
 import subprocess
+import tarfile
 
 from nodes import NodeTest, eventually, released
 
-from apps.registries import MIB, Registry, RegistryTest, write_helper
+from apps.layer_cases import LayerTest, containerd, directory, large_layer, member
+from apps.registries import MIB, Registry, RegistryTest, digest_of, write_helper
 
 
-def containerd(node, *words):
-    address = node.api("GET", "/v1/status")["runtime"]["address"].removeprefix("unix://")
-    return node.run("ctr", "--address", address, "--namespace", "hivemind", *words).stdout
-
-
-def start_pull(node, image):
-    command = [*node.enter, node.programs / "hivemind", "image", "pull", image]
+def start_pull(node, *words):
+    command = [*node.enter, node.programs / "hivemind", "image", "pull", *words]
     return subprocess.Popen(command, env=node.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
@@ -88,14 +87,124 @@ class Resumption(RegistryTest):
         self.assertEqual(len(self.registry.manifest_downloads("stuck")), 2)
 
 
+class Layers(LayerTest):
+    def test_zstd_and_uncompressed_layers(self):
+        for name, compression in (("zstd", "+zstd"), ("plain", "")):
+            layers = [large_layer(name, directory("a"), member("a/" + "b" * 200), tar_format=tarfile.GNU_FORMAT)]
+            image, _ = self.registry.push_layers(name, layers, compression)
+            self.assertEqual(self.pull_like_containerd(image), [name])
+
+    def test_a_repeated_layer_and_one_that_another_image_has(self):
+        shared, repeated = large_layer("shared"), large_layer("repeated")
+        first, (digest,) = self.registry.push_layers("first", [shared])
+        self.one.cli("image", "pull", first)
+        self.registry.sent.clear()
+        second, _ = self.registry.push_layers("second", [shared, repeated, repeated])
+        self.one.cli("image", "pull", second)
+        self.assertNotIn(digest, self.registry.sent)
+        self.one.cli("image", "rm", first)
+        self.assertEqual(self.pull_like_containerd(second), ["shared", "repeated"])
+
+    def test_unusual_layers_are_left_to_containerd(self):
+        link = member("link", tarfile.SYMTYPE, linkname="bin")
+        cases = {
+            "lowest": [member("gone"), member(".wh.gone")],
+            "twice": [member("file", content=b"1"), member("file", content=b"2")],
+            "trusted": [directory("bin", pax_headers={"SCHILY.xattr.trusted.overlay.redirect": "/etc"})],
+            "linked": [link, member("again", tarfile.LNKTYPE, linkname="link")],
+            "upwards": [member("../up")],
+        }
+        layers = [large_layer(name, *members) for name, members in cases.items()]
+        image, _ = self.registry.push_layers("unusual", layers, has_base=False)
+        self.assertEqual(self.pull_like_containerd(image), [])
+
+    def test_links_in_a_layer_do_not_lead_to_the_host(self):
+        outside = self.one.directory / "outside"
+        outside.mkdir(mode=0o700)
+        link = member("link", tarfile.SYMTYPE, linkname=str(outside))
+        for name, last in (("file", member("link/file")), ("mode", member("b", tarfile.LNKTYPE, linkname="link"))):
+            image, _ = self.registry.push_layers(name, [large_layer(name, link, last)])
+            self.one.cli("image", "pull", image)
+        self.assertEqual((os.listdir(outside), outside.stat().st_mode & 0o777), ([], 0o700))
+
+    def test_a_wrong_diff_id_or_a_truncated_layer_leaves_no_snapshot(self):
+        self.one.cli("image", "pull", self.registry.push("base")[0])
+        before = containerd(self.one, "snapshots", "list")
+        image, _ = self.registry.push_layers("wrong", [large_layer("wrong")], diff_ids=[digest_of(b"other")])
+        self.assertRegex(self.one.cli("image", "pull", image, code=None).stderr, "unpacks to sha256:.* instead of")
+        image, _ = self.registry.push_layers("cut", [large_layer("cut")[: 5 * MIB // 2]])
+        self.assertIn("cannot unpack layer", self.one.cli("image", "pull", image, code=None).stderr)
+        self.assertEqual(containerd(self.one, "snapshots", "list"), before)
+
+
+class WithoutIgzip(LayerTest):
+    def test_zlib_takes_its_place(self):
+        # The daemon also looks for containerd outside its PATH.
+        path, self.one.env["PATH"] = self.one.env["PATH"], str(self.one.directory)
+        for name in ("nsenter", "ip"):
+            (self.one.directory / name).symlink_to(shutil.which(name))
+        self.one.restart()
+        self.one.env["PATH"] = path
+        image, _ = self.registry.push_layers("zlib", [large_layer("zlib")])
+        self.assertEqual(self.pull_like_containerd(image), ["zlib"])
+
+
 class TwoNodes(NodeTest):
-    def test_nodes_share_manifests_and_partial_layers_come_from_another_node(self):
+    def nodes_and_registry(self):
         cluster = self.real_cluster(2)
         registry = self.keep(Registry(cluster.network.gateway))
         for node in cluster:
             node.flags += ["--insecure-registry", registry.host]
             node.restart(wait=False)
         cluster.settled()
+        return cluster, registry
+
+    def test_a_node_fetches_layers_while_the_rollout_is_on_the_other_one(self):
+        cluster, registry = self.nodes_and_registry()
+        cluster[0].cli("app", "deploy", "web", "--image", registry.push("old")[0], "--replicas", "2")
+        image, (small, large) = registry.push("new", MIB, 24 * MIB)
+        registry.bytes_per_second = MIB // 2
+        registry.sent.clear()
+        cluster[0].cli("app", "deploy", "web", "--image", image, "--no-wait")
+        eventually(lambda: all(received(node, small) == registry.size(small) for node in cluster), "the small layer")
+        self.assertLess(registry.sent[large], registry.size(large))
+        registry.bytes_per_second = None
+
+        def tasks():
+            return [(task["image"], task["state"]) for task in cluster[0].json("ps", "web")["items"]]
+
+        eventually(lambda: tasks() == [(image, "running")] * 2, "the new tasks")
+        self.assertEqual([registry.sent[small], registry.sent[large]], [registry.size(small), registry.size(large)])
+        self.assertEqual(len(registry.manifest_downloads("new")), 2)
+
+    def test_a_namespace_cannot_follow_the_pull_of_another_one(self):
+        cluster, registry = self.nodes_and_registry()
+        image, (layer,) = registry.push("private", 24 * MIB)
+        registry.logins, registry.bytes_per_second = ["anna:secret"], MIB // 2
+        login = ["registry", "login", registry.host, "-u", "anna", "--password-stdin", "--namespace", "shop"]
+        cluster[0].cli(*login, stdin="secret")
+        pinned = f"{registry.host}/private@{registry.tags['private']}"
+        with start_pull(cluster[0], image, "--namespace", "shop") as first:
+            eventually(lambda: layer in registry.sent, "the download")
+            cluster[1].cli("image", "pull", pinned, "--namespace", "blog", code=5)
+            with start_pull(cluster[1], pinned, "--namespace", "shop") as second:
+                registry.bytes_per_second = None
+        self.assertEqual((first.returncode, second.returncode, registry.sent[layer]), (0, 0, registry.size(layer)))
+
+    def test_a_node_asks_the_registry_when_the_first_one_dies(self):
+        cluster, registry = self.nodes_and_registry()
+        image, (small, large) = registry.push("orphaned", MIB, 24 * MIB)
+        registry.bytes_per_second = MIB // 2
+        with start_pull(cluster[0], image):
+            eventually(lambda: large in registry.sent, "the download")
+            with start_pull(cluster[1], image) as second:
+                eventually(lambda: received(cluster[1], small) == registry.size(small), "the small layer")
+                cluster[0].kill()
+                registry.bytes_per_second = None
+        self.assertEqual((second.returncode, registry.sent[small]), (0, registry.size(small)))
+
+    def test_nodes_share_manifests_and_partial_layers_come_from_another_node(self):
+        cluster, registry = self.nodes_and_registry()
         image, (layer,) = registry.push("shared", 6 * MIB)
         cluster[0].cli("app", "deploy", "web", "--image", image, "--dry-run")
         registry.breaks[layer] = 3 * MIB + 16384
