@@ -41,6 +41,24 @@ class Rollouts(HubTest):
         payload |= {"environment": {"myKey_A": "b=c"}, "resources": {"limits": {"cpu": "0.5", "memory": "256Mi"}}}
         self.assertEqual((command["type"], command["payload"]), ("deploy", {**payload, "command": ["sleep", "--json"]}))
 
+    def test_the_output_of_a_running_command_is_printed_once_and_limited(self):
+        client = self.background("scale", "web", "3", "--cluster", "a")
+        command = self.a.next_command()
+        path = f"commands/{command['id']}/output"
+        read_line(client.stderr)
+        for text, shown in ("pulling\n", "a | pulling\n"), ("grüße\0\n", "a | grüße\n"):
+            self.assertEqual(self.a.post(path, {"output": text}), 204)
+            self.assertEqual(read_line(client.stderr), shown)
+        self.assertEqual((self.b.post(path, {"output": "foreign"}), self.a.post(path, {"output": 1})), (404, 400))
+        self.assertEqual(self.a.post(path, {"output": "é" * 10_000 + "\nlast\x1b[2J\n"}), 204)
+        self.assertLessEqual(len(self.a.view("commands", command["id"])["output"].encode()), 16 << 10)
+        self.assertEqual(client.stderr.readline(), "a | [earlier output is skipped]\n")
+        self.assertRegex(client.stderr.readline(), r"^a \| last[^\x1b]*$")
+        self.a.result(command)
+        self.assertEqual(self.a.post(path, {"output": "late\n"}), 204)
+        self.assertNotIn("output", self.a.view("commands", command["id"]))
+        self.assertNotIn("|", self.finish(client)[1])
+
     def test_the_first_failure_stops_the_rollout(self):
         client = self.background("deploy", "web", "--image", "nginx", "--label", "env=prod")
         self.a.answer()

@@ -37,7 +37,8 @@ const chartForm = (verb, first, last) => ({
       check: file => file.size > ARCHIVE_BYTES_MAX && 'Choose a file of at most 2 MiB. The CLI takes larger charts.' },
     values: { label: 'Values', hint: 'YAML, as in `values.yaml`.', widget: 'area', upload: true }, ...last,
     skip_unsupported: { label: 'Skip unsupported parts of the chart', advanced: true } }),
-  body: async ({ name: _name, namespace: _namespace, source: _source, archive, ...rest }) => ({ ...rest, action: verb, archive: archive && await base64(archive) }),
+  body: async ({ chart, repo, version, archive, values, reset_values, skip_unsupported }) =>
+    ({ action: verb, chart, repo, version, archive: archive && await base64(archive), values, reset_values, skip_unsupported }),
   command: (values, release) => ['helm', verb, values.name ?? release?.name, values.archive ? `./${values.archive.name}` : values.chart, inNamespace(release ?? values),
     flags({ repo: values.repo, version: values.version, values: values.values && 'values.yaml', 'skip-unsupported': values.skip_unsupported }),
     verb === 'upgrade' && (values.reset_values ? '--reset-values' : '--reset-then-reuse-values')],
