@@ -330,6 +330,9 @@ class RealHub(NodeTest):
         self.assertNotRegex(stored, rb'hunter2|"archive"')
 
         (folder / "key").unlink()
+        self.assertIn("the cluster's secret `shop.key`", hub.cli(*deploy, "--dry-run").stdout)
+        web["env_file"] = "key"
+        (folder / "compose.yaml").write_text(json.dumps(project))
         self.assertIn("key", hub.cli(*deploy, "--dry-run", code=9).stderr)
         (folder / "large").write_bytes(os.urandom(800 << 10))
         self.assertIn("700 KiB", hub.cli(*deploy, code=2).stderr)
