@@ -165,7 +165,7 @@ class TwoNodes(NodeTest):
         image, (small, large) = registry.push("new", MIB, 24 * MIB)
         registry.bytes_per_second = MIB // 2
         registry.sent.clear()
-        cluster[0].cli("app", "deploy", "web", "--image", image, "--no-wait")
+        cluster[0].cli("app", "deploy", "web", "--image", image, "--replicas", "2", "--no-wait")
         eventually(lambda: all(received(node, small) == registry.size(small) for node in cluster), "the small layer")
         self.assertLess(registry.sent[large], registry.size(large))
         registry.bytes_per_second = None
