@@ -18,9 +18,9 @@ for group in {groups}; do echo $$ >$group/cgroup.procs; done
 cd {directory}
 mount -o loop,ro {disks}/bare.img disk
 mount -t overlay overlay -o lowerdir=disk,upperdir=changes,workdir=work root
-cp -a disk/var/lib lib
+[ -e lib ] || cp -a disk/var/lib lib
 mount -t tmpfs tmpfs /run/systemd
-rm root/etc/resolv.conf root/etc/fstab root/etc/systemd/network/*
+rm -f root/etc/resolv.conf root/etc/fstab root/etc/systemd/network/*
 echo nameserver {resolver} >root/etc/resolv.conf
 echo {name} >root/etc/hostname
 echo 127.0.0.1 localhost {name} >root/etc/hosts
@@ -58,10 +58,14 @@ class Server:
                 if (group / file).exists():
                     (group / file).write_text((group.parent / file).read_text())
         values = {"directory": self.directory, "disks": DISKS, "netns": node.netns, "name": name, "resolver": resolver}
-        boot = BOOT.format(groups=" ".join(map(str, self.groups)), **values)
+        self.node, self.boot = node, BOOT.format(groups=" ".join(map(str, self.groups)), **values)
+        self.power_on()
+
+    def power_on(self):
+        self.node.run("ip", "link", "set", "eth0", "up")
         with (self.directory / "log").open("w") as log:
             streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
-            self.process = subprocess.Popen(["unshare", "--mount", "sh", "-c", boot], **streams)
+            self.process = subprocess.Popen(["unshare", "--mount", "sh", "-c", self.boot], **streams)
 
     def wait_for_ssh(self):
         eventually(lambda: self.process.poll() is not None or self.sh("systemctl is-active ssh"), "sshd", within=300)
@@ -77,13 +81,23 @@ class Server:
         enter = ["nsenter", "--target", self.first_process(), "--mount", "--uts", "--ipc", "--pid", "--net"]
         return run(*enter, "sh", "-c", script, env={"PATH": "/usr/local/bin:/usr/bin:/usr/sbin"}, **options).stdout
 
-    def remove(self):
+    def power_off(self):
+        """The link goes first, so that the peers get no word of closed connections. The disk keeps unsynced writes."""
+        self.node.run("ip", "link", "set", "eth0", "down")
+        self.kill()
+        for group in self.groups:
+            eventually(lambda group=group: run("find", group, "-mindepth", "1", "-type", "d", "-delete"), "no cgroups")
+
+    def kill(self):
         with contextlib.suppress(OSError, AssertionError):
             os.kill(self.first_process(), signal.SIGKILL)
         try:
             self.process.wait(60)
         finally:
             self.process.kill()
+
+    def remove(self):
+        self.kill()
         for group in self.groups:
             eventually(lambda group=group: run("find", group, "-depth", "-type", "d", "-delete"), "an empty cgroup")
         shutil.rmtree(self.directory)

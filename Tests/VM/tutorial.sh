@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A new user follows the first tutorial with nothing but the archive, then with the package, and finds an app again after a reboot.
+# A new user deploys and updates an app with nothing but the archive, then with the package, and finds an app again after a reboot.
 . /root/vm/common.sh
 
-follow() { # SCRIPTS
-    ln -sfn "$1" scripts
-    # All of it but what only the sources need.
-    awk '/^```/ { inside = /^```sh/; next } inside' first-app.md | grep -vE '^make |hivemind daemon &$' >tutorial
-    [[ $(grep -c hivemind tutorial) -gt 15 ]]
+first_steps() {
     hash -r
-    bash -euxo pipefail tutorial
+    hivemind image import hello-1.0.tar
+    hivemind image import hello-1.1.tar
+    hivemind app deploy hello --image hivemind/hello:1.0 --replicas 3 --port 8080:8080
+    page 8080 | has 'hello 1.0'
+    hivemind app update hello --image hivemind/hello:1.1
+    page 8080 | has 'hello 1.1'
+    hivemind app delete hello --yes
     [[ -z $(hivemind ps -o name) ]]
 }
 
@@ -17,7 +19,7 @@ case $1 in
 1)
     tar -xzf hivemind.tar.gz
     hivemind-*/install.sh
-    follow /usr/local/lib/hivemind
+    first_steps
     hivemind uninstall --yes
 
     apt-get install -qy --no-install-recommends ./hivemind.deb </dev/null
@@ -30,7 +32,7 @@ case $1 in
         if tail -c 8192 /usr/bin/$program | has -aF .debug_info; then fail "$program is not stripped"; fi
         du -m /usr/bin/$program
     done
-    follow /usr/lib/hivemind
+    first_steps
     hivemind app deploy hello --image hivemind/hello:1.1 --port 8080:8080
     exit $REBOOT
     ;;

@@ -37,6 +37,8 @@ class Reader:
 
     def __init__(self, path, nodes):
         self.nodes, self.replace, self.extend, self.values = list(nodes), {}, {}, {}
+        # A variation of a page prints other output, so only its exit codes count.
+        self.is_comparing = True
         self.folder = self.nodes[0].directory / "reader"
         self.folder.mkdir(exist_ok=True)
         self.open(path)
@@ -138,7 +140,8 @@ class Reader:
         patience = (20 if IS_RECORDING else DEADLINE) if "wait" in step.options else 0
         while True:
             code, text = self.run(step.text, step.options.get("on"))
-            values = {} if step.output is None else outputs.match(step.output, text, **flags)
+            is_compared = self.is_comparing and step.output is not None
+            values = outputs.match(step.output, text, **flags) if is_compared else {}
             if (code == step.exit_code and values is not None) or time.monotonic() > started + patience:
                 break
             time.sleep(1)

@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every page with commands has a test, and the README's example works."""
+
+import re
+import shutil
+import unittest
+from pathlib import Path
+
+from nodes import CHECKOUT
+
+from . import pages
+from .reader import PageTest
+
+GUIDES = sorted([*CHECKOUT.glob("docs/how-to/*.md"), *CHECKOUT.glob("docs/tutorials/*.md")])
+
+
+class Guides(unittest.TestCase):
+    def test_a_page_with_commands_is_named_by_a_test(self):
+        tests = "".join(path.read_text() for path in Path(__file__).parent.glob("*.py"))
+        untested = [page.name for page in GUIDES if not re.search(rf"[/\"]{page.stem}(\.md)?\"", tests)]
+        self.assertEqual([page.name for page in GUIDES if page.name in untested and pages.steps(page.read_text())], [])
+
+    def test_no_page_shows_a_tool_of_the_tests(self):
+        self.assertEqual([page.name for page in GUIDES if re.search(r"demo-image|test \$\? -eq", page.read_text())], [])
+
+    def test_the_first_tutorial_shows_the_files_of_its_example(self):
+        steps = pages.steps((CHECKOUT / "docs/tutorials/first-app.md").read_text())
+        files = [step for step in steps if "file" in step.options and step.language != "diff"]
+        example = [path for path in (CHECKOUT / "examples/guestbook").iterdir() if path.is_file()]
+        texts = {path.name: re.sub(r"# SPDX.*\n", "", path.read_text()) for path in example}
+        self.assertEqual({step.options["file"]: step.text for step in files}, texts)
+
+
+class Readme(PageTest):
+    def test_the_example_of_the_package_works_without_a_registry(self):
+        reader = self.reader("README.md", real=True)
+        # As packaging/tree installs it.
+        example = shutil.copytree(CHECKOUT / "examples/shop", reader.folder / "example")
+        shutil.copy("/bin/busybox", example)
+        reader.replace["/usr/lib/hivemind/example"] = example
+        reader.skip(until="/usr/lib/hivemind/example").follow()
+        self.assertEqual(reader.cluster.mirror.requests, [])
+        self.assertEqual(reader.nodes[0].json("app", "ls")["items"], [])
