@@ -30,7 +30,7 @@ class DeletedApp(NodeTest):
         self.assertIn("recovery code is not confirmed", node.cli("cluster", "risks").stdout)
         self.assertIn("recovery code is not confirmed", " ".join(node.cli("doctor", code=None).stdout.split()))
         self.assertEqual(node.cli("cluster", "recovery-code", "show").stdout, f"{code}\n")
-        node.cli("cluster", "recovery-code", "confirm", stdin=("B" if code[0] == "A" else "A") + code[1:], code=7)
+        node.cli("cluster", "recovery-code", "confirm", stdin=("b" if code[0] == "a" else "a") + code[1:], code=7)
         node.cli("cluster", "recovery-code", "confirm", stdin=code)
         risks = node.json("cluster", "risks")
         self.assertEqual(risks["warnings"], [])

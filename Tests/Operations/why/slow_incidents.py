@@ -108,6 +108,7 @@ class DeadNode(NodeTest):
         self.deploy_on_dead("pinned")
         self.deploy_on_dead("shard", "--volume", "shard-{replica}:/data")
         first.cli("deploy", "web", *IMAGE, "--replicas", "3")
+        (first.directory / "backups").mkdir()
         first.cli("volume", "backup", "kept", "--to", first.directory / "backups", "--schedule", "@daily", "--now")
         self.cut_off()
 
