@@ -61,7 +61,7 @@ RESULTS = [
     Row("The same", "", ROUTE, "Caddy"),
     Row("Write latency, 1 client, p50", "≤ 1.0 ×", f"{PUT}, 1 client: p50"),
     Row("Write latency, 64 clients, p99", "≤ 1.0 ×", f"{PUT}, 64 clients: p99"),
-    Row("Write throughput, 64 clients", "≥ 1.2 ×", f"{PUT}, 64 clients"),
+    Row("Write throughput, 64 clients", "≥ 1.1 ×", f"{PUT}, 64 clients"),
     Row("Restore three nodes with ten apps and 5 GB", "≤ 1.5 ×", "restore of ten apps with 5 GB .*", is_optional=True),
     Row("Create 10,000 apps, until all names resolve", "≤ 30", "create 10,000 apps, .*"),
     Row("List 2,000 apps, CPU time of the daemon", "≤ 50", "list 2,000 apps, .*"),

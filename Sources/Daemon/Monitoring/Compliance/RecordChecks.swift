@@ -13,7 +13,7 @@ extension ComplianceFacts {
             guard !hasRecentBackup else { return [] }
             let fix: Fix = Fix(
                 "Back up the cluster state regularly, and store the file on another machine.",
-                [command(["admin", "backup", "cluster-\(index).backup"])])
+                [command(["cluster", "backup", "export", "cluster-\(index).backup"])])
             // Older nodes do not record backups.
             let isKnown: Bool = level >= .level6 && (retention.prunedThrough.map { $0 < limit } ?? true)
             let evidence: String = "the audit log\(isKnown ? "" : " is incomplete and") has no backup since \(limit)"
