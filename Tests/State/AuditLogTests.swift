@@ -58,38 +58,6 @@ import Testing
         expectEqual(rows.map(\.times), [1, 2])
     }
 
-    @Test func `the state does not depend on how config writes are cut into transactions`() throws {
-        var commands: [Command] = []
-        for number in 0..<400 {
-            // The first two names are equal in Swift, but not in SQLite.
-            let name: String = ["\u{E9}", "e\u{301}", "b"][number / 2 % 3]
-            var next: Command = command(number % 7 == 0 ? "bob" : "ann", name, at: Int64(number / 3 * 600))
-            if number % 11 < 3 { next.act?.address = "192.0.2.\(number % 2)" }
-            if number % 13 == 0 {
-                next.change = .deleteConfig(DeleteConfig(config: ObjectKey(name: "c"), condition: .none))
-            }
-            if number % 17 == 0, let act = next.act { next.change = .recordActs(RecordActs(acts: [act])) }
-            if number == 300 {
-                var limits = NamespaceQuota()
-                limits.configs = 0
-                next.change = .putQuota(PutQuota(namespace: "default", limits: limits))
-            }
-            commands.append(next)
-        }
-        let digests: [StateDigest] = try [1, 5, 400].map { (size: Int) in
-            let fixture = try StateFixture()
-            try fixture.rise()
-            let inputs = commands.enumerated().map {
-                StateMachine.Input(index: UInt64(fixture.log.count + $0.offset + 1), term: 1, command: $0.element)
-            }
-            for start in stride(from: 0, to: inputs.count, by: size) {
-                _ = try fixture.state.apply(Array(inputs[start...].prefix(size)))
-            }
-            return try fixture.state.digest()
-        }
-        expectEqual(Set(digests).count, 1)
-    }
-
     @Test func `a flood by one token pushes out no record of another`() throws {
         let rows = try records(after: [command("ann", "kept")] + (0..<24_600).map { command("flood", "n\($0)") })
         #expect(rows.contains { $0.actor == "ann" })

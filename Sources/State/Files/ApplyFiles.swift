@@ -133,7 +133,10 @@ extension Applier {
     }
 
     private func hasVersions(ofConfig key: ObjectKey) throws -> Bool {
-        guard try currentLevel() >= .level5 else { return false }
+        let meta = try HotStatement(db, "SELECT schema_version FROM meta WHERE id = 1")
+        guard let level = try meta.firstRow(integers: 1)?.first, level >= FeatureLevel.level5.rawValue else {
+            return false
+        }
         var statement = try HotStatement(
             db, "SELECT 1 FROM config_versions WHERE namespace = ? AND name = ? LIMIT 1")
         statement.bind(key.namespace)

@@ -13,8 +13,6 @@ final class Applier {
     var events = EventDraft()
     /// Of this command, in the timeline.
     var happenings = 0
-    /// Only while the log's entries are applied.
-    var configRun: ConfigRun?
 
     init(db: Database) {
         self.db = db

@@ -149,7 +149,6 @@ private struct ApplyBatch {
             }
             if applied % Self.trimIndexes == 0 { try trim() }
         }
-        try applier.endConfigRun()
         guard applied > before else { return }
         var statement = try HotStatement(
             db, "UPDATE meta SET applied_index = ?, applied_term = ?, log_time = ?, events_compacted = ? WHERE id = 1")
@@ -166,7 +165,6 @@ private struct ApplyBatch {
             return Applied(index: applied, version: index, outcome: outcome)
         }
         applier.begin(index: applied, now: logTime)
-        try applier.continueConfigRun(with: command.change, at: level)
         let edit: ObjectEdit? = level >= .level7 ? command.edit : nil
         let conflict: Problem? = try edit.flatMap { try ObjectEditTable.refusal(of: $0, db) }
         let outcome: Applied.Outcome = try conflict.map { .refused($0) } ?? wordedOutcome(of: command.change)
@@ -246,7 +244,6 @@ private struct ApplyBatch {
     }
 
     private mutating func trim() throws {
-        try applier.endConfigRun()
         try Requests.trim(db, index: applied, now: logTime)
         try Applier.forgetExpiredUploads(db, now: logTime)
         try Applier.forgetIdleImports(db, now: logTime)

@@ -112,10 +112,7 @@ extension Applier {
     func hasStorageLimits(for change: Change) throws -> Bool {
         let impact = change.impact
         guard let namespace = impact.namespace, !impact.stores.isEmpty else { return false }
-        if let known = configRun?.isLimited[namespace] { return known }
-        let isLimited = try StateView(db: db).hasStorageLimits(namespace)
-        configRun?.isLimited[namespace] = isLimited
-        return isLimited
+        return try StateView(db: db).hasStorageLimits(namespace)
     }
 
     /// Why a schedule cannot queue another job; nil when it can.

@@ -9,7 +9,7 @@ extension Applier {
 
     /// Stores the record that a successful command carries. `times` is 0 for the further commands of one request.
     func audit(carried act: Act) throws {
-        guard try currentLevel() >= .level6 else { return }
+        guard try StateMachine.level(db) >= .level6 else { return }
         var act = act
         act.at = now
         if act.times > 0 { try audit(act, sub: 0) }
@@ -18,34 +18,9 @@ extension Applier {
 
     func audit(_ act: Act, sub: Int) throws {
         let share = AuditTable.share(of: act)
-        if try countAsRepeat(act, in: share) { return }
-        try storeHeldRecord()
-        var record = AuditRecord(index: version, sub: sub, share: share, app: try app(of: act), act: act)
-        if act.address != nil, try currentLevel() < .level8 { record.act.address = nil }
-        guard configRun != nil, act.refusal == nil else { return try record.insert(into: db) }
-        configRun?.heldRecord = record
-    }
-
-    func storeHeldRecord() throws {
-        try configRun?.heldRecord?.insert(into: db)
-        configRun?.heldRecord = nil
-    }
-
-    /// Adds the act to the newest record of its share, if it repeats that record.
-    private func countAsRepeat(_ act: Act, in share: String) throws -> Bool {
-        // A late record must not change one that a log target may already have.
-        let start = max(
-            act.at.milliseconds - Self.repeatMilliseconds, now.milliseconds - AuditPosition.finalMilliseconds)
-        if act.refusal == nil, let held = configRun?.heldRecord, held.share.hasSameBytes(as: share) {
-            guard held.isRepeated(by: act, since: start) else { return false }
-            configRun?.heldRecord?.act.times += act.times
-            return true
-        }
-        try storeHeldRecord()
-        // From level 7 on the detail of a refusal is prose, so it cannot tell whether this one is a repeat.
-        guard try act.refusal == nil || currentLevel() < .level7 else { return false }
-        // Another client's request is no repeat.
-        guard try act.address == nil || lastAddress(in: share) == act.address else { return false }
+        let what = act.refusal == nil ? act.what : "refused"
+        let detail = act.refusal.map { "\(act.what): \($0)" } ?? ""
+        // Runs for every config write, so it avoids the general statement path.
         var repeated = try HotStatement(
             db,
             """
@@ -56,11 +31,27 @@ extension Applier {
             """)
         repeated.bind(Int64(act.times))
         repeated.bind(share)
-        repeated.bind(start)
-        for text in [act.kind, act.namespace, act.name, act.actor, act.storedAction, act.storedDetail] {
-            repeated.bind(text)
-        }
-        return try repeated.run() > 0
+        // A late record must not change one that a log target may already have.
+        repeated.bind(
+            max(act.at.milliseconds - Self.repeatMilliseconds, now.milliseconds - AuditPosition.finalMilliseconds))
+        for text in [act.kind, act.namespace, act.name, act.actor, what, detail] { repeated.bind(text) }
+        // From level 7 on the detail of a refusal is prose, so it cannot tell whether this one is a repeat.
+        let isPlain = try act.refusal == nil || StateMachine.level(db) < .level7
+        // Another client's request is no repeat.
+        let mayRepeat = try isPlain && (act.address == nil || lastAddress(in: share) == act.address)
+        if mayRepeat, try repeated.run() > 0 { return }
+
+        let app = try app(of: act) ?? ""
+        var insert = try HotStatement(
+            db,
+            """
+            INSERT INTO audit_records (log_index, sub, at, times, kind, namespace, name, app, actor, what, detail, share)
+            VALUES (?, ?, ?, ?, ?, ?, ?, nullif(?, ''), ?, ?, nullif(?, ''), ?) ON CONFLICT DO NOTHING
+            """)
+        for number in [version, Int64(sub), act.at.milliseconds, Int64(act.times)] { insert.bind(number) }
+        for text in [act.kind, act.namespace, act.name, app, act.actor, what, detail, share] { insert.bind(text) }
+        guard try insert.run() > 0, let address = act.address, try StateMachine.level(db) >= .level8 else { return }
+        try db.run("UPDATE audit_records SET address = ? WHERE log_index = ? AND sub = ?", [address, version, sub])
     }
 
     private func lastAddress(in share: String) throws -> String? {

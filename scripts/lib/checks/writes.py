@@ -25,8 +25,6 @@ SAFE_DEFAULTS = (
     "private static func hint(for caller: Caller, toGet role: APIRole) -> String {",
     # Its `default` applies a new command in a savepoint, which is the safe choice.
     "var mayUndo: Bool {",
-    # A new command ends the run, so it reads everything from the tables.
-    "func continueConfigRun(with change: Change, at level: FeatureLevel) throws {",
     # After a new command, nodes read all tasks of its apps again, which is always correct.
     "var writesSingleTasks: Bool {",
     # A user's request with a new command also writes an audit record, which starts the backup.

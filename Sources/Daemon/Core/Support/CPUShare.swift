@@ -152,12 +152,12 @@ package final class CPUShare: TaskExecutor {
 
     /// Counts the CPU time of a slow change against the writes of its namespace.
     package static func measure<Value>(_ change: Change, apply: () throws -> Value) rethrows -> Value {
-        // Each reading of the thread's time is a system call, so only changes that can be charged are measured.
-        guard let name = change.impact.namespace, let share = all.withLock({ $0[name] }) else { return try apply() }
         let before = threadTime()
         defer {
             let excess = threadTime() - before - usualChange
-            if excess > .zero { share.writeBudget.withLock { $0.spend(excess, now: .now) } }
+            if excess > .zero, let name = change.impact.namespace, let share = all.withLock({ $0[name] }) {
+                share.writeBudget.withLock { $0.spend(excess, now: .now) }
+            }
         }
         return try apply()
     }

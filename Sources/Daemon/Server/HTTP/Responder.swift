@@ -29,17 +29,6 @@ struct Responder: Sendable {
     /// Thrown to close the connection after the answer was written.
     private struct ConnectionEnds: Error {}
 
-    /// A request whose route and caller are known. It is a class, because both values are costly to copy.
-    private final class Attempt: Sendable {
-        let request: APIRequest
-        let route: Route
-
-        init(_ request: APIRequest, _ route: Route) {
-            self.request = request
-            self.route = route
-        }
-    }
-
     init(
         routes: RouteTable, authentication: Authentication, node: any APINode, spool: Spool, limits: RequestLimits,
         metrics: APIMetrics, logger: Logger
@@ -65,7 +54,7 @@ struct Responder: Sendable {
         let request: Request = WebSocket.movingToken(of: request)
         let id = Self.requestID(request.headers[.requestID])
         var body: BodyReader?
-        var attempt: Attempt?
+        var attempt: (request: APIRequest, route: Route)?
         var reply: APIReply
         var stream: CallerPool.Slot?
         defer { stream?.release() }
@@ -126,7 +115,7 @@ struct Responder: Sendable {
 
     private func answer(
         _ request: Request, _ id: String, _ body: inout BodyReader?,
-        _ attempt: inout Attempt?, _ stream: inout CallerPool.Slot?,
+        _ attempt: inout (request: APIRequest, route: Route)?, _ stream: inout CallerPool.Slot?,
         _ writer: borrowing ResponseWriter, _ channel: any Channel, _ started: NIODeadline
     ) async throws -> APIReply {
         // A large body stays in the kernel until it has its slots, because hundreds of requests may wait for them.
@@ -151,7 +140,7 @@ struct Responder: Sendable {
         context.isProxied = authentication.isProxied
         if route.isPublic { context.remoteAddress = address }
         context.changeContext = Authorization.context(of: context, route)
-        attempt = Attempt(context, route)
+        attempt = (context, route)
         if caller.standing == .overdue, !Authentication.acceptsOverdue(route) { throw Authentication.overdue(caller) }
         try api.admit(&context, to: route, path: request.uri.path)
         let deadline = limits.deadline(of: route, started: started)

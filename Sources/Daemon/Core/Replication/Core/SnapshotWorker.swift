@@ -9,7 +9,7 @@ internal import Synchronization
 /// The thread that takes, reads, writes and compares whole states, so that nobody else waits for it.
 package final class SnapshotWorker: Sendable {
     /// Taking snapshots may use this share of the time, as its reciprocal.
-    static let timeShare: Int64 = 50
+    static let timeShare: Int64 = 20
     /// Entries left in the log behind a snapshot, for members that are a little behind.
     static let entriesKept: UInt64 = 5_000
     /// A snapshot this many entries old is still worth sending.
