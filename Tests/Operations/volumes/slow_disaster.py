@@ -151,7 +151,6 @@ class Disaster(NodeTest):
     def restore_with_a_kill_and_missing_objects(self):
         node, leader = self.new[1], self.new.leader()
         repair = self.objects.spoil("prod/volumes/team/data/", delete=True)
-        stored = self.objects.list()
         node.cli(*self.restore, "--no-wait", timeout=LONG)
         leader.kill()
         leader.start()
@@ -167,12 +166,10 @@ class Disaster(NodeTest):
         self.assertNotIn("stopped manually", why)
         leftovers = [each.data / "volumes/team/notes/data" for each in self.new]
         eventually(lambda: not any(path.exists() for path in leftovers), "the failed restore to delete its directory")
-        self.assertEqual(self.objects.list(), stored, "a failed restore has changed the target")
 
         repair()
         report = node.json(*self.restore, timeout=LONG)
         self.assertEqual(node.json(*self.restore, timeout=LONG), report)
-        self.assertEqual(sum(name.startswith("prod/cluster/keys/") for name in self.objects.list()), 2)
         return report
 
     def rows(self, namespace="default"):

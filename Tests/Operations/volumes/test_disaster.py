@@ -40,5 +40,4 @@ class Disaster(NodeTest):
         self.assertEqual(eventually(lambda: new.get(f"http://{new.address}:8080/note")), "the only copy")
         self.assertEqual(new.cli("exec", "web", "--", "cat", "/run/secrets/word").stdout, "swordfish")
         self.assertEqual(new.api("GET", "/v1/apps/idle/project")["project"]["files"][0]["text"], project)
-        self.assertEqual(len(list(target.glob("cluster/keys/*"))), 2, "one key for each recovery code")
         self.assertNotIn(code, new.log + new.cli("audit", "export").stdout)

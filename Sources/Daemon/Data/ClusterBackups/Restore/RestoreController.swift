@@ -15,11 +15,6 @@ internal import VolumeData
 
 /// Carries out the steps of `RestorePlan`. The key is the name of a restore. `RestoreCopier` does the long copies.
 package struct RestoreController: Controller {
-    package struct Memory: Sendable {
-        /// Runs beside the copies. If it fails, the takeover of the target creates the key and reports any error.
-        var key: Task<PreparedKey?, Never>?
-    }
-
     package static let name: String = "cluster_restore"
     /// For this long, the same command reports the finished restore.
     private static let keptMilliseconds: Int64 = 7 * 86_400_000
@@ -42,21 +37,13 @@ package struct RestoreController: Controller {
 
     package func subject(of key: String) -> ControllerSubject { ControllerSubject(kind: "restore", name: key) }
 
-    package func makeMemory() -> Memory { Memory() }
-
-    package func reconcile(_ name: String, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+    package func reconcile(_ name: String, _: inout Void, as leader: Authority) async throws -> NextRun {
         guard let stored = try await backend.state.read({ try StoredRestore(name, $0) }) else { return .done }
         if let end = stored.record.value.finishedAt {
-            memory.key = nil
             let left: Int64 = Self.keptMilliseconds - (Clock.now() - end)
             if left > 0 { return .after(.milliseconds(left)) }
             try await ClusterRestores(backend).forget(stored)
             return .done
-        }
-        if stored.record.value.awaitsTakeover, memory.key == nil {
-            memory.key = Task {
-                try? await TargetAdoption(backend).prepareKey(for: RestoreSource(stored.record, backend))
-            }
         }
         var plan: RestorePlan = stored.plan(now: Clock.now())
         plan.facts = try await RestoreFacts(backend: backend, webRoutes: webRoutes, record: plan.record).of(plan.parts)
@@ -82,7 +69,7 @@ package struct RestoreController: Controller {
                 (record.isReleased, record.releasedNamespaces) = (
                     namespaces == nil, record.releasedNamespaces + (namespaces ?? [])
                 )
-            case .adopt: items += try await adopt(&record, stored, key: await memory.key?.value)
+            case .adopt: items += try await adopt(&record, stored)
             case .finish:
                 record.finishedAt = Clock.now()
                 items.append(StoredTarget.records.delete(record.sourceKey))
@@ -156,14 +143,11 @@ package struct RestoreController: Controller {
     }
 
     /// - Returns: the records that turn on this cluster's backups. A failure goes into `record`.
-    private func adopt(_ record: inout RestoreRecord, _ stored: StoredRestore, key: PreparedKey?) async throws
-        -> [ChangeRecords.Item]
-    {
+    private func adopt(_ record: inout RestoreRecord, _ stored: StoredRestore) async throws -> [ChangeRecords.Item] {
         do {
             let repository: ClusterRepository = try await RestoreSource(stored.record, backend).open()
             let manifest: ClusterManifest = try await repository.manifest(for: record)
-            let items: [ChangeRecords.Item] = try await TargetAdoption(backend).adopt(
-                repository, manifest, prepared: key)
+            let items: [ChangeRecords.Item] = try await TargetAdoption(backend).adopt(repository, manifest)
             if manifest.rule.schedule == nil {
                 record.notes.append("the backups have no schedule; add one with `hivemind cluster backup --schedule`")
             }

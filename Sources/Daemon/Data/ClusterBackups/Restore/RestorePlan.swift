@@ -252,7 +252,7 @@ struct RestorePlan {
     }
 
     private func needsAdoption(_ active: [RestorePart]) -> Bool {
-        guard record.awaitsTakeover else { return false }
+        guard record.app == nil, !record.ownsTarget else { return false }
         // An app that has not been started yet would be backed up as a stopped one.
         guard active.allSatisfy({ $0.item.kind == .app && $0.item.state == .running }) else { return false }
         return parts.allSatisfy { $0.item.kind == .app || $0.isOver || now - $0.since > Self.adoptionDelay }

@@ -35,9 +35,6 @@ struct RestoreRecord: Hashable, Codable, Sendable {
     /// The key of the `StoredTarget` that lets the nodes read its data.
     var sourceKey: String { "restore-\(id)" }
 
-    /// Only the restore of a whole cluster takes over the target.
-    var awaitsTakeover: Bool { app == nil && !ownsTarget }
-
     static func name(ofCopy app: ObjectKey) -> String { "\(app.namespace).\(app.name)" }
 }
 

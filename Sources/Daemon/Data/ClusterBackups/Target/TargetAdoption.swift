@@ -27,22 +27,9 @@ struct TargetAdoption: Sendable {
             sealed: try keys.sealed(with: try await BackupSecrets(backend).backupKey()))
     }
 
-    /// Does the slow part of `adopt` in advance, and changes nothing in the target.
-    /// - Returns: nil if `adopt` needs no key, or must create it.
-    func prepareKey(for source: RestoreSource) async throws -> PreparedKey? {
-        let old: String = try ClusterKey.parse(recoveryCode: source.recoveryCode.text).recoveryCode
-        let own: String = try await BackupSecrets(backend).backupKey().recoveryCode
-        guard source.connection.hasFiles, own != old else { return nil }
-        return try await ClusterRestores(backend).withRestoreScratch { directory in
-            try await PreparedKey(for: Secret(own), of: source.connection, password: Secret(old), scratch: directory)
-        }
-    }
-
     /// Makes this cluster the owner of the target, and lets its recovery code open the backups too. Safe to repeat.
     /// - Returns: the records that continue the backups with the old cluster's schedule.
-    func adopt(_ repository: ClusterRepository, _ manifest: ClusterManifest, prepared: PreparedKey?) async throws
-        -> [ChangeRecords.Item]
-    {
+    func adopt(_ repository: ClusterRepository, _ manifest: ClusterManifest) async throws -> [ChangeRecords.Item] {
         let (connection, key): (TargetConnection, ClusterKey) = (
             repository.connection, try await BackupSecrets(backend).backupKey()
         )
@@ -52,7 +39,6 @@ struct TargetAdoption: Sendable {
         }
         try await connection.write(.owner, TargetNote(cluster: cluster, at: Clock.now()))
         try await connection.write(.alive, TargetNote(cluster: cluster, at: Clock.now()))
-        try await prepared?.store(in: connection)
         // The old cluster may have died with a lock, which would block backups for 30 minutes.
         let paths: [String] = namespaces.map(ClusterTarget.volumesPath)
         async let unlocked: Void = {

@@ -24,12 +24,13 @@ package struct TargetNote: Hashable, Codable, Sendable {
 
 /// A note is a small object or file. A target that only restic can reach has them as tags of snapshots.
 extension TargetConnection {
+    private static let noteBytesMax: Int = 4_096
     private static let notePrefix: String = "note="
     /// When this process last saw that a cluster owns a target.
     private static let confirmed: Mutex<[[String]: ContinuousClock.Instant]> = Mutex([:])
 
     /// The time between two signs of life. Restic needs seconds of CPU time for each.
-    package var noteInterval: Duration { hasFiles ? .seconds(10) : .seconds(60) }
+    package var noteInterval: Duration { target.isBucket || target.isDirectory ? .seconds(10) : .seconds(60) }
 
     /// - Returns: nil if there is none.
     /// - Throws: `Problem` if the target cannot be reached, or rejects the credentials.
@@ -56,8 +57,13 @@ extension TargetConnection {
 
     package func write(_ name: TargetNote.Name, _ note: TargetNote) async throws {
         let bytes: [UInt8] = Array(try JSON.encode(note))
-        if hasFiles {
-            try await writeFile(Self.file(name), bytes)
+        if target.isBucket {
+            let client: BucketClient = try bucket()
+            let request = BucketClient.Request(
+                method: "PUT", name: Self.file(name), body: bytes, silence: .seconds(10), tries: 3)
+            do { _ = try await client.send(request) } catch { throw client.problem(error, Self.file(name)) }
+        } else if target.isDirectory {
+            try await Self.store(bytes, in: try await VolumeFile.make(Self.file(name), in: target.url))
         } else {
             let notes: ResticRepository = try noteRepository()
             let tags: [String] = [Self.notePrefix + Base32.text(bytes)]
@@ -99,9 +105,32 @@ extension TargetConnection {
         try repository("notes", password: Secret("hivemind"))
     }
 
+    private static func store(_ bytes: [UInt8], in file: any BackupTarget) async throws {
+        do {
+            try await file.write(bytes)
+            try await file.finish()
+        } catch {
+            await file.discard()
+            throw error
+        }
+    }
+
     private func bytes(of name: TargetNote.Name) async throws -> [UInt8]? {
         let file: String = Self.file(name)
-        if hasFiles { return try await readFile(file) }
+        if target.isBucket {
+            let client: BucketClient = try bucket()
+            let request = BucketClient.Request(method: "GET", name: file, silence: .seconds(10), tries: 3)
+            do { return Array(try await client.send(request).body.prefix(Self.noteBytesMax)) } catch {
+                if ["NoSuchKey", "NotFound"].contains((error as? BucketFault)?.code) { return nil }
+                throw client.problem(error, file)
+            }
+        }
+        if target.isDirectory {
+            guard try await VolumeFile.list(file, in: target.url).contains(where: { $0.name == file }) else {
+                return nil
+            }
+            return try await StoredFile.open("\(target.url)/\(file)").next() ?? []
+        }
         do {
             let tags: [String]? = try await noteRepository().snapshots().last { $0.name == file }?.tags
             return tags?.first { $0.hasPrefix(Self.notePrefix) }.flatMap {
