@@ -253,6 +253,8 @@ def routes():
 
         for name, port in ports.items():
             eventually(f"{name} answers", lambda: answers(port))
+        # A route reuses no connection to a service for 15 s after its replicas have changed.
+        time.sleep(15)
         rates = in_turns({name: functools.partial(rate, port) for name, port in ports.items()})
         for peer in list(ports)[1:]:
             row("requests through a route, 32 kept connections", "1/s", rates["ours"], (peer, rates[peer]),

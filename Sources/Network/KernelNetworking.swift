@@ -15,7 +15,7 @@ public final class KernelNetworking: Networking {
     private let engine: NetworkEngine
     private let hostFirewall: HostFirewall
     let webProxy: WebProxy
-    private let proxyReplicas: ProxyReplicas
+    private let proxyRest: ProxyRest
     private let proxyRequests: ProxyRequests
 
     /// Works in the network namespace of the process. Opens nothing yet.
@@ -48,8 +48,7 @@ public final class KernelNetworking: Networking {
         self.hostFirewall = hostFirewall
         webProxy = WebProxy(
             worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory, ports: webPorts)
-        proxyReplicas = ProxyReplicas(
-            worker: try WorkerThread(namespacePath: nil), directory: "\(dataDirectory)/web", warn: proxyUntold)
+        proxyRest = ProxyRest(dataDirectory: dataDirectory, warn: proxyUntold)
         proxyRequests = ProxyRequests(
             worker: try WorkerThread(namespacePath: namespacePath),
             path: "\(dataDirectory)/web/\(ProxyConfiguration.requestPipe)")
@@ -146,24 +145,20 @@ public final class KernelNetworking: Networking {
     /// sends a datagram to such a VIP gets EPERM.
     ///
     /// An endpoint past the 1000th of a service gets no connections. A port two services publish goes to the one with
-    /// the lower VIP and is returned for the other. The web proxy sends no further request to an endpoint that left.
+    /// the lower VIP and is returned for the other. The web proxy sends nothing more by connections that it has kept.
     public func program(_ table: BalancingTable) async throws -> [PublishedPort] {
         let refused = try await engine.program(table)
-        await proxyReplicas.follow(table.services)
+        await proxyRest.follow(table.services)
         return refused
     }
 
     public func twins() async -> IPv6Twins? { await engine.twins() }
 
-    /// By an HAProxy of the node. Call it regularly, because it also repairs the proxy's list of replicas.
+    /// By an HAProxy of the node, whose connections to services are balanced like all others.
     public func serve(_ table: WebTable) async throws -> [WebObstacle] {
-        let obstacles: [WebObstacle]
-        do { obstacles = try await webProxy.serve(table) } catch {
-            // The previous configuration may still be serving.
-            await proxyReplicas.serve(table)
-            throw error
-        }
-        await proxyReplicas.serve(table)
+        proxyRest.know(table.targets, isInForce: false)
+        let obstacles = try await webProxy.serve(table)
+        proxyRest.know(table.targets, isInForce: true)
         await engine.open(await webProxy.published)
         proxyRequests.know(table.targets)
         return obstacles

@@ -15,66 +15,51 @@ import Testing
         BalancedService(vip: addresses[index], endpoints: endpoints.map { IPv4Address(value: $0) }, ports: [])
     }
 
-    private static let map = ProxyReplicaMap(directory: "/w")
-
-    private static func table(_ index: Int) throws -> WebTable {
-        let address = try WebAddress("a.example")
-        return WebTable(targets: [
-            WebTarget(address: address, spec: WebRouteSpec(app: "web"), servers: [addresses[index]], port: 80)
-        ])
-    }
-
-    @Test func `the proxy gets only the ready replicas of ports that the kernel does not translate`() {
-        func replicas(_ service: BalancedService) -> [UInt32]? {
-            ProxyReplicaMap.replicas(of: [service], routedAt: [Self.addresses[0]: [80]])[service.vip]?.map(\.value)
+    @Test func `only services of routes rest, and only when their replicas are others`() {
+        let asked = Set(Self.addresses.prefix(2)),
+            before = [Self.service(0, 7), Self.service(1, 8), Self.service(2, 9)]
+        func changes(_ now: [BalancedService]) -> [IPv4Address] {
+            ProxyKeeping.changes(among: asked, from: before, to: now)
         }
-        var service = Self.service(0, 7, 8, 7)
-        expectEqual(replicas(service), [7, 8, 7], "the slots carry a canary's weight")
-        expectEqual(replicas(Self.service(1, 7)), nil)
-        expectEqual(replicas(Self.service(0)), nil)
-        service.forwarded = [ServiceDiscovery.Port(port: 8_080, containerPort: 80)]
-        expectEqual(replicas(service), [7, 8, 7])
-        service.forwarded = [ServiceDiscovery.Port(port: 80, containerPort: 8_080)]
-        expectEqual(replicas(service), nil)
-        (service.forwarded, service.isStarting) = (nil, true)
-        expectEqual(replicas(service), nil)
+        #expect(changes([before[0], before[1], Self.service(2)]).isEmpty)
+        expectEqual(changes([before[0], Self.service(1, 8, 10), before[2]]), [Self.addresses[1]])
+        expectEqual(changes([before[1]]), [Self.addresses[0]])
+        #expect(changes(before.reversed()).isEmpty)
+        let grown = [before[0], Self.service(1, 8, 10), before[2]]
+        expectEqual(ProxyKeeping.changes(among: nil, from: before, to: grown), [Self.addresses[1]])
+        expectEqual(ProxyKeeping.changes(among: asked, from: nil, to: before), asked.sorted())
+        let commands = ProxyKeeping.commands(resting: (1...250).map { IPv4Address(value: $0) })
+        expectEqual(commands.map { $0.split(separator: ";").count }, [100, 100, 50])
     }
 
-    @Test func `only the entries that differ are sent`() {
-        let (one, two, three) = (Self.addresses[0], Self.addresses[1], Self.addresses[2])
-        let shrinking = "del map /w/replicas.map 0.0.0.1/1; set map /w/replicas.map 0.0.0.1 1"
-        expectEqual(Self.map.lines(from: [one: [two, three], two: [one]], to: [one: [two], two: [one]]), [shrinking])
-        let answer = "0x1 0.0.0.1 2\n0x2 0.0.0.1/0 0.0.0.2\n0x3 0.0.0.1/1 0.0.0.3\n\n"
-        expectEqual(Self.map.lines(correcting: answer, to: [one: [two, three]]), [])
-        expectEqual(Self.map.lines(correcting: answer, to: [one: [two]]), [shrinking])
-        expectEqual(Self.map.lines(correcting: answer, to: [:]), ["clear map /w/replicas.map"])
-        expectEqual(
-            Self.map.lines(correcting: answer + "0x4 0.0.0.1/1 0.0.0.9\n", to: [one: [two, three]]),
-            ["set map /w/replicas.map 0.0.0.1/1 0.0.0.3"])
-        let many = Self.map.lines(from: [:], to: [one: Array(repeating: two, count: 249)])
-        expectEqual(many.map { $0.split(separator: ";").count }, [100, 100, 50])
-    }
-
-    @Test func `a proxy that stays silent is reported once, and gets the replicas when it answers`() async throws {
-        let (asked, warnings) = (Lines(), Lines())
-        let silentLines = 2 * ProxyReplicas.failuresBeforeWarning
-        let ask: @Sendable (String) -> String? = { line in
-            asked.all.withLock { all in
+    @Test func `a proxy that does not answer is told again`() async throws {
+        let lines = Lines()
+        let ask: @Sendable (String) -> Bool = { line in
+            lines.all.withLock { all in
                 all.append(line)
-                return all.count > silentLines ? "" : nil
+                return all.count > 2
             }
         }
-        let replicas = ProxyReplicas(worker: try WorkerThread(namespacePath: nil), map: Self.map, ask: ask) { vips in
-            warnings.all.withLock { $0 += vips.map { "\($0)" } }
+        let rest = ProxyRest(pause: .milliseconds(1), ask: ask, warn: { _ in })
+        await rest.follow([Self.service(0, 7)])
+        try await eventually("it has taken the line") { lines.all.withLock { $0.count } == 3 }
+        expectEqual(lines.all.withLock { Set($0) }, Set(ProxyKeeping.commands(resting: [Self.addresses[0]])))
+    }
+
+    @Test func `a proxy that stays silent for long is reported once, and told until it answers`() async throws {
+        let (asked, warnings) = (Lines(), Lines())
+        let ask: @Sendable (String) -> Bool = { line in
+            asked.all.withLock { all in
+                all.append(line)
+                return all.count == 40
+            }
         }
-        await replicas.follow([Self.service(0, 7)])
-        for _ in 0..<silentLines { await replicas.serve(try Self.table(0)) }
-        expectEqual(warnings.all.withLock { $0 }, ["0.0.0.1"])
-        expectEqual(
-            asked.all.withLock { $0.last },
-            "add map /w/replicas.map 0.0.0.1 1; add map /w/replicas.map 0.0.0.1/0 0.0.0.7")
-        await replicas.follow([Self.service(0, 8)])
-        expectEqual(asked.all.withLock { $0.last }, "set map /w/replicas.map 0.0.0.1/0 0.0.0.8")
+        let rest = ProxyRest(pause: .milliseconds(1), ask: ask) { addresses in
+            warnings.all.withLock { $0 += addresses.map { "\($0)" } }
+        }
+        await rest.follow([Self.service(0, 7)])
+        try await eventually("the proxy has answered") { asked.all.withLock { $0.count } == 40 }
+        expectEqual(warnings.all.withLock { $0 }, ["\(Self.addresses[0])"])
     }
 
     private final class Lines: Sendable {
@@ -118,7 +103,9 @@ extension RealNetwork {
             http.server.ThreadingHTTPServer(("0.0.0.0", 80), Answer).serve_forever()
             """
 
-        @Test func `are reused, but not for a POST and not to a replica that has left`() async throws {
+        @Test func `are used again, but not for a POST and not once its replicas have changed`()
+            async throws
+        {
             try await TestNode.with { node, networking in
                 let (a, b) = (try await node.attach(networking, "a", 5), try await node.attach(networking, "b", 6))
                 let directory = try TemporaryDirectory("kept")
@@ -136,14 +123,16 @@ extension RealNetwork {
                     return try await Shell.run(words + ["http://\(address)/?[1-\(times)]"]).stdout
                         .split(separator: "\n").map(String.init)
                 }
-                func program(_ endpoints: [Container], _ index: UInt64) async throws {
-                    let service = BalancedService(vip: node.vip(2), endpoints: endpoints.map(\.address), ports: [])
+                func program(_ endpoint: Container, _ index: UInt64) async throws {
+                    let service = BalancedService(vip: node.vip(2), endpoints: [endpoint.address], ports: [])
                     try await expectEqual(networking.program(table(service, index: index)), [])
                 }
                 for (container, name) in [(a, "a"), (b, "b")] {
                     try await eventually("\(name) listens") { try await ask(1, at: container.address) == ["\(name) 1"] }
                 }
-                try await program([a], 1)
+                // While the routes are unknown, the first replica counts as a change, which pauses reuse for 15 s.
+                #expect(try await networking.serve(.empty).isEmpty)
+                try await program(a, 1)
                 await networking.webProxy.count(asBusy: 5)
                 let target = WebTarget(
                     address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: [node.vip(2)], port: 80
@@ -156,10 +145,9 @@ extension RealNetwork {
                 try await expectEqual(ask(20, "-X", "POST"), Array(repeating: "a 1", count: 20))
                 try await eventually("all are counted") { await networking.webTraffic().map(\.forwarded) == [273] }
 
-                try await program([a, b], 2)
-                try await expectEqual(Set(ask(60).map { $0.prefix(1) }), ["a", "b"])
-                try await program([b], 3)
-                try await expectEqual(Set(ask(20).map { $0.prefix(1) }), ["b"])
+                try await expectEqual(ask(20).count, 20)
+                try await program(b, 2)
+                try await expectEqual(ask(20), Array(repeating: "b 1", count: 20))
                 #expect(try await networking.serve(.empty).isEmpty)
             }
         }

@@ -13,17 +13,6 @@ import Testing
             + "shop.example.com \(path)"
     }
 
-    @Test func `a line names the replica only if the proxy picked it`() throws {
-        let direct = try #require(ProxyRequestLine(Self.line().replacing("route_1", with: "route_1/kept")))
-        expectEqual(direct.backend, "route_1")
-        expectEqual(direct.request.server, IPv4Address("10.211.0.3"))
-        expectEqual(direct.connection, nil)
-        let balanced = try #require(ProxyRequestLine(Self.line().replacing("route_1", with: "route_1/s1")))
-        expectEqual(balanced.backend, "route_1")
-        expectEqual(balanced.request.server, nil)
-        expectEqual(balanced.connection?.sourcePort, 4_000)
-    }
-
     @Test func `a line says who asked what, and who was to answer`() throws {
         let line = try #require(ProxyRequestLine(Self.line(user: "ann")))
         expectEqual(line.request.url, "shop.example.com/a%20b")

@@ -53,7 +53,6 @@ struct ProxyConfiguration: Hashable, Sendable {
     var files: [(name: String, content: [UInt8])] {
         var files: [(name: String, content: [UInt8])] = [
             (Self.file, Array(text.utf8)), ("exact.map", map { !$0.isWildcard }), ("wildcard.map", map(\.isWildcard)),
-            (ProxyReplicaMap.file, []),
         ]
         if limitsBodies { files.append((ProxyBodyLimit.scriptFile, Array(ProxyBodyLimit.script.utf8))) }
         guard servesHTTPS else { return files }
@@ -178,7 +177,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                     http-request return status 404 content-type text/plain string "no route is configured for this address\\n"
 
                 """,
-                sleepers, logins.sections,
+                ProxyKeeping.section, sleepers, logins.sections,
             ] + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }).joined()
     }
 
@@ -337,10 +336,9 @@ struct ProxyConfiguration: Hashable, Sendable {
             lines.append("    http-request track-sc2 str(\(name)) table \(Self.asked)")
             // With several servers it is awake, and another one takes over from one that is gone.
             if servers.count < 2, !target.hasSeveralReplicas {
-                // A server on nodes may get another address meanwhile, and a kept connection falls back to the virtual IP.
-                let isRedispatched: Bool = target.isOnNodes || ProxyKeeping.address(of: target) != nil
                 lines += [
-                    isRedispatched ? "    option redispatch 1" : "    no option redispatch",
+                    // One that is chosen again each time may have got another address meanwhile.
+                    target.isOnNodes ? "    option redispatch 1" : "    no option redispatch",
                     "    retries \(Self.wakeSeconds)",
                     "    http-error status 503 content-type text/plain string "
                         + "\"this app is not ready yet: try again in a few seconds\\n\" hdr Retry-After 10",
@@ -350,8 +348,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         if target.hasSeveralReplicas { lines += Self.retryLines }
         if let time = spec.timeoutMilliseconds { lines.append("    timeout server \(time)ms") }
         if let address = ProxyKeeping.address(of: target) {
-            let map = ProxyReplicaMap(directory: directory)
-            lines += ProxyKeeping.lines(to: address, port: target.port, busyRate: busyRate, map: map)
+            lines += ProxyKeeping.lines(to: address, port: target.port, busyRate: busyRate)
             return lines.joined(separator: "\n") + "\n"
         }
         lines += ["    option http-server-close", "    http-reuse never"]

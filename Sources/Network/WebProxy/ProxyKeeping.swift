@@ -1,24 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 
-/// The rules by which a busy route reuses connections to its replicas. Pure.
+/// When the web proxy uses a connection to a service again. Pure.
 ///
-/// A new connection to the virtual IP is balanced by the kernel and never reaches a replica that is about to stop, but costs
-/// four times as much as a request. A busy route therefore picks a replica from `ProxyReplicaMap` for each request, and
-/// reuses a connection to that replica. Every other request, and every retry, goes to the virtual IP.
+/// A new connection is balanced by the kernel and never meets a replica that is about to stop, but costs four times what a request
+/// does. So they are kept only where that counts: while a route is busy and its replicas stay the same.
 enum ProxyKeeping {
-    /// The requests per second from which a route of a node is busy.
-    static let busyRate: Int = 500
-    /// The server that connects to replicas directly.
-    static let server: String = "kept"
-    /// One in this many requests closes its connection, so that an app with a few workers also serves its other clients.
-    /// HAProxy's own `max-reuse` applies only to HTTP/2.
-    private static let uses: Int = 1_000
-    /// Far below the idle timeouts of apps, so that no request meets a connection that is being closed.
-    private static let idleMilliseconds: Int = 100
+    /// Requests in a second from which on a route of a node is busy.
+    static let busyRate = 500
+    /// Nothing is kept for so long after the replicas of a service have changed: longer than most have to finish their requests.
+    static let restSeconds = 15
+    /// One request of so many ends its connection: the kernel chooses again, and no replica has a client for good. HAProxy's own
+    /// `max-reuse` counts only for HTTP/2.
+    private static let uses = 100
+    /// Far below the time after which apps close what is idle: no request meets a connection that is just being closed.
+    private static let idleMilliseconds = 100
+    private static let changed = "changed"
+    /// A line that the proxy is told has at most the size of its buffers.
+    private static let commandsOfLine = 100
 
-    /// The virtual IP of a route that may reuse connections.
-    /// - Returns: nil if the configuration lists the replicas, or a connection belongs to one client.
+    /// With the addresses that rest.
+    static let section = "backend \(changed)\n    stick-table type ip size 100k expire \(restSeconds)s store gpc0\n"
+
+    /// The virtual address to which connections may be kept.
+    /// - Returns: nil where the proxy chooses among servers itself, or a connection belongs to one client.
     static func address(of target: WebTarget) -> IPv4Address? {
         let spec = target.spec
         guard target.shares.isEmpty, target.servers.count == 1, !target.isOnNodes, spec.sticky != true,
@@ -28,25 +33,48 @@ enum ProxyKeeping {
         return target.servers[0]
     }
 
-    /// The end of a route's section: its rules and both servers. A request that cannot be repeated gets a new connection.
-    static func lines(to address: IPv4Address, port: UInt16, busyRate: Int, map: ProxyReplicaMap) -> [String] {
+    /// The end of a route's section: its rules and both servers. What a client could not repeat has a connection of its own.
+    static func lines(to address: IPv4Address, port: UInt16, busyRate: Int) -> [String] {
         [
             "    http-reuse always",
-            "    option redispatch 1",
             "    acl upgrades req.hdr(upgrade) -m found",
-            "    acl has_replica var(txn.replica) -m found",
-            // A rule whose value is missing does nothing. A replaced process gets no updates of its map.
-            "    http-request set-var(txn.slots) str(\(address)),map_str(\(map.path)) "
-                + "if { be_sess_rate ge \(busyRate) } METH_GET !upgrades !{ stopping }",
-            "    http-request set-var(txn.slot) rand,mod(txn.slots)",
-            "    http-request set-var(txn.replica) str(\(address)),concat(/,txn.slot),map_str(\(map.path))",
-            "    http-request set-dst var(txn.replica)",
-            // The app then closes the connection itself, and does not report that as a failure.
-            "    http-request set-header Connection close if !has_replica !upgrades || has_replica { rand(\(uses)) eq 0 }",
-            "    use-server \(server) if has_replica",
+            "    http-request set-var(txn.kept) bool(true) if { be_sess_rate ge \(busyRate) } METH_GET !upgrades "
+                + "!{ stopping } !{ ipv4(\(address)),in_table(\(changed)) }",
+            // The app ends it then, and does not take the end for a failure.
+            "    http-request set-header Connection close if !{ var(txn.kept) -m found } !upgrades "
+                + "|| { var(txn.kept) -m found } { rand(\(uses)) eq 0 }",
+            "    use-server kept if { var(txn.kept) -m found }",
             "    server s1 \(address):\(port) pool-max-conn 0",
-            // The address 0.0.0.0 stands for the one of `set-dst`.
-            "    server \(server) 0.0.0.0:\(port) weight 0 pool-purge-delay \(idleMilliseconds)ms",
+            "    server kept \(address):\(port) weight 0 pool-purge-delay \(idleMilliseconds)ms",
         ]
+    }
+
+    /// Those of `addresses` behind which something is otherwise than `before`.
+    /// - Parameters:
+    ///   - addresses: nil for all that there are now.
+    ///   - before: nil where nobody knows.
+    static func changes(
+        among addresses: Set<IPv4Address>?, from before: [BalancedService]?, to now: [BalancedService]
+    ) -> [IPv4Address] {
+        guard let before else { return addresses?.sorted() ?? now.map(\.vip).sorted() }
+        // Mostly one of many has changed: those around it are not worth a table.
+        let shared: Int = min(before.count, now.count)
+        var (head, tail) = (0, 0)
+        while head < shared, before[head] == now[head] { head += 1 }
+        let (lastBefore, lastNow): (Int, Int) = (before.count - 1, now.count - 1)
+        while head + tail < shared, before[lastBefore - tail] == now[lastNow - tail] { tail += 1 }
+        func endpoints(_ services: ArraySlice<BalancedService>) -> [IPv4Address: [IPv4Address]] {
+            Dictionary(services.map { ($0.vip, $0.endpoints) }, uniquingKeysWith: { $1 })
+        }
+        let (were, are) = (endpoints(before[head...].dropLast(tail)), endpoints(now[head...].dropLast(tail)))
+        return (addresses ?? Set(are.keys)).filter { were[$0] != are[$0] }.sorted()
+    }
+
+    /// Lines that have the proxy let these rest.
+    static func commands(resting addresses: [IPv4Address]) -> [String] {
+        stride(from: 0, to: addresses.count, by: commandsOfLine).map { start in
+            addresses[start...].prefix(commandsOfLine).map { "set table \(changed) key \($0) data.gpc0 1" }
+                .joined(separator: "; ")
+        }
     }
 }

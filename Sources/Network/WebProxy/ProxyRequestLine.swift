@@ -11,7 +11,7 @@ struct ProxyRequestLine: Hashable, Sendable {
 
     private static let mark = "request"
     static let format = [
-        mark, "%[date(0,ms)]", "%Ta", "%ST", "%ts%[var(txn.bounced)]", "%B", "%U", "%b/%s", "%bi:%bp", "%si:%sp", "%ci",
+        mark, "%[date(0,ms)]", "%Ta", "%ST", "%ts%[var(txn.bounced)]", "%B", "%U", "%b", "%bi:%bp", "%si:%sp", "%ci",
         "%HM",
         "%[var(txn.user),url_enc]", "%[var(txn.host),url_enc]", "%[var(txn.asked),url_enc]",
     ].joined(separator: " ")
@@ -24,11 +24,10 @@ struct ProxyRequestLine: Hashable, Sendable {
         var destinationPort: UInt16
     }
 
-    /// Without its route. It has a server only if the proxy picked the replica.
+    /// Without its route and who answered.
     var request: WebRequest
     /// Name of the section that it went to.
     var backend: String
-    /// Set if the kernel may have picked the replica.
     var connection: Connection?
 
     /// Points into the line, so it is valid only while the line is parsed.
@@ -56,13 +55,8 @@ struct ProxyRequestLine: Hashable, Sendable {
             request.forwarded = WebRequest.ForwardedScheme(rawValue: Self.text(Word(rebasing: words[4].dropFirst(2))))
         }
         request.user = Self.shown(words[12], isEncoded: true)
-        // The proxy of an earlier version logs no server.
-        let slash: Int = words[7].firstIndex(of: UInt8(ascii: "/")) ?? words[7].count
-        backend = Self.text(Word(rebasing: words[7][..<slash]))
-        guard let (destination, port) = Self.end(words[9]) else { return }
-        if words[7].dropFirst(slash + 1).elementsEqual(ProxyKeeping.server.utf8) {
-            request.server = destination
-        } else if let (source, sourcePort) = Self.end(words[8]) {
+        backend = Self.text(words[7])
+        if let (source, sourcePort) = Self.end(words[8]), let (destination, port) = Self.end(words[9]) {
             connection = Connection(
                 source: source, sourcePort: sourcePort, destination: destination, destinationPort: port)
         }

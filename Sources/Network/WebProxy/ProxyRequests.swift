@@ -66,7 +66,7 @@ actor ProxyRequests {
         let routes = routes.withLock { $0 }
         guard worker.refusal == nil, open(hasRoutes: !routes.addresses.isEmpty) else { return [] }
         let bytes: [UInt8] = read()
-        // Many requests in a row have the same route, and some the same connection, so both are looked up once.
+        // A busy route has few connections and many requests in a row, so both are looked up once.
         var servers: [ProxyRequestLine.Connection: IPv4Address] = [:]
         var last: (backend: String, route: WebAddress?) = ("", nil)
         return bytes.withUnsafeBufferPointer { text in
