@@ -48,7 +48,8 @@ struct ChangeTable {
             return change.field + (change.to == nil ? " removed" : "")
         }
         let values: String = change.from.map { "\($0) -> \(to)" } ?? to
-        return values.count > 60 ? change.field : "\(change.field) \(values)"
+        if values.count <= 60 { return "\(change.field) \(values)" }
+        return to.count <= 30 ? "\(change.field) -> \(to)" : change.field
     }
 
     private static func list(_ words: [String]) -> Cell {
