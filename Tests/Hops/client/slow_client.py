@@ -182,7 +182,7 @@ class Cases:
             ({"partition_key": "y"}, "the partition key"),
             ({"online_enabled": False}, "online"),
             ({"checks": "x > 1"}, "add the check `x > 1`"),
-            ({"features": features | {"x": "double"}}, "x:int"),
+            ({"features": features | {"x": "double"}}, "widen the feature x from int to double"),
             ({"features": features | {"z": "int"}}, "add the feature z"),
         ]:
             with self.assertWarnsRegex(HopsWarning, text):

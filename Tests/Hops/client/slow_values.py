@@ -176,7 +176,12 @@ class ValuesTest(ClientTest):
             with self.subTest(kind, cause=cause):
                 self.assertRegex(self.fails("fg", "insert", f"g{index}", "--file", path, code=2), f"`x`.*{cause}")
                 self.assertRegex(self.fails("fv", "read", f"v{index}", "--entities", path, code=2), f"`x`.*{cause}")
-                self.raises("invalid", "`x`", group.insert, path)
+                if cause != "38 digits":
+                    self.raises("invalid", "`x`", group.insert, path)
+        # The client reads wide decimals exactly, so it needs no rejection.
+        parquet.write_table(pa.table({"id": [1], "x": wide}), path)
+        (group := self.fs.get_feature_group("g0", 1)).insert(path)
+        self.assertEqual(group.read(dataframe_type="arrow")["x"].to_pylist(), wide.to_pylist())
 
     def test_the_command_converts_parquet_columns_as_the_client_does(self):
         types = {"id": "int", "text": "string", "texts": "struct<a:array<string>>", "small": "decimal(38,20)"}
@@ -190,8 +195,8 @@ class ValuesTest(ClientTest):
                 self.assertEqual(group.read(dataframe_type="arrow").to_pylist(), [{n: expected[n] for n in features}])
         self.hops("connector", "create", "file", "here", "--path", self.directory)
         external = ["--connector=here", "--table=t.parquet", "--primary-key=id", "--features=id:int,wait:bigint"]
-        self.hops("fg", "create-external", "outside", *external)
-        self.assertRegex(self.run_hops("fg", "preview", "outside").stderr, "warning: .*`wait`.*durations")
+        created = self.run_hops("fg", "create-external", "outside", *external)
+        self.assertRegex(created.stderr, "warning: .*`wait`.*durations")
 
     def test_a_first_insert_names_a_column_of_intervals(self):
         group = self.fs.create_feature_group("g", primary_key="id")

@@ -239,7 +239,7 @@ class VerbsTest(InternalTest):
         self.fails("cluster", "scale", "web", "--replicas=1001", "--confirm", code=2)
         self.assertIn("is a pod", self.fails("cluster", "scale", "web.1", "--replicas=2", "--confirm", code=2))
         self.assertEqual(self.json("cluster", "scale", "deployment/web", "--replicas=2", "--confirm")["replicas"], 2)
-        self.assertEqual([pod["ready"] for pod in self.json("cluster", "pods")], [True, True])
+        wait_until(lambda: [pod["ready"] for pod in self.json("cluster", "pods")] == [True, True], "both are ready")
 
         self.assertEqual(self.json("cluster", "describe", "networkpolicy"), [])
         for name, words in [("in", "--to web --from api"), ("out", "--egress --from web --to db")]:

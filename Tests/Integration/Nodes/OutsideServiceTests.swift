@@ -233,8 +233,8 @@ extension BlackBox {
             }
         }
 
-        @Test func `an image that buildah builds keeps its HEALTHCHECK and SHELL`() async throws {
-            try await withTestDaemon("buildah") { daemon in
+        @Test func `a built image keeps its HEALTHCHECK and SHELL`() async throws {
+            try await withTestDaemon("built") { daemon in
                 let context = try daemon.directory.subdirectory("context")
                 try await Shell.run(["cp", "/bin/busybox", context.path]).checked()
                 // The image has no /bin/sh, so RUN works only with the right SHELL.
@@ -252,7 +252,8 @@ extension BlackBox {
                     environment: ["HIVEMIND_SOCKET": daemon.socket], timeout: .seconds(120)
                 ).checked()
                 try await daemon.cli("app", "deploy", "checked", "--image", "checked:1").checked()
-                try await expectEqual(daemon.ask("/v1/tasks").items.map { $0["health"].string }, ["healthy"])
+                let tasks = try await daemon.ask("/v1/tasks?app=checked").items
+                expectEqual(tasks.map { $0["health"].string }, ["healthy"])
             }
         }
 
