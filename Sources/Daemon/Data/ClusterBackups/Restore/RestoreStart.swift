@@ -103,24 +103,26 @@ struct RestoreStart: Sendable {
         let importer: StateImporter = StateImporter(
             backend: backend, old: old, key: try ClusterKey.parse(recoveryCode: manifest.recoveryCode.text),
             scope: scope, id: record.id, directories: directories.map(\.path))
-        var planned: ImportReport = try await importer.check()
+        let planned: ImportReport = try await importer.check()
         let (history, cluster): (RestoreInventory.History, OldCluster) = try await old.state.read {
             (try RestoreInventory.History($0, target: record.target), try OldCluster($0))
         }
         let node: NodeRow? = needsDeadOwner && cluster.id != own ? await cluster.runningNode() : nil
         var evidence: String? = node.map { "its node `\($0.name)` answers at \($0.apiAddress)" }
         if evidence == nil, let sign = try await owner { evidence = "it wrote to `\(record.target)` at \(sign.at)" }
-        if let problem = evidence.map(Self.stillRunning) {
-            guard request.dryRun == true else { throw problem }
-            planned.notes.insert("a restore would be rejected now, because \(problem.detail)", at: 0)
-        }
+        let rejection: Problem? = evidence.map(Self.stillRunning)
+        if let rejection, request.dryRun != true { throw rejection }
         let inventory: RestoreInventory = RestoreInventory(
             history: history, images: manifest.images,
             presentImages: try await LocalImages(backend).images.map(\.image),
             isCopy: request.intoNamespace != nil, now: Clock.now(), directories: directories,
             isUndelete: search != nil, stateTimes: repository.backups.map(\.at))
         if request.dryRun == true {
-            return try await plan(name, record, planned, inventory, repository, manifest, search?.known?.deletedAt)
+            var view = try await plan(name, record, planned, inventory, repository, manifest, search?.known?.deletedAt)
+            if let rejection {
+                view.notes.insert("a restore would be rejected now, because \(rejection.detail)", at: 0)
+            }
+            return view
         }
         if let earlier { try await ClusterRestores(backend).forget(earlier) }
         let sealed: String = try await source.sealed(backend)
