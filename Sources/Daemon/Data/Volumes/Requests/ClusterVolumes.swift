@@ -71,8 +71,7 @@ package struct ClusterVolumes: Sendable {
             for fact in found { facts[fact.key] = fact }
         }
         let (found, now) = (facts, Clock.now())
-        let statuses: [ObjectKey: StandbyStatus] = try await standbys.all()
-        return try await backend.state.read { state in
+        var views: [VolumeView] = try await backend.state.read { state in
             let copies = try state.oldCopies(), backedUp = try state.volumesWithBackups()
             return try rows.map { listed in
                 // The node may just have reported that the data is lost or back.
@@ -88,7 +87,6 @@ package struct ClusterVolumes: Sendable {
                 let origin = try state.origin(of: row)
                 (view.project, view.anonymous) = (origin.project, origin.anonymous)
                 view.dataId = row.data?.id
-                view.standby = statuses[row.key]
                 view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
                 if backedUp.contains(row.key) {
                     // `node rm` shows this time, so a backup that outlives the node comes first.
@@ -98,6 +96,10 @@ package struct ClusterVolumes: Sendable {
                 return view
             }
         }
+        // This is read last, so that the standby of a lost volume always has its next step.
+        let statuses: [ObjectKey: StandbyStatus] = try await standbys.all()
+        for (index, row) in rows.enumerated() { views[index].standby = statuses[row.key] }
+        return views
     }
 
     static func noVolume(_ key: ObjectKey) -> Problem {
