@@ -150,12 +150,13 @@ package struct Releases: Sendable {
         } else if row.number == 1 {
             changes = ["first release"]
         }
-        let main = row.services.max { $0.prominence(in: key.name) < $1.prominence(in: key.name) }
+        let main = row.services.first { $0.name == key.name } ?? row.services.first
         var view = ReleaseView(
             release: row.number, current: isCurrent, image: main?.image ?? "", changes: changes,
             rollbackTo: row.rollbackTo, state: row.rollout?.state, reason: row.rollout?.reason,
             createdAt: row.createdAt, endedAt: row.rollout?.endedAt)
         view.author = row.author
+        view.mainImage = row.services.mainImage(ofApp: key.name)
         return view
     }
 }

@@ -14,11 +14,9 @@ package enum Views {
         let (status, reason) = status(picture, replicas, loop: loop, placement: placement)
         // The app is known by the service named like it, else by its first.
         let main = views.first { $0.name == picture.app.key.name } ?? views.first
-        let name = picture.app.key.name
-        let shown = views.max { $0.spec.prominence(in: name) < $1.spec.prominence(in: name) }
         return AppView(
             name: picture.app.key.name, namespace: picture.app.key.namespace, version: picture.app.version,
-            release: picture.app.release, image: shown?.image ?? "", status: status, reason: reason, replicas: replicas,
+            release: picture.app.release, image: main?.image ?? "", status: status, reason: reason, replicas: replicas,
             vip: main?.vip, ports: views.flatMap(\.ports), services: views,
             rollout: picture.rollout.map { rollout($0, picture) }, createdAt: picture.app.createdAt,
             updatedAt: picture.app.updatedAt)

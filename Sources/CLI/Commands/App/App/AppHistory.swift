@@ -65,7 +65,7 @@ struct AppHistory: WatchableVerb {
                 let state = release.state?.rawValue
                 return [
                     Cell(release.release), Cell(Format.age(release.createdAt, now: now)),
-                    Cell(release.image),
+                    Cell(release.mainImage ?? release.image),
                     state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
                 ]
             })

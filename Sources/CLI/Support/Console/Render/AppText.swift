@@ -38,7 +38,9 @@ package enum AppText {
     /// `nginx:1.27`, `nginx:1.27 (+4 more)`
     private static func imageCell(of app: AppView) -> Cell {
         let others = images(of: app).count - 1
-        return Cell(others > 0 ? "\(app.image) (+\(others) more)" : app.image)
+        guard others > 0 else { return Cell(app.image) }
+        let main = app.services.map(\.spec).mainImage(ofApp: app.name) ?? app.image
+        return Cell("\(main) (+\(others) more)")
     }
 
     /// `shop.example.com`, `shop.example.com (+1 more)`
