@@ -192,4 +192,4 @@ class Port53(NodeTest):
             first.cli("cluster", "set", "--domain", DOMAIN, "--serve-dns")
             self.assertTrue(values(first, second.address, DOMAIN))
             first.cli("cluster", "set", "--no-serve-dns")
-            self.assertNotIn(second.address, second.run("ss", "-Htuln", "sport = 53").stdout)
+            eventually(lambda: second.address not in second.run("ss", "-Htuln", "sport = 53").stdout, "a free port")

@@ -93,8 +93,8 @@ class Directory(NodeTest):
         self.expire()
         self.limit_a_team()
         self.delete_old_data()
-        self.repair_missing_files()
         self.stop_after_a_takeover()
+        self.repair_missing_files()
         self.one.cli("cluster", "backup", "--schedule", "off")
         eventually(lambda: not self.backups("v0")["schedules"], "the end of the rules")
         self.assertTrue(self.backups("v0", "&look=true")["files"])
@@ -176,7 +176,8 @@ class Directory(NodeTest):
         eventually(lambda: "backup_test_failed" in alerts(self.one), "the alert")
         self.back_up()
         self.back_up("--test")
-        eventually(lambda: not alerts(self.one), "the end of the alert")
+        # Restic merges small files, so the lost one may also have held older states. Its prune then fails until they expire.
+        eventually(lambda: alerts(self.one) <= {"backup_failed"}, "the end of the alert")
 
     def stop_after_a_takeover(self):
         owner = self.target / "owner.json"

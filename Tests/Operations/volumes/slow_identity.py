@@ -73,7 +73,7 @@ class Identity(NodeTest):
         eventually(lambda: "reason" not in node.api("GET", "/v1/volumes/orders/backups"), "the retry", within=90)
         self.assertEqual(len(list(target.glob("*.tar"))), 2)
 
-    def test_down_and_up_name_the_node_that_they_wait_for(self):
+    def test_down_finishes_without_a_dead_node_and_up_names_it(self):
         cluster = self.cluster(2, "--min-healthy", "0s")
         first, home = cluster.nodes
         home.cli("volume", "create", "shop-data")
@@ -81,11 +81,11 @@ class Identity(NodeTest):
         shop.up()
         home.kill()
         eventually(lambda: volume(first, "shop-data").get("lost"))
-        for done in shop.cli("down", "--timeout", "2s", code=None), shop.up(code=7):
-            self.assertIn("node `node2`, which is down", done.stderr)
-            self.assertIn("hivemind node rm node2", done.stderr)
+        shop.cli("down")
+        self.assertEqual(first.http("GET", "/v1/apps/shop")[0], 404)
+        self.assertIn("needs node `node2`, which is down", shop.up(code=10).stderr)
         home.start()
-        eventually(lambda: first.http("GET", "/v1/apps/shop")[0] == 404, "the deletion")
+        cluster.wait_healthy()
         shop.up()
 
     def test_a_volume_and_its_backups_get_an_id_in_an_upgrade(self):
