@@ -39,7 +39,7 @@ class Tables(unittest.TestCase):
             tables.results(PRINTED, WANTED).splitlines()[2:],
             [
                 "| Write throughput, 64 clients | 1/s | 5 | 4,000 (3,900–4,100) | etcd: 3,200 (1,904–4,356) | 1.25 "
-                "| ≥ 1.2 ×: met |",
+                "| ≥ 1.1 ×: met |",
                 "| Daemon's RSS with 50 containers | MB | 1 | 56.2 | | | ≤ 55: **missed** |",
             ],
         )
