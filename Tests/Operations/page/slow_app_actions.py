@@ -128,6 +128,30 @@ class AppActions(PageTest):
         page.press("confirm")
         eventually(lambda: self.one.http("GET", "/v1/apps/new")[0] == 404, "the app to be deleted")
 
+    def test_a_late_reply_does_not_leave_old_replica_counts(self):
+        page = self.page
+        self.one.cli("deploy", "late", "--image", "web:1")
+        self.one.cli("app", "stop", "late")
+        page.go("apps/default/late")
+        page.shows("sentence", "stopped")
+        page.run("""(() => {
+          const send = window.fetch;
+          window.fetch = async (url, options) => {
+            const reply = await send(url, options);
+            if (!String(url).includes('/late/start')) return reply;
+            window.fetch = send;
+            await new Promise(done => { window.deliver = done; });
+            return reply;
+          };
+        })()""")
+        page.on("start", "e.click()")
+        page.shows("sentence", "1 of 1")
+        self.rolled_out("late")
+        eventually(lambda: page.run("Boolean(window.deliver)"), "the reply to be held back")
+        page.run("window.deliver()")
+        page.settle()
+        page.shows("sentence", "1 of 1")
+
     def test_a_canary_is_promoted_or_aborted(self):
         page = self.page
         self.one.cli("deploy", "canary", "--image", "web:1", "--replicas", "4")

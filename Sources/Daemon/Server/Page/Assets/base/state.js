@@ -38,7 +38,14 @@ export function all(kind) {
 export const one = (kind, key) => shelves[kind].items.get(key);
 export const isRead = kind => shelves[kind].isRead;
 
+/** Stores the reply to a change. The stream may have sent newer replica counts before it, so an app is read again. */
 export function keep(kind, object) {
+  store(kind, object);
+  if (kind !== 'app') return;
+  dirty.add(keyOf(object));
+  refreshApps();
+}
+function store(kind, object) {
   const shelf = shelves[kind], key = keyFor(kind, object);
   if (shelf.gone?.(object)) shelf.items.delete(key); else shelf.items.set(key, object);
   shelf.isSorted = false;
@@ -95,7 +102,7 @@ async function read(kind) {
 // Tasks come and go without a new version of their app: its counts follow them in the stream. Where they do not, as when many apps
 // change together or the stream breaks, they are asked for, one by one or all at once.
 const dirty = new Set();
-let isAsking = false;
+let isAsking = false, awaitsReply = false;
 async function refreshApps() {
   if (isAsking || !dirty.size) return;
   isAsking = true;
@@ -105,13 +112,14 @@ async function refreshApps() {
   dirty.clear();
   const areMany = keys.length > Math.max(6, shelves.app.items.size / 20);
   let pause = areMany ? 1500 : 0;
+  awaitsReply = true;
   try {
     if (areMany) await read('app');
     else {
       await Promise.all(keys.map(async key => {
         const [namespace, name] = key.split('/');
         try {
-          keep('app', await get(at('apps', name), { namespace, consistency: 'local' }));
+          store('app', await get(at('apps', name), { namespace, consistency: 'local' }));
         } catch (error) {
           if (error.status !== 404) throw error;
           forget('app', key);
@@ -123,6 +131,7 @@ async function refreshApps() {
     if (![401, 403].includes(error.status)) for (const key of keys) dirty.add(key);
     pause = 3000;
   }
+  awaitsReply = false;
   await new Promise(done => setTimeout(done, pause));
   isAsking = false;
   refreshApps();
@@ -158,10 +167,11 @@ function takeOverview(name, value) {
   if (name === 'timeline') note(name);
   if (name === 'app') {
     const key = keyOf(value);
-    dirty.delete(key);
+    // A reply that is still on its way may be older, and would overwrite this.
+    if (awaitsReply) dirty.add(key); else dirty.delete(key);
     if (!value.object) forget('app', key);
     // Only one that is known, as a job is told here, too. The answer to a change made here may have come first.
-    else if (one('app', key)?.version <= value.object.version) keep('app', value.object);
+    else if (one('app', key)?.version <= value.object.version) store('app', value.object);
   } else if (name === 'nodes') {
     // An app has no event when a node of its replicas goes down or returns.
     const changed = value.filter(node => (one('node', node.name)?.state ?? node.state) !== node.state);
@@ -187,7 +197,7 @@ function take(event) {
   if (kind === 'service') dirty.add(`${namespace}/${name.split('/')[0]}`);
   if (dirty.size) refreshApps();
   if (!shelves[kind]) return;
-  if (object) keep(kind, object);
+  if (object) store(kind, object);
   else if (change === 'deleted') {
     const key = kind === 'task' ? name : namespace ? `${namespace}/${name}` : name;
     const old = shelves[kind].items.get(key);
