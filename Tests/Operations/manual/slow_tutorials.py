@@ -61,7 +61,8 @@ class OnServers(NewServers):
     def test_both_tutorials(self):
         reader = self.prepare(FIRST_APP, 3)
         shutil.copy(next(self.release.glob("hivemind_*.deb")), self.home)
-        reader.follow(until="cluster set").skip(until="mkdir guestbook").follow(until="Our guestbook")
+        reader.follow(until="cluster set").skip(until="mkdir guestbook").follow(until="route acme")
+        reader.skip(until="Hello from Ada").follow(until="Our guestbook")
         self.look_at_the_web_ui()
         reader.follow()
 
