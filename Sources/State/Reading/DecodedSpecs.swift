@@ -5,7 +5,8 @@ internal import Synchronization
 
 /// Specs of services that were decoded lately, by their text: every look at the state reads the same ones, and decoding took most
 /// of its time.
-struct DecodedSpecs: ~Copyable {
+/// A class, because Swift 6.3 crashes when an unoptimised test holds a struct with a `Mutex` of a private type.
+final class DecodedSpecs: Sendable {
     /// Compared as bytes, because texts that Swift calls equal can differ in how an accent is written.
     private struct Text: Hashable {
         let bytes: [UInt8]
