@@ -170,7 +170,9 @@ class ThreeNodes(NodeTest):
         listed = {image["name"]: image["digest"] for image in third.api("GET", "/v1/images")["items"]}
         self.assertEqual(listed["docker.io/library/docker:1"], digests[0])
         # Here the node itself is the client of the other node's builder.
-        (context / "compose.yaml").write_text("services: {web: {build: ., command: sleep 600, stop_signal: SIGKILL}}")
+        # A drain would wait for a service that runs once.
+        service = "{build: ., command: sleep 600, stop_signal: SIGKILL, restart: always}"
+        (context / "compose.yaml").write_text(f"services: {{web: {service}}}")
         run("tar", "-C", context, "-cf", upload := first.directory / "project.tar", ".")
         for _ in range(3):
             kind = {"Content-Type": "application/x-tar"}

@@ -6,6 +6,7 @@ import json
 import shlex
 import threading
 
+from assembled_images import busybox_image
 from nodes import NodeTest, eventually
 from standbys import connect
 
@@ -108,13 +109,9 @@ class DeadNode(NodeTest):
         self.deploy_on_dead("pinned")
         self.deploy_on_dead("shard", "--volume", "shard-{replica}:/data")
         first.cli("deploy", "web", *IMAGE, "--replicas", "3")
-        (first.directory / "backups").mkdir()
-        first.cli("volume", "backup", "kept", "--to", first.directory / "backups", "--schedule", "@daily", "--now")
         self.cut_off()
 
-        steps = [line.strip() for line in first.cli("doctor", code=1, timeout=PROMPT).stdout.splitlines()[3:5]]
-        self.assertEqual(steps, ["hivemind volume restore kept --from latest", f"hivemind node rm {dead.name}"])
-
+        first.cli("doctor", code=1, timeout=PROMPT)
         for command in ("logs kept", "system df", "cluster risks", "stats --no-stream", "image ls", "restart web"):
             first.cli(*command.split(), timeout=PROMPT)
         for command in ("restart kept", "restart pinned", "restart shard"):
@@ -128,3 +125,21 @@ class DeadNode(NodeTest):
         connect(self.nodes, dead, True)
         eventually(lambda: [task["ready"] for task in first.json("ps")["items"]] == [True], "the restarted app", 120)
         self.deploy_on_dead("gone", "--volume", "gone:/data")
+
+
+class DeadNodeWithBackup(NodeTest):
+    def test_doctor_restores_its_volume_before_it_removes_the_node(self):
+        nodes = self.real_cluster(3, "--min-healthy", "0s")
+        first, _, dead = nodes.nodes
+        first.cli("image", "import", busybox_image(first.directory / "box.tar", "box:1"))
+        flags = ("--volume", "kept:/data", "--constraint", f"node.hostname=={dead.name}", "--stop-signal", "SIGKILL")
+        first.cli("deploy", "kept", "--image", "box:1", *flags, "--", "sleep", "600")
+        (backups := first.directory / "backups").mkdir()
+        first.cli("volume", "backup", "kept", "--to", backups, "--schedule", "@daily", "--now")
+        connect(nodes, dead, False)
+
+        def steps():
+            return [line.strip() for line in first.cli("doctor", code=1, timeout=PROMPT).stdout.splitlines()[3:5]]
+
+        expected = ["hivemind volume restore kept --from latest", f"hivemind node rm {dead.name}"]
+        eventually(lambda: self.assertEqual(steps(), expected) or True, "the steps of the recovery")
