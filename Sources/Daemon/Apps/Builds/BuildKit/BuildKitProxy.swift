@@ -203,6 +203,8 @@ struct BuildKitProxy: Sendable {
     /// Passes on BuildKit's own errors. The client also gets ours as an event, with their code and hint.
     private func explained(_ error: any Error) async -> any Error {
         guard !Task.isCancelled else { return error }
+        // A killed builder closes its sockets one by one, so it may still seem to listen.
+        if (error as? RPCError)?.code == .unavailable { try? await Task.sleep(for: .seconds(1)) }
         let stopped = await builder.failure() ?? fullDisk
         if stopped == nil, let error = error as? RPCError {
             let details = Metadata(error.metadata.filter { $0.key == "grpc-status-details-bin" })
