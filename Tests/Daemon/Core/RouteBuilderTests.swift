@@ -29,6 +29,17 @@ import Testing
         expectEqual(Self.routes.map(DryRun.isPossible), [false, false, true, true, false])
     }
 
+    @Test func `a node's index includes the write that has just returned`() async throws {
+        try await withSimulatedNode { node in
+            var stale = 0
+            for round in 0..<300 {
+                let index = try await node.putConfig("counter", "\(round)")
+                if await node.backend.appliedIndex() < index { stale += 1 }
+            }
+            expectEqual(stale, 0)
+        }
+    }
+
     @Test func `the builders add the status, the index and the tag`() async throws {
         let rows: [(method: String, path: String, status: Int, index: String?, tag: String?)] = [
             ("GET", "/v1/things", 200, "3", nil), ("GET", "/v1/things/a", 200, nil, "\"7\""),

@@ -253,7 +253,10 @@ package final class StateOwner: @unchecked Sendable {
             case .applied(let entries):
                 // First: whoever gets a result looks at it.
                 let through = core.appsChangedThrough
-                shared.withLock { $0.appsChangedThrough = through }
+                shared.withLock { status in
+                    status.appsChangedThrough = through
+                    if let last = entries.last { status.appliedIndex = last.position.index }
+                }
                 proposals.applied(entries)
                 if let last = entries.last { sinks.applied(last.position.index) }
             case .touched(let touched): sinks.touched(touched)
