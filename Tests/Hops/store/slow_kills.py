@@ -67,7 +67,9 @@ class Kills(kills.KillTest):
             ] + others
             commands.insert(turn, ["fg", "delete-rows", "g", f"--entry=id={kills.SECRET}", "--erase", "--yes"])
             for process in [self.start(*command) for command in commands]:
-                self.assertEqual((process.communicate(timeout=120)[1], process.returncode), ("", 0), process.args)
+                lines = process.communicate(timeout=120)[1].splitlines()
+                errors = [line for line in lines if "count online-only rows only after" not in line]
+                self.assertEqual((errors, process.returncode), ([], 0), process.args)
             self.assertEqual(kills.files_with(self.store, kills.SECRET), [])
         self.hops("fg", "materialize", "g")
         self.assertEqual(len(self.rows("g")), 14)
