@@ -2,7 +2,7 @@
 internal import BaseText
 
 /// The version of `hops`. A test compares it with the version of `hivemind`.
-public let hopsVersion = "0.5.0"
+public let hopsVersion = "0.6.0"
 
 /// An error with a code for programs, a message that says what failed, and a hint that says what to do next.
 public struct HopsError: Error, Codable, Hashable, Sendable, CustomStringConvertible {

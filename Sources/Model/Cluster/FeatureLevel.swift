@@ -13,12 +13,14 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
     case level6 = 6
     /// The level of 0.4.0.
     case level7 = 7
-    /// The level of 0.5.0. It is not released, so new commands and tables belong here.
+    /// The level of 0.5.0.
     case level8 = 8
+    /// The level of 0.6.0. It is not released, so new commands and tables belong here.
+    case level9 = 9
 
     public static let first = Self.level4
     /// Of this program.
-    public static let newest = Self.level8
+    public static let newest = Self.level9
 
     /// The first program that knows it.
     public var release: String {
@@ -28,6 +30,7 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
         case .level6: "0.3.0"
         case .level7: "0.4.0"
         case .level8: "0.5.0"
+        case .level9: "0.6.0"
         }
     }
 
