@@ -60,6 +60,7 @@ extension Applier {
         if change.level >= .level7, meta.level < .level7 { try Schema.convertForLevel7(db) }
         try db.run("UPDATE meta SET schema_version = ? WHERE id = 1", [change.level.rawValue])
         if change.level >= .level7, meta.level < .level7 { try identifyVolumes() }
+        if change.level >= .level9, meta.level < .level9 { try Level9Migration.run(self) }
         touched.nodes = true
         // What a level adds to them is new to their nodes.
         let living = "SELECT id FROM tasks WHERE state NOT IN ('stopped', 'failed') ORDER BY id"

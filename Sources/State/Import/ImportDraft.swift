@@ -266,11 +266,12 @@ extension StateMachine {
             for step in Schema.steps where step.level > level { try db.execute(sql: step.statements) }
             try Schema.convertForLevel7(db)
             try db.run("UPDATE meta SET schema_version = ?", [FeatureLevel.newest.rawValue])
-            guard level < .level7 else { return }
+            guard level < .level9 else { return }
             let meta: MetaRow = try StateMachine.meta(db)
             let applier: Applier = Applier(db: db)
             applier.begin(index: meta.appliedIndex, now: meta.logTime)
-            try applier.identifyVolumes()
+            if level < .level7 { try applier.identifyVolumes() }
+            try Level9Migration.run(applier)
         }
     }
 
