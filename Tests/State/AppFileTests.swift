@@ -113,6 +113,47 @@ import Testing
         try expectEqual(running(), ["new", "c1"])
     }
 
+    private func setKey(_ data: String) throws {
+        try fixture.apply(.putSecret(PutSecret(secret: ObjectKey(name: "shop.key"), sealedData: data)))
+    }
+
+    @Test func `no rollback undoes a secret set, but one undoes a later deploy`() throws {
+        try up(Self.deploy("c1", "k1"))
+        try setKey("set")
+        try fixture.endRollout("shop", .succeeded)
+        try expectEqual(fixture.apply(.rollBackApp(RollBackApp(app: Self.shop, release: 1))).outcome, .done(.unchanged))
+        try up(Self.deploy("c2", "k2"))
+        try rollBack(to: 2)
+        try expectEqual(running(), ["set", "c1"])
+        try up(Self.deploy("c3", "set"))
+        try rollBack(to: 1)
+        try expectEqual(running(), ["set", "c1"])
+        try expectEqual(newest(), ["set", "c1"])
+    }
+
+    @Test func `a rollback keeps a secret that was set while no service used it`() throws {
+        try up(Self.deploy("c1", "k1"))
+        try up(Self.deploy("c2", "") { $0.secrets = nil })
+        try setKey("set")
+        try rollBack(to: 1)
+        try expectEqual(running(), ["set", "c1"])
+    }
+
+    @Test func `a secret that is set during a failing deploy gets one release of its own`() throws {
+        try up(Self.deploy("c1", "k1"))
+        try fixture.apply(.putApp(Self.deploy("c2", "k1") { $0.environment = ["V": "2"] }))
+        try setKey("set")
+        for expected in ["set", "k1"] {
+            try fixture.fail("shop")
+            try fixture.endRollout("shop", .rolledBack)
+            try expectEqual(running(), [expected, "c1"])
+            try expectEqual(newest().first, "set")
+        }
+        try fixture.apply(.putApp(Self.deploy("c3", "k1")))
+        try fixture.fail("shop")
+        try expectEqual(newest(), ["set", "c1"])
+    }
+
     @Test func `a Compose project that 0.2.0 deployed owns the files that are named after it`() throws {
         for version in ["1", "2"] {
             let key = ObjectKey(name: "shop.conf")

@@ -139,6 +139,7 @@ extension Applier {
         let view = StateView(db: db)
         let own = try view.ownFiles(of: app)
         var services = ServiceSpec.withFiles(of: present, in: release, own: own)
+        services = try view.replacedSecrets(of: app).kept(in: services, present: present)
         var known: [FileKey: [UInt64: Bool]] = [:]
         for index in services.indices {
             try services[index].setVersions { file, version in
@@ -154,18 +155,19 @@ extension Applier {
     }
 
     /// After a rollback, makes the restored content of the app's own files their newest, so that `config get` and one-off
-    /// containers agree with the app. A file that another app uses stays as it is.
+    /// containers agree with the app. A file that another app uses stays as it is, and so does what `secret set` wrote.
     func restoreOwnFiles(of app: ObjectKey) throws {
         let view = StateView(db: db)
         let own = try view.ownFiles(of: app)
         guard !own.isEmpty else { return }
         let services = try serviceRows(app).filter { !$0.removed }.map(\.spec)
+        let replaced: ReplacedSecrets = try view.replacedSecrets(of: app)
         for kind in FileKind.allCases {
             let uses: [FileUse] = try FileUse.all(kind, namespace: app.namespace, db)
             // A job keeps its own version, and the next run of the app's schedule needs the restored content.
             let others = Set(try uses.filter { try $0.app != app && jobRow($0.app) == nil }.map(\.name))
             for file in own.sorted() where file.kind == kind && !others.contains(file.name) {
-                guard let version = services.compactMap({ $0.version(of: file) }).max(),
+                guard let version = services.newestVersion(of: file).map({ max($0, replaced.versions[file] ?? 0) }),
                     try !isNewest(version, of: file, in: app.namespace),
                     let data = try view.storedData(of: file, in: app.namespace, version: version)
                 else { continue }

@@ -262,8 +262,13 @@ extension Applier {
                 }
             }
         }
-        var needs: FileNeeds = FileNeeds(owners: users.sorted())
-        for app in users.sorted() {
+        try give(Dictionary(uniqueKeysWithValues: files.map { ($0, index) }), to: users.sorted())
+    }
+
+    /// Begins a release with these versions in each of the apps that uses one of the files.
+    func give(_ files: [FileKey: UInt64], to apps: [ObjectKey]) throws {
+        var needs: FileNeeds = FileNeeds(owners: apps)
+        for app in apps {
             guard let row = try appRow(app), !row.deleting else { continue }
             // A job keeps the versions that it started with: its rollout would never end.
             if try StateMachine.level(db) >= .level6, try jobRow(app) != nil { continue }
@@ -299,12 +304,12 @@ extension Applier {
 
     /// The services that get a new generation: users of the file, with this version of it, and those that restart with a user whose
     /// tasks are replaced.
-    private func newest(_ files: Set<FileKey>, in services: [ServiceSpec]) -> [ServiceSpec] {
+    private func newest(_ files: [FileKey: UInt64], in services: [ServiceSpec]) -> [ServiceSpec] {
         var users: [String: ServiceSpec] = [:], replaced: Set<String> = []
         for service in services {
             var spec = service
-            spec.setVersions { file, version in files.contains(file) ? index : version }
-            if spec.fileKeys.contains(where: files.contains) { users[spec.name] = spec }
+            spec.setVersions { file, version in files[file] ?? version }
+            if spec.fileKeys.contains(where: files.keys.contains) { users[spec.name] = spec }
             if users[spec.name] != nil, !spec.isReload(of: service) { replaced.insert(spec.name) }
         }
         let following = Self.following(replaced, among: services) { $1.restart == true }

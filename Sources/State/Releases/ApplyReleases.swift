@@ -106,7 +106,11 @@ extension Applier {
                         "run `hivemind app history \(key.name)` to list the available releases",
                         was: "`hivemind app history \(key.name)` shows those that are kept")))
         }
-        if try keptRelease(of: key) == change.release { return try switchBack(app, to: change.release) }
+        if try keptRelease(of: key) == change.release,
+            try StateView(db: db).replacedSecrets(of: key).outdated(in: release.inForce).isEmpty
+        {
+            return try switchBack(app, to: change.release)
+        }
         let present = try serviceRows(key).filter { !$0.removed }
         let services = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map { service in
             var spec = service

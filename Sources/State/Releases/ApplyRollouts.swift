@@ -114,6 +114,7 @@ extension Applier {
         case .rolledBack:
             try end(.rolledBack)
             try happened(.app, rollout.app, "rolled_back", detail: rollout.reason?.message)
+            try releaseReplacedSecrets(after: rollout)
         // Going back failed too; the first cause stays.
         case .failed where rollout.rollingBack: try end(.failed)
         case .failed(var reason, let task):

@@ -81,11 +81,11 @@ package struct Releases: Sendable {
         _ key: ObjectKey, to release: Int?, idempotencyKey: String?,
         judge: @Sendable (AppSpec) throws -> Void
     ) async throws -> Written<AppView> {
-        let (releases, own) = try await backend.state.read { state in
+        let (releases, own, replaced) = try await backend.state.read { state in
             guard try state.app(key) != nil else { throw Apps.unknownApp(key) }
-            return (try state.releases(of: key), try state.ownFiles(of: key))
+            return (try state.releases(of: key), try state.ownFiles(of: key), try state.replacedSecrets(of: key))
         }
-        let target = try RollbackChoice.choose(release, among: releases, of: key, own: own)
+        let target = try RollbackChoice.choose(release, among: releases, of: key, own: own, replaced: replaced)
         try judge(AppSpec(key: key, services: target.services))
         let tasks: [TaskRow] = try await backend.state.read { try $0.tasks(app: key) }
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
@@ -169,9 +169,10 @@ enum RollbackChoice {
     ///   - own: files whose content is part of a release.
     /// - Throws: `notFound` for one that is not kept, `conflict` where there is none to go back to, or the app has gone back already:
     ///   whoever asks for it again does not mean the release before that.
-    static func choose(_ number: Int?, among releases: [ReleaseRow], of key: ObjectKey, own: Set<FileKey> = [])
-        throws(Problem) -> ReleaseRow
-    {
+    static func choose(
+        _ number: Int?, among releases: [ReleaseRow], of key: ObjectKey, own: Set<FileKey> = [],
+        replaced: ReplacedSecrets = ReplacedSecrets()
+    ) throws(Problem) -> ReleaseRow {
         let hint = "run `hivemind app history \(key.name)\(key.namespaceFlag)` to list the releases"
         if let number {
             guard let release = releases.first(where: { $0.number == number }) else {
@@ -192,10 +193,20 @@ enum RollbackChoice {
         let worked = releases.dropFirst().filter { $0.rollout?.state == .succeeded }
         let present = releases.first?.inForce ?? []
         // A new version of a secret makes a release, too. It is gone back from only where there is nothing else.
-        guard
-            let release = worked.first(where: { !ServiceSpec.isSame($0.services, present, own: own) })
-                ?? worked.first(where: { !ServiceSpec.isSame($0.services, present, hasVersions: true) })
-        else {
+        func first(hasVersions: Bool) -> ReleaseRow? {
+            worked.first { release in
+                let services: [ServiceSpec] = replaced.kept(in: release.services, present: present)
+                return !ServiceSpec.isSame(services, present, hasVersions: hasVersions, own: own)
+            }
+        }
+        guard let release = first(hasVersions: false) ?? first(hasVersions: true) else {
+            if let secret = replaced.outdated(in: worked.flatMap(\.services)).min() {
+                throw Problem(
+                    .conflict, "the releases of app `\(key)` differ only in secrets that `secret set` has replaced",
+                    hint:
+                        "a rollback keeps those; to change one: hivemind secret set \(secret.name)\(key.namespaceFlag)"
+                )
+            }
             throw Problem(
                 .conflict, "app `\(key)` has no earlier successful release that differs from the current release",
                 hint: "\(hint), then select one with --to")

@@ -17,7 +17,9 @@ enum RollbackGaps {
         let routes: [WebAddress] = try view.webRoutes(to: key).filter {
             try $0.version > next ?? .max && view.routeOwners($0.address).isEmpty
         }.map(\.address)
-        return reasons(wanted: target.services, got: present, own: try view.ownFiles(of: key), routes: routes)
+        let replaced: Set<FileKey> = try view.replacedSecrets(of: key).outdated(in: target.services)
+        let own: Set<FileKey> = try view.ownFiles(of: key)
+        return reasons(wanted: target.services, got: present, own: own, replaced: replaced, routes: routes)
             + restoredSecrets(from: releases.first?.inForce ?? [], to: present)
     }
 
@@ -35,18 +37,20 @@ enum RollbackGaps {
     /// - Parameters:
     ///   - own: the files that a rollback restores.
     ///   - routes: those that were added or changed after the release.
-    static func reasons(wanted: [ServiceSpec], got: [ServiceSpec], own: Set<FileKey>, routes: [WebAddress]) -> [Reason]
-    {
+    static func reasons(
+        wanted: [ServiceSpec], got: [ServiceSpec], own: Set<FileKey>, replaced: Set<FileKey> = [], routes: [WebAddress]
+    ) -> [Reason] {
         var kept: Set<FileKey> = []
         for service in wanted {
             let now = got.first { $0.name == service.name }
             kept.formUnion(service.fileKeys.filter { now?.version(of: $0) != service.version(of: $0) })
         }
-        var reasons = kept.sorted().map { file in
-            Reason(
-                .rolledBack,
-                "\(file.kind.rawValue) `\(file.name)` was not rolled back: "
-                    + (own.contains(file) ? "its old content was deleted" : "it is managed separately from the app"),
+        var reasons = kept.sorted().map { (file: FileKey) -> Reason in
+            var why: String =
+                own.contains(file) ? "its old content was deleted" : "it is managed separately from the app"
+            if replaced.contains(file) { why = "`secret set` has replaced it" }
+            return Reason(
+                .rolledBack, "\(file.kind.rawValue) `\(file.name)` was not rolled back: \(why)",
                 hint: "to change it: hivemind \(file.kind.rawValue) set \(file.name)")
         }
         if let paths = ServiceSpec.hostPathsText(of: got) { reasons.append(Reason(.rolledBack, paths)) }
