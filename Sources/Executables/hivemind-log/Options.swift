@@ -4,7 +4,7 @@
 struct Options {
     /// File to write; older ones get `.1`, `.2` and so on, higher is older.
     var path: String
-    /// Size at which a file is put aside.
+    /// Size at which a file is put aside. 0 stores no output.
     var bytesMax: Int
     /// How many files there may be, the current one included.
     var filesMax: Int
@@ -23,9 +23,9 @@ struct Options {
             switch key {
             case "path": options.path = value
             case "max_bytes":
-                guard let number = Int(value), number >= 4096 else {
+                guard let number = Int(value), number == 0 || number >= 4096 else {
                     return .failure(
-                        Problem(message: "invalid max_bytes `\(value)`: expected a number of at least 4096"))
+                        Problem(message: "invalid max_bytes `\(value)`: expected 0 or at least 4096"))
                 }
                 options.bytesMax = number
             case "files":

@@ -27,6 +27,7 @@ struct RotatingFile {
     init(options: Options) { self.options = options }
 
     mutating func append(_ record: [UInt8]) {
+        guard options.bytesMax > 0 else { return }
         if size + buffer.count > 0, size + buffer.count + record.count > options.bytesMax {
             flush()
             if size + record.count > options.bytesMax { rotate() }

@@ -220,6 +220,7 @@ package struct ComposeExport: Sendable {
 
     private static func logging(_ size: Int64?) -> JSONValue? {
         guard let size else { return nil }
+        guard size > 0 else { return .object(["driver": .text("none")]) }
         return .object(["options": .object(["max-size": .text("\(size)")])])
     }
 

@@ -92,6 +92,10 @@ struct ServiceMapping: Sendable {
             }
         }
         if mounts.ground.level < .level7 { leaveOutNewOptions(&spec) }
+        if mounts.ground.level < .level9, !spec.storesLogs {
+            spec.options?.logSize = nil
+            say(.changed, "logging", "logs are stored until all nodes run version 0.6.0; then deploy again")
+        }
         others()
         return spec
     }

@@ -40,10 +40,10 @@ extension Validation {
         if let size = options.shmSize, !(4096...(1 << 50)).contains(size) {
             faults.add("\(field).shm_size", "\(size) is not between 4096 and \(1 << 50)")
         }
-        if let size = options.logSize, !LogSize.range.contains(size) {
+        if let size = options.logSize, size != 0, !LogSize.range.contains(size) {
             faults.add(
                 "\(field).log_size", "\(plural(size, "byte")) is not between 64 KiB and 10 GiB",
-                hint: "use a size such as 50m")
+                hint: "use a size such as 50m, or 0 to store no logs")
         }
         checkResolver(&options, field, &faults)
         checkHostNames(&options, field, &faults)

@@ -27,7 +27,7 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var facts: [String: ContainerFact]?
     /// It sees the processes of its node in place of its own alone, as what measures them needs it.
     public var hostProcesses: Bool?
-    /// Bytes of output that are kept of each container; nil for `LogSize.standard`.
+    /// Bytes of output that are kept of each container; nil for `LogSize.standard`. 0 stores no logs, and needs level 9.
     public var logSize: Int64?
     /// Addresses of the servers that are asked for names outside of the cluster, in place of those of its node.
     public var dns: [String]?
@@ -241,6 +241,8 @@ public enum ContainerNetworkMode: String, Hashable, Codable, Sendable, CaseItera
 }
 
 extension ServiceSpec {
+    public var storesLogs: Bool { options?.logSize != 0 }
+
     /// It has an address of its own in the cluster.
     public var isInCluster: Bool { options?.network == nil && options?.networkOf == nil }
 

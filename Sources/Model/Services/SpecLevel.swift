@@ -4,6 +4,7 @@ extension ServiceSpec {
     /// Below it there are nodes that would drop a part of this in silence, so that their state would differ from then on.
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
+        if !storesLogs || otherContainers.contains(where: { !$0.spec.storesLogs }) { return .level9 }
         if automation?.autoUpdate != nil { return .level8 }
         if hasWritableFiles { return .level8 }
         if routes?.isEmpty == false || hasLevel7Options { return .level7 }

@@ -300,9 +300,10 @@ extension ContainerdRuntime {
     private func logURI(_ container: ContainerSpec) -> String {
         let path = logStore.path(task: container.task, attempt: container.attempt)
         let size = LogSize(container.service.options?.logSize)
+        let hasClients: Bool = container.service.standalone != nil || !container.service.storesLogs
         return "binary://\(Self.escaped(logProgram))?path=\(Self.escaped(path))"
             + "&max_bytes=\(size.fileBytes)&files=\(size.files)"
-            + (container.service.standalone == nil ? "" : "&clients=\(Self.escaped(clientDirectory(container.task)))")
+            + (hasClients ? "&clients=\(Self.escaped(clientDirectory(container.task)))" : "")
     }
 
     /// For output that containerd does not hand to the log program.

@@ -196,7 +196,7 @@ struct DeployTests {
 
     @Test(arguments: [
         ("--rm", "remove the flag; run `hivemind app rm NAME` to delete the app"), ("-it", "remove the flag"),
-        ("--log-driver", "`hivemind app logs NAME`"), ("--memory-reservation", "--reserve-memory"),
+        ("--log-driver=syslog", "`hivemind log-target`"), ("--memory-reservation", "--reserve-memory"),
     ])
     func `a flag of Docker without a place here gets told what to write`(flag: String, hint: String) async {
         let result = await hivemind("app", "deploy", "web", "--image", "x", flag)

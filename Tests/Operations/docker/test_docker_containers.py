@@ -2,6 +2,7 @@
 """Containers that are created through the Docker API. slow_docker_containers.py has the longer cases."""
 
 import json
+import subprocess
 import tarfile
 
 from assembled_images import tar
@@ -16,6 +17,35 @@ class Containers(ContainerTest):
         self.assertEqual((done.stdout, done.stderr), ("in", "e\n"))
         self.assertIn("executable file not found", self.failure("run", "--rm", "box", "missing", code=127))
         self.assertEqual(self.engine.names("all=1"), [])
+
+    def assert_not_stored(self, text):
+        self.host.run("grep", "-rq", text, self.host.data / "logs", code=1)
+
+    def test_the_log_driver_none_shows_output_and_stores_nothing(self):
+        words = ["run", "--name", "quiet", "--log-driver", "none", "box", "sh", "-c", "echo pin-$((40 + 2))"]
+        self.assertEqual(self.docker(*words), "pin-42")
+        self.assertIn("does not support reading", self.failure("logs", "quiet"))
+        self.assert_not_stored("pin-42")
+
+    def test_a_service_with_the_log_driver_none_can_be_attached_and_stores_nothing(self):
+        loop = "until test -e /end; do echo pin-$$((40 + 3)); sleep 0.1; done; exit 5"
+        web = {"image": "box", "pull_policy": "never", "command": ["sh", "-c", loop], "logging": {"driver": "none"}}
+        (self.host.directory / "mute.yaml").write_text(json.dumps({"name": "mute", "services": {"web": web}}))
+        self.addCleanup(self.host.discard, "app", "delete", "mute", "--yes")
+        self.host.cli("up", "-f", "mute.yaml")
+        logs = self.host.cli("logs", "mute")
+        self.assertEqual(logs.stdout, "")
+        self.assertIn("stores no logs", logs.stderr)
+        self.assertIn("driver: none", self.host.cli("app", "export", "mute").stdout)
+
+        command = [*self.host.enter, self.host.programs / "hivemind", "attach", "mute", "--socket", self.host.socket]
+        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as attached:
+            self.addCleanup(attached.kill)
+            self.assertEqual(attached.stdout.readline(), "pin-43\n")
+            self.host.cli("exec", "mute", "--", "touch", "/end", code=None)
+            attached.communicate(timeout=60)
+        self.assertEqual(attached.returncode, 5)
+        self.assert_not_stored("pin-43")
 
     def test_compose_services_share_memory_and_processes(self):
         base = {"image": "box", "pull_policy": "never", "stop_signal": "SIGKILL"}

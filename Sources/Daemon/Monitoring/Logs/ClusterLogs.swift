@@ -80,7 +80,14 @@ package struct ClusterLogs: Sendable {
         }
         guard let choices = found else { return nil }
         let elsewhere = Set(choices.map(\.task.node)).subtracting([own]).sorted()
-        return local.sources(choices, selection)
+        let silent: Set<String> = Set(
+            choices.filter { !isLater && !$0.task.spec.storesLogs }.map {
+                "`\($0.task.service)` of app `\($0.task.app)`"
+            })
+        let notices: [LogSource] = silent.sorted().map {
+            LogSource(id: $0, notice: "service \($0) stores no logs, because its log driver is `none`")
+        }
+        return notices + local.sources(choices, selection)
             + elsewhere.map { id in
                 guard let node = nodes.first(where: { $0.id == id }) else {
                     return LogSource(id: "node \(id.raw)") {

@@ -33,6 +33,7 @@ enum WeighedKeys {
             )
         case "logging":
             do throws(CLIError) {
+                if try service.logSize() == 0 { return (.honoured, "no logs are stored") }
                 if try service.logSize() != nil {
                     return (.honoured, "each container keeps up to max-size × max-file of logs")
                 }
@@ -81,8 +82,9 @@ extension Project.Service {
         return word == "build" ? .missing : PullPolicy(rawValue: word) ?? .always
     }
 
-    /// As `logging` says it for the drivers that write files; nil when it says none.
+    /// The size that `logging` sets: 0 for the driver `none`, and nil for the default.
     package func logSize() throws(CLIError) -> Int64? {
+        if self["logging"]?["driver"]?.text == "none" { return 0 }
         guard ["json-file", "local"].contains(self["logging"]?["driver"]?.text ?? "local") else { return nil }
         let options = self["logging"]?["options"]
         return try DockerLogOptions.size(maxSize: options?["max-size"]?.text, maxFile: options?["max-file"]?.text)

@@ -39,6 +39,10 @@ extension ContainerdRuntime {
         let isPassing = isPassing || found != nil
         let isLogged = found != nil
         if found == nil { found = try consoles.open(session.container, in: directory, keepsInput: isPassing) }
+        // Without a log to follow, the client gets the output from the log program.
+        if found == nil, files.logSize(of: session.container).fileBytes == 0, let (task, _) = session.container.parts {
+            return try attachOutput(of: task, patienceSeconds: 5)
+        }
         guard var ends = found else {
             throw RuntimeError(
                 .startFailed,

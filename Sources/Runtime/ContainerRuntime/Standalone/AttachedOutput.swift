@@ -3,8 +3,8 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 public import Model
 
-/// One client's copy of a standalone container's output, until the end of the current or next attempt. `hivemind-log` writes it.
-public final class AttachedOutput: Sendable {
+/// One client's copy of a container's output, until the end of the current or next attempt. `hivemind-log` writes it.
+public final class AttachedOutput: ContainerSession {
     private let directory: String
     private let paths: [String]
     private let session: PipeSession
@@ -49,6 +49,12 @@ public final class AttachedOutput: Sendable {
             if file >= 0 { Glibc.close(file) }
         }
     }
+
+    // It carries only output.
+    public func write(_ bytes: [UInt8], within _: Duration) -> Int { bytes.count }
+    public func endInput() {}
+    public func resize(_: TerminalSize) {}
+    public func signal(_: String) {}
 
     /// Interrupts `read`.
     public func close() async { await session.close() }

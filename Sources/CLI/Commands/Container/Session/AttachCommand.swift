@@ -41,11 +41,11 @@ package struct AttachCommand: AsyncParsableCommand {
         let task = try await TaskTarget.named(target).one(client, terminal)
         let whom = AppLogLine.name(app: task.app, service: task.service, replica: task.replica, task: task.id)
         let app = try await client.call(AppAPI.get, task.app)
-        let mode = app.value.services.first { $0.name == task.service }?.spec.attach
+        let spec: ServiceSpec? = app.value.services.first { $0.name == task.service }?.spec
         let attachment = Attachment(client: client, terminal: terminal, task: task, passesSignals: passesSignals)
         let code: Int??
-        if let mode {
-            var ended = try await attachment.talk(mode, readsInput: !noStdin)
+        if let mode = spec?.attach ?? (spec?.storesLogs == false ? .pipes : nil) {
+            var ended = try await attachment.talk(mode, readsInput: !noStdin && spec?.attach != nil)
             // The container's record may go before its code is read: the task knows it, too.
             if ended == 0 { ended = try await attachment.exitCode() ?? 0 }
             code = ended.map { .some($0) }

@@ -31,11 +31,13 @@ package struct ContainerFlags: ParsableArguments {
         help: ArgumentHelp("DNS resolver option, such as ndots:2; repeatable.", valueName: "option"))
     package var dnsOption: [String] = []
 
-    @Option(help: ArgumentHelp("Maximum size of each container's log (default: 30m).", valueName: "size"))
+    @Option(
+        help: ArgumentHelp("Maximum size of each container's log; 0 stores none (default: 30m).", valueName: "size"))
     package var logSize: String?
 
     /// Docker's way to say the same.
     @Option(help: .hidden) var logOpt: [String] = []
+    @Option(help: .hidden) var logDriver: String?
 
     @Option(
         help: ArgumentHelp(
@@ -139,6 +141,14 @@ package struct ContainerFlags: ParsableArguments {
                     "--log-size cannot be used with --log-opt: both set the log size", hint: "remove --log-opt")
             }
             options.logSize = try SizeParser.bytes(logSize, flag: "--log-size")
+        }
+        if let logDriver, !["json-file", "local"].contains(logDriver) {
+            guard logDriver == "none" else {
+                throw .usage(
+                    "the log driver `\(logDriver)` is not supported",
+                    hint: "use `none`, or remove the flag; `hivemind log-target` forwards logs")
+            }
+            options.logSize = 0
         }
         if !groupAdd.isEmpty { options.groupAdd = groupAdd }
         if privileged { options.privileged = true }

@@ -71,8 +71,6 @@ package struct DockerOptions: ParsableArguments {
                 "each port must be published explicitly",
                 "use --port 8080:80 for each port, or --port 80 for any free host port"
             )
-        case "log-driver":
-            ("log drivers are not supported", "remove the flag; run `hivemind app logs NAME` to see the logs")
         case "pull": ("every deploy already checks the registry", "remove the flag")
         case "memory-reservation": ("this flag has a different name in Hivemind", "use --reserve-memory")
         case "scale": ("this flag has a different name in Hivemind", "use --replicas")

@@ -7,7 +7,7 @@ struct ContainerDocument {
     private typealias Members = [String: JSONValue]
 
     /// docker-py reads logs only from this driver.
-    private static let logs: JSONValue = ["Type": "json-file", "Config": [:]]
+    private var logs: JSONValue { ["Type": container.spec.storesLogs ? "json-file" : "none", "Config": [:]] }
     private static let hostDefaults: Members = JSONValue.zeros(
         texts:
             "ContainerIDFile VolumeDriver CgroupnsMode Cgroup CgroupParent UTSMode UsernsMode Isolation CpusetCpus CpusetMems",
@@ -82,7 +82,7 @@ struct ContainerDocument {
         if isRedacted {
             all["Config"] = all["Config"].map(Redaction.config)
             // Log options may have tokens.
-            all["HostConfig"] = all["HostConfig"].map { .object($0.members.merging(["LogConfig": Self.logs]) { $1 }) }
+            all["HostConfig"] = all["HostConfig"].map { .object($0.members.merging(["LogConfig": logs]) { $1 }) }
         }
         return .object(all)
     }
@@ -166,7 +166,7 @@ struct ContainerDocument {
         if container.isStandalone { host.merge(hostMounts) { $1 } }
         host["AutoRemove"] = .bool(spec.standalone?.removesAtExit == true)
         host["Init"] = options.initProcess == true ? .bool(true) : nil
-        host["LogConfig"] = Self.logs
+        host["LogConfig"] = logs
         host["NetworkMode"] = networkMode
         host["PortBindings"] = .object(bindings)
         host["RestartPolicy"] = [

@@ -26,6 +26,10 @@ final class ContainerLogs: Sendable {
         hasTimestamps = request.flag("timestamps")
         until = try request.time("until").flatMap { $0.milliseconds > 0 ? $0 : nil }
         guard !streams.isEmpty else { throw DockerError(400, "you must choose at least one stream: stdout or stderr") }
+        // Clients compare the status and this message.
+        guard container.spec.storesLogs else {
+            throw DockerError(501, "configured logging driver does not support reading")
+        }
     }
 
     func reply(to request: DockerRequest, _ catalog: ContainerCatalog, _ logs: AppLogs) async throws -> DockerReply {

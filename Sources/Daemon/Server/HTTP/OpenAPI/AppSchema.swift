@@ -494,7 +494,8 @@ package enum AppSchema {
             "Environment variables that are set from task or node metadata after the task is scheduled."),
         Field("host_processes", .flag, "Share the node's PID namespace."),
         Field(
-            "log_size", .number(65536...10_737_418_240), "Maximum log size of a container in bytes. Default: 30 MiB."),
+            "log_size", .number(0...10_737_418_240),
+            "Maximum log size of a container in bytes: at least 65536, or 0 to store no logs. Default: 30 MiB."),
         Field("dns", .list(.text(), most: 8), "DNS servers for names outside the cluster."),
         Field("dns_search", .list(.text(), most: 16), "DNS search domains."),
         Field("dns_options", .list(.text(), most: 16), "DNS resolver options, such as ndots:2."),

@@ -52,7 +52,12 @@ final class ContainerCreation: Sendable {
         }
         var spec: ServiceSpec = draft.spec
         (spec.options, spec.standalone, spec.mounts) = (draft.options, draft.own, draft.mounts.map(\.spec))
-        if try await backend.state.read({ try $0.meta().level < .level7 }) {
+        let level: FeatureLevel = try await backend.state.read { try $0.meta().level }
+        if level < .level9, !spec.storesLogs {
+            spec.options?.logSize = nil
+            draft.notes.append("the log driver `none` has no effect until all nodes run version 0.6.0")
+        }
+        if level < .level7 {
             draft.notes += spec.removeLevel7Options().map { "\($0) has no effect until all nodes run version 0.4.0" }
         }
         spec.imageDigest = image.id

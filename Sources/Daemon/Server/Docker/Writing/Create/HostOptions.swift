@@ -119,7 +119,8 @@ extension ContainerDraft {
         let logging: RequestFields = try host.object("LogConfig")
         switch try logging.text("Type") ?? "local" {
         case "json-file", "local": break
-        case "none", "journald", "syslog", "gelf", "fluentd", "awslogs", "splunk", "gcplogs":
+        case "none": options.logSize = 0
+        case "journald", "syslog", "gelf", "fluentd", "awslogs", "splunk", "gcplogs":
             notes.append("the log driver has no effect: Hivemind keeps the log on the node; see `hivemind log-target`")
         // Clients compare this message.
         case let name: throw DockerError(400, "logger: no log driver named '\(name.prefix(100))' is registered")
@@ -127,7 +128,7 @@ extension ContainerDraft {
         let settings: RequestFields = try logging.object("Config")
         // `docker logs --details` reads these from the annotation.
         for name in ["labels", "env"] { _ = try settings.text(name) }
-        guard let size = try settings.text("max-size") else { return }
+        guard let size = try settings.text("max-size"), options.logSize != 0 else { return }
         guard let bytes = Self.bytes(size), let files = UInt8(try settings.text("max-file") ?? "1") else {
             throw logging.invalid("Config", "a max-size such as 10m and a max-file up to 255")
         }
