@@ -4,6 +4,7 @@
 #   sudo ./install.sh                                  starts a standalone node
 #   sudo HIVEMIND_JOIN=TOKEN ./install.sh              joins the token's cluster and waits until the node is ready
 #   HIVEMIND_ADVERTISE=ADDRESS                         address at which other nodes reach this machine
+#   HIVEMIND_NO_ENCRYPT=1                              joins an unencrypted cluster on public addresses
 #   PREFIX=DIR                                         installation prefix (default /usr/local)
 # Exit codes: 0 success, 1 missing or invalid input, 2 unsupported system, 3 the container runtime is missing, 4 the
 # daemon cannot start or join.

@@ -38,7 +38,7 @@ class Overlay(NodeTest):
     def test_the_fix_for_a_public_address_ends_the_finding(self):
         node = self.network().node(runtime="simulated")
         node.run("ip", "address", "add", "203.0.113.5/24", "dev", "eth0")
-        node.start().cli("cluster", "init", "--advertise", "203.0.113.5")
+        node.start().cli("cluster", "init", "--advertise", "203.0.113.5", "--no-encrypt")
 
         def codes():
             return [finding["code"] for finding in node.json("doctor", code=None)["findings"]]

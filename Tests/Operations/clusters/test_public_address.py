@@ -32,11 +32,12 @@ class PublicAddress(NodeTest):
     def test_only_the_documented_ports_are_open_and_init_warns(self):
         node = self.network().node()
         node.run("ip", "address", "add", "10.9.0.5/24", "dev", "eth0")
+        node.run("ip", "address", "add", "203.0.113.5/24", "dev", "eth0")
         node.start()
         self.assertEqual(open_ports(node), set())
 
-        warning = node.cli("cluster", "init", "--advertise", node.address).stderr
-        self.assertIn(f"{node.address} is a public address", warning)
+        warning = node.cli("cluster", "init", "--advertise", "203.0.113.5", "--no-encrypt").stderr
+        self.assertIn("203.0.113.5 is a public address", warning)
         self.assertIn("hivemind cluster set --encrypt", warning)
         self.assertIn("hivemind node set-address 10.9.0.5", warning)
         node.settled()

@@ -11,8 +11,7 @@ public struct ClusterInitRequest: Hashable, Codable, Sendable {
     public var peerPort: Int?
     /// Nil: 4483.
     public var apiPort: Int?
-    /// What nodes send one another for containers is to be encrypted, or there shall be no cluster. Nil: false, but for a state
-    /// that was restored from such a cluster.
+    /// Whether container traffic between nodes is encrypted. Nil: on a public address, or if the state already says so.
     public var encrypt: Bool?
 
     public init(advertise: String? = nil, peerPort: Int? = nil, apiPort: Int? = nil, encrypt: Bool? = nil) {
@@ -51,10 +50,14 @@ public struct ClusterJoinRequest: Hashable, Codable, Sendable {
     public var role: String?
     public var peerPort: Int?
     public var apiPort: Int?
+    /// Whether the cluster must encrypt container traffic. Nil: if this machine or a node has a public address.
+    public var encrypt: Bool?
 
     public init(
-        token: String, advertise: String? = nil, role: String? = nil, peerPort: Int? = nil, apiPort: Int? = nil
+        token: String, advertise: String? = nil, role: String? = nil, peerPort: Int? = nil, apiPort: Int? = nil,
+        encrypt: Bool? = nil
     ) {
+        self.encrypt = encrypt
         self.token = token
         self.advertise = advertise
         self.role = role
@@ -92,7 +95,7 @@ public struct JoinFinding: Hashable, Codable, Sendable {
         case ranges
         /// A port of this machine is taken.
         case ports
-        /// Nodes encrypt what containers say, and this machine cannot.
+        /// The cluster encrypts and this machine cannot, or it does not encrypt and an address is public.
         case encryption
         /// TCP from this machine to nodes, and back.
         case tcpOut = "tcp_out"

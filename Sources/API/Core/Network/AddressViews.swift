@@ -10,6 +10,8 @@ public struct NodeAddressRequest: Hashable, Codable, Sendable {
     public var peers: [String: String]?
     /// Skips the checks that involve other nodes.
     public var force: Bool?
+    /// Whether the cluster must encrypt container traffic. Nil: if the node moves from a private to a public address.
+    public var encrypt: Bool?
 
     public init(address: String, node: String? = nil, peers: [String: String]? = nil, force: Bool? = nil) {
         self.address = address

@@ -24,14 +24,16 @@ package struct ClusterSetup: Sendable {
                 .conflict, "this node already belongs to cluster `\(backend.identity.clusterID)`",
                 hint: "to add nodes, create a join token: hivemind cluster token create")
         }
-        let known = try await backend.state.read { try $0.settings().isEncrypted }
-        let isEncrypted = request.encrypt ?? known
-        if isEncrypted {
-            try await backend.core.require(.level5)
-            if let problem = try await backend.effects.networking.problemOfEncryption() { throw problem }
-        }
         let host: String = request.advertise ?? backend.membership.configuredAddress ?? backend.identity.address
         let (address, local) = try resolve(host, natTarget: HostAddresses.usualNATTarget)
+        let known = try await backend.state.read { try $0.settings().isEncrypted }
+        let isEncrypted = request.encrypt ?? (known || address.needsEncryption)
+        if isEncrypted {
+            try await backend.core.require(.level5)
+            if let problem = try await backend.effects.networking.problemOfEncryption() {
+                throw address.needsEncryption ? EncryptionRule.explain(problem, at: address) : problem
+            }
+        }
         var joined = try await place(address, local: local, peerPort: request.peerPort, apiPort: request.apiPort)
         joined.isEncrypted = isEncrypted
         try await tryPorts(of: joined)
@@ -86,7 +88,7 @@ package struct ClusterSetup: Sendable {
 
     /// Nil on a private address.
     private static func warning(ofUnencrypted address: IPv4Address, local: IPv4Address) -> Reason? {
-        guard address.isPublic else { return nil }
+        guard address.needsEncryption else { return nil }
         let inside = HostAddresses.offered(by: address, local: local).first(where: \.isPrivate)
         return Reason(
             .networkFailed,
@@ -272,7 +274,7 @@ package struct ClusterSetup: Sendable {
         let preflight = Preflight(networking: backend.effects.networking, name: backend.identity.name) {
             [membership = backend.membership] in membership.newPorts(peer: peerPort, api: apiPort, at: $0.description)
         }
-        var report: Preflight.Report = await preflight.run(token, address: choice)
+        var report: Preflight.Report = await preflight.run(token, address: choice, encrypt: request.encrypt)
         report.findings = findings + report.findings
         return report
     }

@@ -19,11 +19,13 @@ package struct AddressChange: Sendable {
     private let paths: [PrivatePath]
     private let voters: Membership
     private let rules: AddressRules
+    private let isEncrypted: Bool
 
     /// - Parameter configuration: its address ranges replace those of a standalone node that is about to start.
     package init(_ identity: NodeIdentity, state: StateMachine, configuration: DaemonConfiguration? = nil) async throws
     {
         let (nodes, meta, book) = try await state.read { (try $0.nodes(), try $0.meta(), try $0.addressBook()) }
+        isEncrypted = try await state.read { try $0.settings().isEncrypted }
         paths = book.paths(from: identity.id)
         self.identity = identity
         others = nodes.filter { $0.id != identity.id && identity.joined != nil }
@@ -42,6 +44,7 @@ package struct AddressChange: Sendable {
         do throws(Problem) {
             try rules.check(address, isForced: false, isMapped: mappedTo != nil)
             try rules.checkVersions([:], isForced: false)
+            try checkEncryption(address, encrypt: nil)
         } catch {
             throw DaemonError(
                 "cannot use --advertise \(address): \(error.detail)",
@@ -65,6 +68,7 @@ package struct AddressChange: Sendable {
         if isNew || HostAddresses.lacks(identity.address) {
             try rules.check(address, isForced: isForced, isMapped: mappedTo != nil)
         }
+        try checkEncryption(address, encrypt: request.encrypt)
 
         var probes: [NodeID: AddressRules.Probe] = [:]
         if let joined = identity.joined {
@@ -89,6 +93,15 @@ package struct AddressChange: Sendable {
         return NodeAddressView(
             node: identity.name, address: address.description, isRegistered: false,
             hasQuorum: responding.count(where: { voters.isVoter($0) }) >= voters.quorum)
+    }
+
+    /// A node that is already on a public address must be able to follow a change of it.
+    private func checkEncryption(_ address: IPv4Address, encrypt: Bool?) throws(Problem) {
+        guard let joined = identity.joined, !isEncrypted, joined.isEncrypted != true else { return }
+        let wasPublic: Bool = IPv4Address(joined.advertise)?.needsEncryption == true
+        if let problem = EncryptionRule.refusal(ofUnencrypted: wasPublic ? [] : [address], encrypt: encrypt) {
+            throw problem
+        }
     }
 
     /// Nil unless NAT can map the address to this machine.

@@ -130,7 +130,7 @@ package struct Preflight: Sendable {
     }
 
     /// - Parameter address: nil if the given one is invalid. Connections are not tested then.
-    package func run(_ token: JoinToken, address: AddressChoice?) async -> Report {
+    package func run(_ token: JoinToken, address: AddressChoice?, encrypt: Bool?) async -> Report {
         var joining = Joining(token: token)
         var findings: [JoinFinding] = []
         let answer: PreflightAnswer
@@ -163,6 +163,13 @@ package struct Preflight: Sendable {
         }
         guard let address else { return Report(findings: findings, joining: joining) }
         let found = await JoinAddressSearch(preflight: self, joining: joining, known: answer).run(address)
+        let own: IPv4Address? = if case .given(let given, _) = address { given } else { found.own?.address }
+        let addresses: [IPv4Address] = ([own] + answer.nodes.map { IPv4Address($0.address) }).compactMap { $0 }
+        if answer.encryptionPort == nil,
+            let problem = EncryptionRule.refusal(ofUnencrypted: addresses, encrypt: encrypt)
+        {
+            findings.append(JoinFinding(.encryption, problem.code, problem.detail, hint: problem.hint))
+        }
         return Report(
             findings: findings + found.findings, nodes: answer.nodes.map(\.name).sorted(), own: found.own,
             joining: joining)

@@ -60,12 +60,18 @@ import Testing
     }
 
     @Test func `only an unencrypted overlay on a public address is a finding`() throws {
-        func codes(_ address: String, isAlone: Bool = false, isEncrypted: Bool = false, visible: String? = nil) throws
+        func codes(
+            _ address: String, isAlone: Bool = false, isEncrypted: Bool = false, isStatic: Bool = false,
+            visible: String? = nil
+        ) throws
             -> [String]
         {
             var ground = try Ground(nodes: 1)
             try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
             try ground.apply(.setNetwork(SetNetwork(isEncrypted: isEncrypted)))
+            let authority = AuthorityRow(
+                id: "a", certificate: "c", sealedKey: "k", createdAt: Timestamp(milliseconds: 0))
+            if !isStatic { try ground.apply(.putAuthority(authority)) }
             var node = Ground.node(2)
             node.address = address
             node.peerAddress = isAlone ? "" : "\(address):4484"
@@ -81,6 +87,7 @@ import Testing
             #expect(try codes(address).isEmpty, "\(address)")
         }
         #expect(try codes("203.0.113.5", isAlone: true).isEmpty)
+        #expect(try codes("203.0.113.5", isStatic: true).isEmpty)
         #expect(try codes("203.0.113.5", isEncrypted: true).isEmpty)
         #expect(try codes("203.0.113.5", visible: "shop").isEmpty)
     }

@@ -14,10 +14,9 @@ struct ClusterInit: AsyncParsableCommand {
             outside the cluster and apart from them. `hivemind cluster recovery-code show`
             prints it again.
 
-            With --encrypt, container traffic between nodes is encrypted with WireGuard.
-            This cannot be turned off, and a machine whose kernel lacks WireGuard cannot
-            join. Use it on public addresses. `hivemind cluster set --encrypt` turns it on
-            later.
+            On a public address, or with --encrypt, WireGuard encrypts container traffic
+            between nodes. This cannot be turned off, and every node needs WireGuard in its
+            kernel. `hivemind cluster set --encrypt` turns it on later.
 
             Examples:
               hivemind cluster init
@@ -26,10 +25,7 @@ struct ClusterInit: AsyncParsableCommand {
 
     @Flag(
         inversion: .prefixedNo,
-        help: """
-            Enable or disable encryption of container traffic between nodes. The command fails if this \
-            setting cannot be applied.
-            """)
+        help: "Encrypt container traffic between nodes, or not (default: only on a public address).")
     var encrypt: Bool?
     @OptionGroup var address: AdvertiseOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -53,7 +49,7 @@ struct ClusterInit: AsyncParsableCommand {
               \(made.value.recoveryCode)
 
             to add a machine, run this on it within 24 hours:
-              hivemind cluster join \(token.token ?? "")
+              hivemind cluster join \(token.token ?? "")\(made.value.warning == nil ? "" : " --no-encrypt")
 
             """
         }

@@ -13,6 +13,8 @@ struct ClusterJoin: AsyncParsableCommand {
             the token's secret only to a cluster whose certificate authority (CA) matches
             the token. It is safe to run the command again.
 
+            If this machine or a node has a public address, the cluster must encrypt.
+
             With --discover, the machine finds the cluster by DNS SRV or mDNS, so the token
             still works after the cluster's addresses have changed.
 
@@ -34,6 +36,7 @@ struct ClusterJoin: AsyncParsableCommand {
     @Flag(help: "Check ports, MTU, clock, version, addresses and node name without joining.")
     var check = false
     @OptionGroup var address: AdvertiseOptions
+    @OptionGroup var encryption: NoEncryptOption
     @OptionGroup(title: "Discovery") var discovery: DiscoverOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -49,7 +52,7 @@ struct ClusterJoin: AsyncParsableCommand {
             ClusterAPI.checkJoin,
             body: ClusterJoinRequest(
                 token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
-                apiPort: address.apiPort))
+                apiPort: address.apiPort, encrypt: encryption.encrypt))
         let view = answer.value
         try output.show(json: answer.body, names: view.findings.map(\.check.rawValue)) { style in
             guard !view.ready else {
@@ -80,7 +83,7 @@ struct ClusterJoin: AsyncParsableCommand {
             ClusterAPI.join,
             body: ClusterJoinRequest(
                 token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
-                apiPort: address.apiPort))
+                apiPort: address.apiPort, encrypt: encryption.encrypt))
         try await Membership.wait(client) { $0.id == joined.value.id && $0.isReady }
         try output.show(json: joined.body, names: [joined.value.node]) { _ in
             "node `\(joined.value.node)` joined cluster \(joined.value.id)\n"

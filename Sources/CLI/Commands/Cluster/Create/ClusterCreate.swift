@@ -22,7 +22,7 @@ struct ClusterCreate: AsyncParsableCommand {
             Examples:
               hivemind cluster create root@203.0.113.1 --domain apps.example.com --email ops@example.com
               hivemind cluster create web1 web2 web3 --domain apps.example.com --email ops@example.com --serve-dns
-              hivemind cluster create root@10.0.0.1 ubuntu@10.0.0.2 --package hivemind_0.5.0_amd64.deb --dry-run
+              hivemind cluster create root@10.0.0.1 ubuntu@10.0.0.2 --package hivemind_0.6.0_amd64.deb --dry-run
             """)
 
     private static let serversMax: Int = 100

@@ -100,7 +100,8 @@ struct ClusterCreation: Sendable {
         // If the nodes cannot reach the address that SSH uses, the daemon may find a better one.
         let advertised: [String?] = [server.address?.description] + (wanted.addresses.isEmpty ? [nil] : [])
         let joining = NodeJoining(machine: server.machine, advertised: advertised)
-        let request = ClusterJoinRequest(token: token, peerPort: wanted.peerPort, apiPort: wanted.apiPort)
+        let request = ClusterJoinRequest(
+            token: token, peerPort: wanted.peerPort, apiPort: wanted.apiPort, encrypt: wanted.encrypts ? nil : false)
         try await joining.join(try await joining.checked(request, nameHint: CreationPlan.nameHint))
         board.show(server.destination, "ready")
     }

@@ -8,7 +8,7 @@ internal import Model
 struct NodeSetAddress: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set-address", abstract: "Change the IP address of this node.",
-        usage: "hivemind node set-address [<node>] <address> [--peer <name=address> ...] [--force] [--no-wait]",
+        usage: "hivemind node set-address [<node>] <address> [--peer <name=address> ...] [<options>]",
         discussion: """
             Run this on the machine whose address changes, after it has the new address.
             The old address may already be gone. The other nodes first check that they can
@@ -34,6 +34,7 @@ struct NodeSetAddress: AsyncParsableCommand {
     var force = false
     @Flag(help: "Do not wait until the cluster has recorded the address.")
     var noWait = false
+    @OptionGroup var encryption: NoEncryptOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
@@ -68,7 +69,9 @@ struct NodeSetAddress: AsyncParsableCommand {
             }
             peers[String(parts[0])] = String(parts[1])
         }
-        return NodeAddressRequest(address: address, node: words.dropLast().first, peers: peers, force: force)
+        var request = NodeAddressRequest(address: address, node: words.dropLast().first, peers: peers, force: force)
+        request.encrypt = encryption.encrypt
+        return request
     }
 
     /// The node restarts inside the daemon, so its socket does not respond for a moment.

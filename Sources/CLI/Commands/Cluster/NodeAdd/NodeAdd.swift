@@ -18,7 +18,7 @@ struct NodeAdd: AsyncParsableCommand {
 
             Examples:
               hivemind node add root@10.0.0.2
-              hivemind node add ubuntu@edge.example:2222 --package hivemind_0.5.0_arm64.deb
+              hivemind node add ubuntu@edge.example:2222 --package hivemind_0.6.0_arm64.deb
               hivemind node add root@10.0.0.3 --name gpu1 --role observer
             """)
 
@@ -28,6 +28,7 @@ struct NodeAdd: AsyncParsableCommand {
     @Option(help: "Name of the node (default: its host name).") var name: String?
     @Option(help: "Role of the node: voter or observer (default: chosen by the cluster).") var role: String?
     @OptionGroup var address: AdvertiseOptions
+    @OptionGroup var encryption: NoEncryptOption
     @Flag(help: "Check the machine and print the steps without changing anything.") var dryRun = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -116,7 +117,8 @@ struct NodeAdd: AsyncParsableCommand {
         let token = try await cluster.call(JoinTokenAPI.create, body: JoinTokenRequest(role: role, ttl: "1h", uses: 1))
         try await NodeJoining.using(token.value, of: cluster) { token in
             var request = ClusterJoinRequest(
-                token: token, role: role, peerPort: address.peerPort, apiPort: address.apiPort)
+                token: token, role: role, peerPort: address.peerPort, apiPort: address.apiPort,
+                encrypt: encryption.encrypt)
             try await start(machine, source, output) {
                 output.note("checking that \(machine.destination) can join")
                 request = try await joining.checked(request, nameHint: "choose another name with --name")

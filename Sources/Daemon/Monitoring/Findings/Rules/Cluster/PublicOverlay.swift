@@ -7,16 +7,13 @@ internal import Store
 enum PublicOverlay {
     private static let evidenceMax: Int = 5
 
-    /// The ranges for documentation are not listed, because they stand for public addresses.
-    private static let privateRanges: [IPv4Subnet] = [
-        "0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12", "192.0.0.0/24",
-        "192.168.0.0/16", "198.18.0.0/15", "240.0.0.0/4",
-    ].compactMap { (text: String) -> IPv4Subnet? in IPv4Subnet(text) }
-
     static func find(_ facts: Facts) throws -> [Finding] {
         guard facts.visibleNamespace == nil, try !facts.state.settings().isEncrypted else { return [] }
-        // A standalone node has no peer address and no overlay.
-        let exposed: [NodeRow] = facts.nodes.filter { !$0.peerAddress.isEmpty && isPublic($0.address) }
+        // The members of a static list have no CA in the state and no overlay. A standalone node has no peer address.
+        guard try !facts.state.authorities().isEmpty else { return [] }
+        let exposed: [NodeRow] = facts.nodes.filter {
+            !$0.peerAddress.isEmpty && IPv4Address($0.address)?.needsEncryption == true
+        }
         guard !exposed.isEmpty else { return [] }
         let message: String =
             "the overlay network is not encrypted and uses public addresses, so others on the path can read and forge "
@@ -29,10 +26,5 @@ enum PublicOverlay {
                 "overlay_unencrypted", .cluster, message, severity: .warning, evidence: evidence, fix: fix,
                 command: "hivemind cluster set --encrypt")
         ]
-    }
-
-    static func isPublic(_ text: String) -> Bool {
-        guard let address = IPv4Address(text) else { return false }
-        return !privateRanges.contains { $0.contains(address) }
     }
 }
