@@ -21,7 +21,7 @@ import Testing
     @Test(arguments: [
         ("0.1.0", FeatureLevel.level4), ("0.1.9", .level4), ("0.2.0", .level5), ("0.2.0-rc1", .level5),
         ("0.2.9", .level5), ("0.3.0", .level6), ("0.3.9", .level6), ("0.4.0", .level7), ("0.5.0", .level8),
-        ("0.10.0", .newest), ("1.0.0", .newest), ("test", .level4), ("", .level4),
+        ("0.6.0", .level9), ("0.10.0", .newest), ("1.0.0", .newest), ("test", .level4), ("", .level4),
     ])
     func `a program's version says what it knows`(version: String, level: FeatureLevel) {
         expectEqual(FeatureLevel.known(to: version), level)
