@@ -71,6 +71,17 @@ import Testing
         }
     }
 
+    @Test func `a route with a field that the proxy does not apply is rejected`() {
+        var specs = Array(repeating: WebRouteSpec(app: "web"), count: 3)
+        specs[0].forwardAuth = "http://login/check"
+        specs[1].responseHeaders = ["X-Frame-Options": "DENY"]
+        specs[2].compress = true
+        for (spec, field) in zip(specs, ["forward_auth", "response_headers", "compress"]) {
+            let problem = #expect(throws: Problem.self) { try spec.validate() }
+            #expect(problem?.detail.contains(field) == true)
+        }
+    }
+
     @Test func `what an app had of a route is the others' when it goes`() {
         var spec = WebRouteSpec(app: "web", service: "api", port: 80)
         (spec.weight, spec.shares, spec.sticky) = (

@@ -51,6 +51,12 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var balance: Balance?
     /// Set on requests to the app.
     public var headers: [String: String]?
+    /// The URL of a service that decides whether a request may pass.
+    public var forwardAuth: String?
+    /// Set on responses to the client.
+    public var responseHeaders: [String: String]?
+    /// The proxy compresses text responses.
+    public var compress: Bool?
     /// The app speaks HTTP/2 without TLS, as gRPC does.
     public var http2: Bool?
     /// The app reads who asks from the PROXY protocol.
@@ -112,6 +118,7 @@ extension WebRouteSpec {
         }
         if port == 0 { faults.add("port", "0 is not a valid port") }
         checkShares(&faults)
+        checkUnsupported(&faults)
         if https == .off, certificate != nil { faults.add("certificate", "cannot be used while HTTPS is off") }
         if let redirect, !Self.isTarget(redirect) {
             faults.add("redirect", "\(Validation.shown(redirect)) is not a URL such as `https://www.example.com`")
@@ -152,6 +159,17 @@ extension WebRouteSpec {
             }
         }
         try faults.throwIfAny(of: "the route")
+    }
+
+    /// The proxy does not apply these fields, and a route that ignored `forward_auth` would be open.
+    private func checkUnsupported(_ faults: inout SpecFaults) {
+        let fields: [(name: String, isSet: Bool)] = [
+            ("forward_auth", forwardAuth != nil), ("response_headers", responseHeaders != nil),
+            ("compress", compress != nil),
+        ]
+        for field in fields where field.isSet {
+            faults.add(field.name, "is not supported by this version", hint: "remove the field")
+        }
     }
 
     /// Without a path of its own it keeps that of the request.
