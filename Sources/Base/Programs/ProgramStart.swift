@@ -40,6 +40,8 @@ public struct ProgramStart: Sendable {
     /// By number; 0, 1 and 2 are `nothing` where they are left out.
     public var files: [Int32: File]
     public var company: Company
+    /// Nil for the directory of this process.
+    public var directory: String?
     /// Passes on ignored signals and descriptors without close-on-exec, so that `nohup` and `<(…)` work for the program too.
     private var inheritsFromCaller = false
 
@@ -85,6 +87,7 @@ public struct ProgramStart: Sendable {
             posix_spawn_file_actions_destroy(&actions)
             posix_spawnattr_destroy(&attributes)
         }
+        if let directory { _ = hm_spawn_in(&actions, directory) }
         for number in 0...last {
             if case .inherited? = files[number] { continue }
             if let copy = copies[number] {

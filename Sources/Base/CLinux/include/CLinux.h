@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
+#include <linux/fuse.h>
 #include <spawn.h>
+#include <sys/fanotify.h>
+#include <sys/signalfd.h>
 /// Moves the calling thread into the network namespace behind `fd`. 0 or -errno.
 int hm_setns_net(int fd);
 /// Gives the calling thread a new, empty network namespace. 0 or -errno.
@@ -74,3 +77,24 @@ enum { HM_DATAGRAMS_MAX = 32 };
 int hm_receive_datagrams(int socket, hm_datagram *datagrams, int most, unsigned int room);
 /// Sends without waiting. One that the kernel does not take is lost, and those after it are not.
 void hm_send_datagrams(int socket, const hm_datagram *datagrams, int count);
+
+/// Mounts the FUSE connection `device` read-only and without a mount point, so that the mount ends with its last user.
+/// The descriptor of its root, or -errno.
+int hm_mount_fuse(int device);
+/// The same for a bind mount of a directory, in which no symbolic link is followed and no device opens. Needs Linux 5.14.
+int hm_mount_confined(const char *path);
+/// Blocks the signals of leases for the calling thread, and stores its ID. A signalfd for them, or -1.
+int hm_lease_signals(int *thread);
+/// Takes a read lease, whose break is signalled to `thread`. 0 if the file is open or mapped for writing, or has no leases.
+int hm_take_lease(int fd, int thread);
+/// 0 also while a writer waits for the end of the lease.
+int hm_has_lease(int fd);
+void hm_end_lease(int fd);
+/// Starts a process that keeps all open files of this one open until the calling thread ends. Its pidfd, or -errno.
+int hm_hold_files(void);
+/// A duplicate of a descriptor of such a process, or -1.
+int hm_held_file(int holder, int fd);
+/// 1 on tmpfs, where a write through a mapping can leave the times of a file as they are.
+int hm_is_in_memory(int fd);
+/// The child starts in `directory`. 0 or an errno.
+int hm_spawn_in(posix_spawn_file_actions_t *actions, const char *directory);
