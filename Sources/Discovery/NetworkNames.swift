@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 
-/// Names that count only among the members of a network, as in Docker. Either the client or the target is a standalone container.
+/// Names that count only among the members of a network, as in Docker: those of standalone containers and of other apps.
 struct NetworkNames: Sendable {
     private struct Key: Hashable {
         var network: ObjectKey
@@ -19,8 +19,14 @@ struct NetworkNames: Sendable {
     private var clients: [UInt32: Client] = [:]
 
     init(_ table: NameTable) {
-        let used: Set<ObjectKey> = Set(
-            table.clients.filter { $0.links != nil }.flatMap { Self.networks($0.networks, of: $0.app) })
+        var used: Set<ObjectKey> = []
+        for client in table.clients {
+            if client.links != nil { used.formUnion(Self.networks(client.networks, of: client.app)) }
+            // Within one app, the cluster's own names suffice. A shared network is foreign to at least one of its apps.
+            for name in client.networks ?? [] where !Self.isNetwork(name, of: client.app) {
+                used.insert(ObjectKey(namespace: client.app.namespace, name: name))
+            }
+        }
         guard !used.isEmpty else { return }
         for client in table.clients {
             let shared: [ObjectKey] = Self.networks(client.networks, of: client.app).filter(used.contains)
@@ -49,8 +55,7 @@ struct NetworkNames: Sendable {
     func find(_ name: [UInt8], client address: UInt32, isFallback: Bool) -> ServiceAddresses? {
         guard let client = clients[address], client.isStandalone != isFallback else { return nil }
         for network in client.networks {
-            guard let found = targets[Key(network: network, name: client.links[name] ?? name)] else { continue }
-            if client.isStandalone || found.service.standalone != nil { return found }
+            if let found = targets[Key(network: network, name: client.links[name] ?? name)] { return found }
         }
         return nil
     }
@@ -65,6 +70,10 @@ struct NetworkNames: Sendable {
     /// A service that names no network is on its app's default network, as in Compose.
     private static func networks(_ names: [String]?, of app: ObjectKey) -> [ObjectKey] {
         (names ?? ["\(app.name)_default"]).map { ObjectKey(namespace: app.namespace, name: $0) }
+    }
+
+    private static func isNetwork(_ name: String, of app: ObjectKey) -> Bool {
+        name.utf8.starts(with: app.name.utf8) && name.utf8.dropFirst(app.name.utf8.count).first == UInt8(ascii: "_")
     }
 
     private static func wire(_ name: String) -> [UInt8]? { DNSName(name.lowercased())?.wire }

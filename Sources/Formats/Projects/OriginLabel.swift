@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 
 /// Labels that record where a service came from.
 package enum OriginLabel {
-    /// The label that Docker Compose puts on its containers.
-    package static let compose = "com.docker.compose.project"
+    package static let compose: String = ServiceSpec.projectLabel
     /// Set by `import kube`.
     package static let kubernetes = "hivemind.import"
 }

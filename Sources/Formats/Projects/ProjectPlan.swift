@@ -129,7 +129,8 @@ package struct ProjectPlan: Sendable {
                 sources: sources, borrowed: BorrowedMounts.of(service, in: project, known: &borrowed), ground: ground)
             take(&mapping, of: service, networks)
             let name = names[service.name] ?? ObjectName.make(service.name)
-            takeRoutes(RouteMapping(service, app: app, name: name, others: names), of: service)
+            let publishes: Bool = services.last?.confined != true || services.last?.ports.isEmpty == false
+            takeRoutes(RouteMapping(service, app: app, name: name, others: names, publishes: publishes), of: service)
         }
         if ground.absent == nil {
             let images: BuildMapping = BuildMapping(project, files: ground.files)
@@ -169,6 +170,8 @@ package struct ProjectPlan: Sendable {
     ) {
         var spec = mapping.spec()
         networks.place(service, in: &spec)
+        let deployed: ServiceSpec? = mapping.mounts.ground.present.first { $0.name == spec.name }
+        findings += ProjectNetworks.closePorts(of: service, in: &spec, deployed: deployed)
         let docker = DockerSocketMapping(
             service, mounts: mapping.mounts.dockerSockets, isSupported: mapping.mounts.ground.copiesFiles)
         docker.apply(to: &spec, present: mapping.mounts.ground.present)
@@ -177,7 +180,6 @@ package struct ProjectPlan: Sendable {
                 mapping.mounts.fileMarks.sorted().joined(separator: "\n"))
         }
         if mapping.mounts.binds.contains(where: { mapping.mounts.ground.deployed.binds[$0] != nil }) {
-            let deployed: ServiceSpec? = mapping.mounts.ground.present.first { $0.name == spec.name }
             spec.labels[Self.filesLabel] = deployed?.labels[Self.filesLabel]
         }
         let variables: [KeyFinding] =

@@ -31,13 +31,17 @@ package struct RouteMapping: Sendable {
     /// - Parameters:
     ///   - name: of the service in the app.
     ///   - others: names in the app by those in the file, of all services.
-    init(_ service: Project.Service, app: String, name: String, others: [String: String]) {
+    ///   - publishes: false if the spec leaves out the service's `ports`.
+    init(_ service: Project.Service, app: String, name: String, others: [String: String], publishes: Bool = true) {
         self.service = service
         names = others
         var standard = WebRouteSpec(app: app, service: name)
         // Where nothing is published, what is written down as the port of the service is the one.
         if service.ports.isEmpty, service.exposed.count == 1 {
             standard.port = UInt16(service.exposed[0].prefix { $0 != "/" })
+        }
+        if !publishes, let port = service.ports.first(where: { $0.kind == .tcp }) {
+            standard.port = UInt16(exactly: port.target)
         }
         self.standard = standard
         if let extra = service.extensions[Self.key] { read(extra) }

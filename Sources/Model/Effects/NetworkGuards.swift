@@ -9,8 +9,13 @@ public struct NetworkGuards: Hashable, Codable, Sendable {
     public var confined: [IPv4Address]
     /// Sorted by number, each number once.
     public var limits: [NetworkLimit]
+    /// For the containers without a guard; nil if they accept everybody.
+    public var zones: NetworkZones?
 
-    public init(guards: [NetworkGuard], confined: [IPv4Address] = [], limits: [NetworkLimit] = []) {
+    public init(
+        guards: [NetworkGuard], confined: [IPv4Address] = [], limits: [NetworkLimit] = [], zones: NetworkZones? = nil
+    ) {
+        self.zones = zones
         self.guards = guards
         self.confined = confined
         self.limits = limits

@@ -2,14 +2,24 @@
 
 /// Who may call an app, or one service of it. Several policies for the same add up.
 public struct NetworkPolicySpec: Hashable, Codable, Sendable {
+    /// An exception only lifts the default isolation of projects and namespaces. It denies nobody.
+    public enum Exception: String, Codable, Sendable {
+        case user
+        /// Keeps open what was open before feature level 9.
+        case upgrade
+    }
+
     public static let callersMax = 100
 
     public var to: PolicyTarget
     /// 1...100, each once, sorted by their text.
     public var from: [PolicyCaller]
+    /// Nil for a policy, which denies all other callers. Needs feature level 9.
+    public var exception: Exception?
 
-    public init(to: PolicyTarget, from: [PolicyCaller]) {
+    public init(to: PolicyTarget, from: [PolicyCaller], exception: Exception? = nil) {
         self.to = to
+        self.exception = exception
         self.from = Set(from).sorted { $0.description < $1.description }
     }
 
@@ -17,7 +27,7 @@ public struct NetworkPolicySpec: Hashable, Codable, Sendable {
     ///   - target: `shop`, `shop/db`, `shop/db:5432`, `shop/dns:53/udp`.
     ///   - callers: `web`, `web/api`, `namespace:ops`, `10.0.0.0/8`.
     /// - Throws: `invalidSpec` or `invalidName` with the text that cannot be read.
-    public init(to target: String, from callers: [String]) throws(Problem) {
+    public init(to target: String, from callers: [String], isException: Bool = false) throws(Problem) {
         guard (1...Self.callersMax).contains(callers.count) else {
             throw Problem(
                 .invalidSpec, "a network policy needs 1 to \(Self.callersMax) callers, not \(callers.count)",
@@ -26,12 +36,24 @@ public struct NetworkPolicySpec: Hashable, Codable, Sendable {
         }
         var known: [PolicyCaller] = []
         for caller in callers { known.append(try Problem.at("from", PolicyCaller(caller))) }
-        self.init(to: try Problem.at("to", PolicyTarget(target)), from: known)
+        if isException, let range = known.first(where: \.isOutside) {
+            throw Problem(
+                .invalidSpec, "an exception cannot name the address range \(range)",
+                hint: "published ports accept all clients already; to limit them, create a policy without --exception"
+            ).at("from")
+        }
+        let isWhole: Bool = isException && target == PolicyTarget.wholeNamespace.app
+        self.init(
+            to: isWhole ? .wholeNamespace : try Problem.at("to", PolicyTarget(target)), from: known,
+            exception: isException ? .user : nil)
     }
 }
 
 /// What a policy guards. In JSON and on the command line a text: `shop/db:5432/udp`.
 public struct PolicyTarget: Hashable, Sendable, CustomStringConvertible {
+    /// Only for exceptions: every service that is in no Compose project and on no network.
+    public static let wholeNamespace: PolicyTarget = PolicyTarget(app: "*")
+
     /// Of the policy's namespace.
     public var app: String
     /// Nil for all of the app.
@@ -95,6 +117,8 @@ public enum PolicyCaller: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    public var isOutside: Bool { if case .clients = self { true } else { false } }
+
     /// For what was meant to be a range of addresses: names have no points or colons.
     private static func rangeFault(_ text: String) -> Problem? {
         let hint = "use a range such as 10.0.0.0/8 or 2001:db8::/32, or a single address such as 192.0.2.7"
@@ -139,7 +163,8 @@ public enum PolicyCaller: Hashable, Sendable, CustomStringConvertible {
 
 extension PolicyTarget: Codable {
     public init(from decoder: any Decoder) throws {
-        self = try PolicyTarget(try decoder.singleValueContainer().decode(String.self))
+        let text: String = try decoder.singleValueContainer().decode(String.self)
+        self = text == Self.wholeNamespace.app ? .wholeNamespace : try PolicyTarget(text)
     }
 
     public func encode(to encoder: any Encoder) throws {

@@ -72,9 +72,10 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var aliases: [String]?
     /// What must hold of other services before this one's first task of a release; nil for nothing.
     public var dependsOn: [ServiceDependency]?
-    /// Only containers that share one of these networks of the namespace call it. Nil for all, never empty.
+    /// Only containers that share one of these networks of the namespace call it. Nil for its project or
+    /// namespace; never empty.
     public var networks: [String]?
-    /// It reaches containers of the cluster and nothing else. Nil for no.
+    /// It reaches only containers of the cluster, and publishes no ports. Nil for no.
     public var confined: Bool?
     /// How a release comes in; nil for the standard way.
     @Boxed public var update: UpdateRules?

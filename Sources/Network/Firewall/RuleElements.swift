@@ -57,13 +57,23 @@ struct RuleElements: Equatable, Sendable {
         case ranges
         /// The same . protocol . port
         case port_ranges
+        /// Container . slot : zone that it accepts
+        case doors
+        /// Zone . container in it
+        case members
+        /// The same . protocol . port
+        case port_members
+        /// Has the element 0 while containers without a door or guard accept no container.
+        case zoning
 
         var isSet: Bool {
             switch self {
-            case .svc, .ep, .svc_port, .ep_tcp, .ep_udp, .hostport, .hp_tcp, .hp_udp, .bound, .guards, .limits: false
+            case .svc, .ep, .svc_port, .ep_tcp, .ep_udp, .hostport, .hp_tcp, .hp_udp, .bound, .guards, .limits, .doors:
+                false
             case .starting, .hp_none, .bound_none, .port_led, .port_refused, .hairpin, .antispoof, .callers,
                 .port_callers,
-                .clients, .port_clients, .confined, .goals, .port_goals, .ranges, .port_ranges:
+                .clients, .port_clients, .confined, .goals, .port_goals, .ranges, .port_ranges, .members, .port_members,
+                .zoning:
                 true
             }
         }
@@ -205,6 +215,17 @@ struct RuleElements: Equatable, Sendable {
             if let port = item.port { add(single, "\(key) . \(Self.element(port))") } else { add(whole, key) }
         }
     }
+
+    mutating func add(_ door: NetworkZones.Door) {
+        add(.doors, "\(family.text(door.address)) . \(door.slot)", ZoneRules.text(door.zone))
+    }
+
+    mutating func add(_ member: NetworkZones.Member) {
+        let key: String = "\(ZoneRules.text(member.zone)) . \(family.text(member.address))"
+        if let port = member.port { add(.port_members, "\(key) . \(Self.element(port))") } else { add(.members, key) }
+    }
+
+    mutating func addZoning() { add(.zoning, "0") }
 
     mutating func add(confined address: IPv4Address) { add(.confined, family.text(address)) }
 
@@ -374,7 +395,7 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     /// What another node let through may be known there already and not here: dropped, it comes again a second later, as clients do
     /// by themselves. Whoever is refused was refused there at once.
-    private static let refusal = ["iifname \"\(OverlayDevice.name)\" drop", "goto refuse"]
+    static let refusal = ["iifname \"\(OverlayDevice.name)\" drop", "goto refuse"]
 
     private func guardRules(_ family: RuleFamily) -> [String] {
         let (key, outside) = ("\(number) . \(family.header) saddr", "iifname != \"\(LinkName.prefix)*\"")

@@ -33,7 +33,7 @@ enum RuleFamily: Hashable, Sendable {
                 .svc, .starting, .ep, .svc_port, .ep_tcp, .ep_udp, .hairpin, .antispoof, .guards, .callers,
                 .port_callers,
                 .confined, .limits, .goals,
-                .port_goals, .ranges, .port_ranges,
+                .port_goals, .ranges, .port_ranges, .doors, .members, .port_members, .zoning,
             ]
     }
 }

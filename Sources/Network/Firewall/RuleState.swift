@@ -16,6 +16,7 @@ struct RuleState: Equatable, Sendable {
     private(set) var confined: Set<IPv4Address> = []
     /// By their numbers.
     private(set) var limits: [UInt32: NetworkLimit] = [:]
+    private(set) var zones: NetworkZones?
 
     struct FurtherAddress: Equatable, Sendable {
         var vip: IPv4Address
@@ -67,6 +68,7 @@ struct RuleState: Equatable, Sendable {
         for item in table.guards?.guards ?? [] { state.guards[item.number] = item }
         state.confined = Set(table.guards?.confined ?? [])
         for item in table.guards?.limits ?? [] { state.limits[item.number] = item }
+        state.zones = table.guards?.zones
         return (state, doubled)
     }
 
@@ -90,7 +92,24 @@ struct RuleState: Equatable, Sendable {
         for address in new.confined.subtracting(confined) { come.add(confined: address) }
         for (number, item) in limits where new.limits[number] != item { gone.add(item) }
         for (number, item) in new.limits where limits[number] != item { come.add(item) }
+        if zones != nil { gone.addZoning() }
+        if new.zones != nil { come.addZoning() }
+        Self.compare(zones?.doors ?? [], new.zones?.doors ?? [], gone: { gone.add($0) }, come: { come.add($0) })
+        Self.compare(zones?.members ?? [], new.zones?.members ?? [], gone: { gone.add($0) }, come: { come.add($0) })
         return (gone, come)
+    }
+
+    /// Reports the items that only one of two sorted lists has.
+    private static func compare<Item: Comparable>(
+        _ old: [Item], _ new: [Item], gone: (Item) -> Void, come: (Item) -> Void
+    ) {
+        guard old != new else { return }
+        var rest: ArraySlice<Item> = new[...]
+        for item in old {
+            while let next = rest.first, next < item { come(rest.removeFirst()) }
+            if rest.first == item { rest.removeFirst() } else { gone(item) }
+        }
+        rest.forEach(come)
     }
 
     /// Nil on the side that does not have it.

@@ -72,7 +72,11 @@ struct Ruleset: Hashable, Sendable {
             // A container must not make such packets of its own.
             "iifname \"\(LinkName.prefix)*\" ip daddr != \(node.ranges.containers) \(packet) drop",
             // What another node gets it can answer: it knows this node's containers and no other sender.
-            "oifname \"\(OverlayDevice.name)\" ip saddr != \(node.subnet) snat ip to \(gateway) fully-random",
+            // It cannot see that a container called a published port, so that call comes from this node too.
+            """
+            oifname "\(OverlayDevice.name)" ip saddr != \(node.subnet) snat ip to \(gateway) fully-random
+                oifname "\(OverlayDevice.name)" \(published) snat ip to \(gateway) fully-random
+            """,
             """
             chain raw_output {
                 type filter hook output priority -300; policy accept;
@@ -165,6 +169,7 @@ struct Ruleset: Hashable, Sendable {
             ip saddr @confined ip daddr != \(node.ranges.containers) goto refuse
             ip saddr vmap @limits
             ip daddr vmap @guards
+            \(ZoneRules.entry)
         }
         """
     }
@@ -178,6 +183,8 @@ struct Ruleset: Hashable, Sendable {
         if case .v6(let twins) = family { return TwinRules(node: node, twins: twins).body }
         return balancing
     }
+
+    private var published: String { "ct status dnat ct original ip daddr != \(node.ranges.virtual)" }
 
     private var patience: (sets: String, chain: String, rule: String) {
         // Whoever asked for a VIP did not come to a published port, though its number may be the same.
@@ -264,6 +271,7 @@ struct Ruleset: Hashable, Sendable {
             meta l4proto . th dport @port_refused continue
             goto refuse
         }
+        \(ZoneRules.declarations(family, published: published))
         \(guarded)
         chain refuse_forward {
             type filter hook forward priority -10; policy accept;

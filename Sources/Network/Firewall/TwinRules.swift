@@ -69,6 +69,7 @@ struct TwinRules {
                 meta l4proto tcp reject with tcp reset
                 reject with icmpv6 port-unreachable
             }
+            \(ZoneRules.declarations(.v6(twins)))
             chain guarded {
                 type filter hook forward priority -10; policy accept;
                 \(patience.rule)
@@ -78,6 +79,7 @@ struct TwinRules {
                 ip6 saddr @confined ip6 daddr != \(space) goto refuse
                 ip6 saddr vmap @limits
                 ip6 daddr vmap @guards
+                \(ZoneRules.entry)
             }
             chain refuse_prerouting {
                 type filter hook prerouting priority -90; policy accept;

@@ -247,7 +247,8 @@ extension Applier {
             return isJob ? [known, renamed] : [renamed]
         }
         for policy in try StateView(db: db).networkPolicies(namespace: old.namespace) {
-            let spec = NetworkPolicySpec(to: target(policy.spec.to), from: policy.spec.from.flatMap(places))
+            let spec = NetworkPolicySpec(
+                to: target(policy.spec.to), from: policy.spec.from.flatMap(places), exception: policy.spec.exception)
             if spec != policy.spec { try keep(spec, of: policy.key, in: "network_policies") }
             if spec.from.count > max(policy.spec.from.count, NetworkPolicySpec.callersMax) {
                 tooLong.append(policy.key)

@@ -154,6 +154,8 @@ public indirect enum Change: Hashable, Sendable {
         case .putVolumeProof: .level5
         case .putJob(let body): max(.level5, body.spec.service.level)
         case .putCron(let body): max(.level5, body.spec.service.level)
+        case .putNetworkPolicy(let body) where body.spec.exception != nil: .level9
+        case .changeTenantPolicy(.putIngress(_, let spec)) where spec.exception != nil: .level9
         case .putNetworkPolicy(let body) where body.spec.from.contains(.allNamespaces): .level6
         case .changeEgress(.put(_, let spec)) where spec.to.contains(where: { $0.place == .allNamespaces }): .level6
         case .fireCron(let body): body.denial == nil ? .level5 : .level7

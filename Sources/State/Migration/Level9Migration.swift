@@ -6,5 +6,6 @@
 /// restored backup. A step may therefore depend only on the state.
 enum Level9Migration {
     static func run(_ applier: Applier) throws {
+        try applier.keepOpenTraffic()
     }
 }

@@ -9,7 +9,8 @@ extension Applier {
 
     func putNetworkPolicy(_ change: PutNetworkPolicy) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
+        let needed: FeatureLevel = change.spec.exception == nil ? .level5 : .level9
+        guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         if let problem = try refusal(ofRanges: change.spec.from) { return .refused(problem) }
         let policies = try StateView(db: db).networkPolicies()
         if let known = policies.first(where: { $0.key == change.policy }) {
@@ -19,26 +20,29 @@ extension Applier {
         guard !others.contains(where: { $0.key == change.policy }) else {
             return .refused(Self.otherPolicy(change.policy))
         }
-        let own: Int = policies.count { $0.key.namespace == change.policy.namespace }
-        guard try allowsAnother(.networkPolicies, used: policies.count, own: { own }) else {
+        let counted: [NetworkPolicyRow] = policies.filter { $0.spec.exception != .upgrade }
+        let own: Int = counted.count { $0.key.namespace == change.policy.namespace }
+        guard try allowsAnother(.networkPolicies, used: counted.count, own: { own }) else {
             return .refused(
                 Problem(
                     .conflict,
                     worded(
-                        "limit of \(policies.count) network policies reached",
+                        "limit of \(counted.count) network policies reached",
                         was: "there are \(policies.count) network policies already"),
                     hint: worded(
                         "delete a policy, or list several callers in one policy: --from web api",
                         was: "take some away, or name several callers in one: --from web api")))
         }
+        try insertNetworkPolicy(change.policy, change.spec)
+        return .done(.created)
+    }
+
+    func insertNetworkPolicy(_ key: ObjectKey, _ spec: NetworkPolicySpec) throws {
+        let text: String = String(decoding: try JSON.encodeExact(spec), as: UTF8.self)
         try db.run(
             "INSERT INTO network_policies VALUES (?, ?, ?, ?, ?)",
-            [
-                change.policy.namespace, change.policy.name,
-                String(decoding: try JSON.encodeExact(change.spec), as: UTF8.self), version, now.milliseconds,
-            ])
+            [key.namespace, key.name, text, version, now.milliseconds])
         touched.policies = true
-        return .done(.created)
     }
 
     /// Of either kind: no two have one name.

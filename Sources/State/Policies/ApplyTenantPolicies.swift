@@ -137,7 +137,9 @@ extension Applier {
         let policies = try StateView(db: db).networkPolicies(namespace: key.namespace)
         if policies.contains(where: { $0.key == key && $0.spec == spec }) { return .done(.unchanged) }
         if protected.policies.contains(key) { return Self.refused("policy `\(key)`", "replace it") }
-        let covering = policies.filter { protected.policies.contains($0.key) && $0.spec.to.overlaps(spec.to) }
+        let covering = policies.filter {
+            protected.policies.contains($0.key) && $0.spec.exception == nil && $0.spec.to.overlaps(spec.to)
+        }
         for caller in spec.from {
             let action = "allow `\(caller)` to call `\(spec.to)`"
             let isAllowed = covering.contains { policy in

@@ -61,7 +61,9 @@ extension StoredKind {
             return [count("crons"), count("volume_backups", isOwn), count("further_volume_backups", isOwn)]
         case .routes: return [count("web_routes")]
         case .headerRoutes: return [count("web_routes", "instr(path, '#') > 0")]
-        case .policies: return [count("network_policies"), count("egress_policies")]
+        case .policies:
+            let isOwn = "json_extract(spec, '$.exception') IS NOT 'upgrade'"
+            return [count("network_policies", isOwn), count("egress_policies")]
         case .externalServices: return [count("external_services")]
         case .queuedJobs: return [count("jobs", "state = 'queued'")]
         case .models: return [count("weights")]

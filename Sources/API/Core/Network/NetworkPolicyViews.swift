@@ -8,8 +8,11 @@ public struct NetworkPolicyRequest: Hashable, Codable, Sendable {
     public var to: String
     /// `web`, `web/api`, `namespace:ops`, `10.0.0.0/8`.
     public var from: [String]
+    /// Only lifts the default isolation of projects and namespaces, and denies nobody. `to` may then be `*`.
+    public var exception: Bool?
 
-    public init(to: String, from: [String]) {
+    public init(to: String, from: [String], exception: Bool? = nil) {
+        self.exception = exception
         self.to = to
         self.from = from
     }
@@ -20,6 +23,8 @@ public struct NetworkPolicyView: Hashable, Codable, Sendable {
     public var namespace: String
     public var to: String
     public var from: [String]
+    /// Who made the exception; left out for a policy.
+    public var exception: NetworkPolicySpec.Exception?
     /// Services there are that it guards; none before they are deployed.
     public var services: Int
     /// Those of `from` that are nobody now; left out where there are none.
@@ -88,7 +93,7 @@ public struct EgressPolicyView: Hashable, Codable, Sendable {
 
 /// What holds for apps of a namespace that no policy names.
 public struct NetworkDefaultRequest: Hashable, Codable, Sendable {
-    public enum Default: String, Codable, Sendable, CaseIterable { case allow, deny }
+    public enum Default: String, Codable, Sendable, CaseIterable { case allow, deny, `private` }
 
     public var `default`: Default
     /// True: of their own calls; else of calls to them.
@@ -104,6 +109,8 @@ public struct NetworkDefaultRequest: Hashable, Codable, Sendable {
 public struct NetworkMatrixView: Hashable, Codable, Sendable {
     /// Whose default is to deny, sorted.
     public var closedNamespaces: [String]
+    /// Whose default is `allow`, sorted; left out where there are none. The others are `private`.
+    public var openNamespaces: [String]?
     /// Whose apps call nobody by default, sorted; left out where there are none.
     public var egressClosedNamespaces: [String]?
     /// Every service, by namespace, app and name.
@@ -119,7 +126,7 @@ public struct NetworkMatrixView: Hashable, Codable, Sendable {
         public var namespace: String
         public var app: String
         public var service: String
-        /// Services that may call it, besides itself; nil: all.
+        /// Services that may call it, besides itself; nil: all. The app `*` stands for a whole namespace.
         public var callers: [Caller]?
         /// Clients outside that published ports let in, as `10.0.0.0/8` or `10.0.0.0/8 to 80/tcp`; nil: all.
         public var clients: [String]?

@@ -134,7 +134,9 @@ package struct ReleaseObjects: Sendable {
         case .externalService: _ = try await client.send(ExternalServiceAPI.delete, name)
         case .networkPolicy: _ = try await client.send(NetworkPolicyAPI.delete, name)
         case .networkDefault:
-            let request = NetworkDefaultRequest(default: .allow, egress: name == "egress" ? true : nil)
+            let request =
+                name == "egress"
+                ? NetworkDefaultRequest(default: .allow, egress: true) : NetworkDefaultRequest(default: .private)
             _ = try await client.call(NetworkPolicyAPI.putDefault, body: request)
         }
     }

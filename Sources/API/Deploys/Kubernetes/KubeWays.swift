@@ -160,8 +160,8 @@ package struct KubeWays: Sendable {
                 }
                 _ = try await client(namespace).call(
                     NetworkPolicyAPI.putDefault,
-                    body: NetworkDefaultRequest(default: .allow, egress: isEgress ? true : nil))
-                output.tell("namespace `\(name)` allows \(isEgress ? "egress" : "ingress") by default")
+                    body: NetworkDefaultRequest(default: isEgress ? .allow : .private, egress: isEgress ? true : nil))
+                output.tell("namespace `\(name)` \(isEgress ? "allows egress" : "is private") by default")
             }
         }
     }

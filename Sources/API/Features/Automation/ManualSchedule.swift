@@ -27,7 +27,7 @@ extension CronRequest {
             job.placement == nil || job.placement == base.placement,
             job.resources == Resources() || job.resources == base.resources,
             Set(job.capabilitiesAdd).isSubset(of: base.capabilitiesAdd),
-            Set(job.networks ?? []).isSubset(of: base.networks ?? []),
+            Set(job.networks ?? []).isSubset(of: base.joinedNetworks ?? []),
             Set(job.mounts).isSubset(of: base.mounts),
             FileKind.allCases.allSatisfy { Set(job[$0]).isSubset(of: base[$0]) },
             spec.priority == 0, spec.borrow == nil, spec.progressFile == nil,

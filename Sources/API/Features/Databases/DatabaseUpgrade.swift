@@ -66,6 +66,7 @@ extension DatabaseService {
     package static func upgradeJob(_ service: ServiceSpec, replica: Int, _ upgrade: DatabaseUpgrade) -> JobSpec {
         var spec: ServiceSpec = service.replica(replica)
         spec.forgetImageDigests()
+        spec.networks = service.joinedNetworks
         (spec.image, spec.replicas, spec.labels, spec.ports) = (upgrade.image, 1, [:], [])
         spec.entrypoint = program + ["upgrade", "\(upgrade.id)", upgrade.kind.rawValue]
         // Without a command, the image's own would follow the entrypoint.

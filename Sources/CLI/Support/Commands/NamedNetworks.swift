@@ -15,11 +15,11 @@ extension ServiceFlags {
         let services: [ServiceView] = try await client.call(ServiceAPI.list).value.items.filter {
             $0.namespace == namespace
         }
-        let known: Set<String> = Set(services.flatMap { $0.spec.networks ?? [] })
+        let known: Set<String> = Set(services.flatMap { $0.spec.joinedNetworks ?? [] })
         var checked: ServiceFlags = self
         for name in names where !known.contains(name) {
-            // A project without `networks:` accepts every caller, so its default network needs no joining.
-            guard services.contains(where: { "\($0.app)_default" == name && $0.spec.networks == nil }) else {
+            // An app without a Compose file accepts its namespace, so its default network needs no joining.
+            guard services.contains(where: { "\($0.app)_default" == name && $0.spec.joinedNetworks == nil }) else {
                 let list: String = known.sorted().prefix(10).joined(separator: ", ")
                 throw CLIError.usage(
                     "--network `\(name.printable)`: namespace `\(namespace)` has no such network",

@@ -7,6 +7,9 @@ internal import Store
 
 /// Network policies, and who may call whom.
 package struct NetworkPolicies: Sendable {
+    private static let allowAll: NetworkPolicySpec = NetworkPolicySpec(
+        to: .wholeNamespace, from: [.allNamespaces], exception: .user)
+
     let backend: NodeBackend
 
     package init(_ backend: NodeBackend) { self.backend = backend }
@@ -22,7 +25,7 @@ package struct NetworkPolicies: Sendable {
     package func putNetworkPolicy(
         _ key: ObjectKey, _ spec: NetworkPolicySpec, isBound: Bool
     ) async throws -> Written<NetworkPolicyView> {
-        if let open = try await serviceOfNode(spec.to, in: key.namespace) {
+        if spec.exception == nil, let open = try await serviceOfNode(spec.to, in: key.namespace) {
             throw Problem(
                 .conflict,
                 "service `\(open)` of app `\(spec.to.app)` uses the host network, so a network policy cannot protect "
@@ -57,10 +60,28 @@ package struct NetworkPolicies: Sendable {
         ).index
     }
 
-    package func setNetworkDefault(_ namespace: String, denies: Bool, isBound: Bool) async throws -> UInt64 {
-        try await writePolicy(
-            .setNetworkDefault(SetNetworkDefault(namespace: namespace, denies: denies)),
-            asTenant: isBound ? .setIngressDefault(namespace: namespace, denies: denies) : nil
+    /// `allow` is stored as an exception for the whole namespace, and `private` removes every such exception.
+    package func setNetworkDefault(
+        _ namespace: String, to rule: NetworkDefaultRequest.Default, isBound: Bool
+    ) async throws -> UInt64 {
+        let (level, policies): (FeatureLevel, [NetworkPolicyRow]) = try await backend.state.read {
+            (try $0.meta().level, try $0.networkPolicies(namespace: namespace))
+        }
+        for row in policies where rule == .private && row.spec.to == .wholeNamespace {
+            _ = try await removeNetworkPolicy(row.key, isBound: isBound)
+        }
+        let index: UInt64 = try await writePolicy(
+            .setNetworkDefault(SetNetworkDefault(namespace: namespace, denies: rule == .deny)),
+            asTenant: isBound ? .setIngressDefault(namespace: namespace, denies: rule == .deny) : nil
+        ).index
+        guard rule == .allow, level >= .level9, !policies.contains(where: { $0.spec == Self.allowAll }) else {
+            return index
+        }
+        let key: ObjectKey = ObjectKey(namespace: namespace, name: "default-allow")
+            .freePolicyKey(besides: Set(policies.map(\.key)))
+        return try await writePolicy(
+            .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: Self.allowAll)),
+            asTenant: isBound ? .putIngress(policy: key, spec: Self.allowAll) : nil
         ).index
     }
 
@@ -70,12 +91,16 @@ package struct NetworkPolicies: Sendable {
             // Nobody calls a job, and there are many that ended.
             let jobs = try view.jobKeys()
             let egressClosed = try view.egressClosedNamespaces().filter { namespace == nil || $0 == namespace }
-            return NetworkMatrixView(
+            var matrix: NetworkMatrixView = NetworkMatrixView(
                 closedNamespaces: try view.closedNamespaces().filter { namespace == nil || $0 == namespace },
                 egressClosedNamespaces: egressClosed.isEmpty ? nil : egressClosed,
                 items: reachability.members.filter {
                     (namespace == nil || $0.app.namespace == namespace) && !jobs.contains($0.app)
                 }.map { Self.item($0, reachability) })
+            let open: [String] = try view.networkPolicies(namespace: namespace)
+                .filter { $0.spec == Self.allowAll }.map(\.key.namespace)
+            matrix.openNamespaces = open.isEmpty ? nil : Set(open).subtracting(matrix.closedNamespaces).sorted()
+            return matrix
         }
     }
 
@@ -104,23 +129,31 @@ package struct NetworkPolicies: Sendable {
     private static func view(
         _ row: NetworkPolicyRow, _ reachability: Reachability, _ state: StateView
     ) throws -> NetworkPolicyView {
-        let absent: [String] = try absentCallers(of: row, reachability.members, state)
+        let absent: [String] =
+            row.spec.exception == .upgrade ? [] : try absentCallers(of: row, reachability.members, state)
         let blocked: [String] = try PolicyEffect.blocked(by: row, reachability, state)
         var view = NetworkPolicyView(
             name: row.key.name, namespace: row.key.namespace, to: row.spec.to.description,
             from: row.spec.from.map(\.description),
-            services: reachability.members.count { member in
-                member.app.namespace == row.key.namespace && reachability.policies(for: member).contains(row)
-            }, absent: absent.isEmpty ? nil : absent, createdAt: row.createdAt, version: row.version)
+            services: reachability.targets(of: row).count, absent: absent.isEmpty ? nil : absent,
+            createdAt: row.createdAt, version: row.version)
+        view.exception = row.spec.exception
         view.blocked = blocked.isEmpty ? nil : blocked
         return view
     }
 
     private static func item(_ callee: Reachability.Member, _ reachability: Reachability) -> NetworkMatrixView.Item {
         let limits = reachability.egressRefusals(of: callee)
+        let namespaces: [NetworkMatrixView.Caller] = reachability.namespaces(calling: callee).map { name, port in
+            NetworkMatrixView.Caller(namespace: name, app: "*", service: "*", ports: port.map { [$0.description] })
+        }
         return NetworkMatrixView.Item(
             namespace: callee.app.namespace, app: callee.app.name, service: callee.service,
-            callers: reachability.callers(of: callee).map { others($0.map { ($0.caller, $0.passage) }, than: callee) },
+            callers: reachability.callers(of: callee).map { callers in
+                let whole: Set<String> = Set(namespaces.filter { $0.ports == nil }.map(\.namespace))
+                let rest = callers.filter { !whole.contains($0.caller.app.namespace) }
+                return namespaces + others(rest.map { ($0.caller, $0.passage) }, than: callee)
+            },
             clients: reachability.clients(of: callee)?.map(\.text), refusedBy: reachability.refusals(of: callee),
             calls: reachability.goals(of: callee).map { others($0.map { ($0.callee, $0.passage) }, than: callee) },
             reaches: reachability.ranges(of: callee)?.map(\.text), limitedBy: limits.isEmpty ? nil : limits)

@@ -115,7 +115,7 @@ extension ComplianceFacts {
             let fix: Fix = Fix(
                 "Deny connections by default. First allow the necessary ones with network policies.",
                 [command(["network", "policy", "default", "deny", "--namespace", name])])
-            let evidence: String = "its default is `allow`: every container can connect to its apps that have no policy"
+            let evidence: String = "its default is not `deny`, so its apps accept some callers without a policy"
             return [Finding(.medium, "namespace \(name)", evidence, fix: fix)]
         }
     }

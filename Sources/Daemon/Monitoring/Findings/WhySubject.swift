@@ -112,8 +112,8 @@ package struct WhySubject: Sendable {
             try state.networkPolicies(namespace: namespace).map(\.key)
             + state.egressPolicies(namespace: namespace).map(\.key)
         all += Set(policies).sorted().map { WhySubject("policy", $0, "is in force", apps: apps) }
-        for name in Set(services.flatMap { $0.spec.networks ?? [] }).sorted() {
-            all.append(used("network", name) { $0.networks?.contains(name) == true })
+        for name in Set(services.flatMap { $0.spec.joinedNetworks ?? [] }).sorted() {
+            all.append(used("network", name) { $0.joinedNetworks?.contains(name) == true })
         }
         for name in try state.secrets(namespace: namespace).map(\.name) {
             all.append(used("secret", name) { $0.secrets?.contains { $0.name == name } == true })

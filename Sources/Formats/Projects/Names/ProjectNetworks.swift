@@ -5,25 +5,38 @@ internal import Model
 /// Which services of a project hear each other, and others. Pure.
 struct ProjectNetworks: Sendable {
     private let networks: [String: Project.Network]
-    /// False where all are on the network that nobody wrote: such services are open to other apps as well, as one without a
-    /// Compose file is.
-    let keepsApart: Bool
+    /// False if all services are on the implicit `default` network. `ServiceSpec.projectNetwork` stands for that one.
+    private let namesNetworks: Bool
 
     init(_ project: Project) {
         networks = Dictionary(project.networks.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
         let usual = networks["default"].map {
             !$0.isExternal && !$0.isInternal && $0.realName == "\(project.name)_default"
         }
-        keepsApart =
+        namesNetworks =
             usual == false || project.services.contains { $0.networks.contains { $0.network != "default" } }
     }
 
     /// By real names, so that apps which name the same network share it.
     func place(_ service: Project.Service, in spec: inout ServiceSpec) {
         let used = service.networks.compactMap { networks[$0.network] }
-        guard keepsApart, spec.isInCluster, !used.isEmpty else { return }
+        guard namesNetworks, spec.isInCluster, !used.isEmpty else { return }
         spec.networks = Set(used.map(\.realName)).sorted()
         spec.confined = used.allSatisfy(\.isInternal) ? true : nil
+    }
+
+    /// As in Docker, a service that is only on internal networks publishes nothing.
+    /// - Parameter deployed: keeps its ports in the spec, where an upgrade's exception may still publish them.
+    static func closePorts(of service: Project.Service, in spec: inout ServiceSpec, deployed: ServiceSpec?)
+        -> [KeyFinding]
+    {
+        guard spec.confined == true, !spec.ports.isEmpty else { return [] }
+        let isKept: Bool = deployed?.confined == true && deployed?.ports.isEmpty == false
+        if !isKept { spec.ports = [] }
+        let outcome: String =
+            isKept ? "the ports are published only while an upgrade's exception exists" : "the ports are not published"
+        let message: String = "\(outcome), because the service is only on internal networks; add another network"
+        return [KeyFinding(.changed, service.name, "ports", message, at: service.place(of: "ports"))]
     }
 
     /// A word on each key that is not as it would be anyway.
@@ -50,8 +63,7 @@ struct ProjectNetworks: Sendable {
         "enable_ipv6": (.ignored, "the nodes' configuration determines the IP versions that containers use"),
         "internal": (
             .honoured,
-            "services that are only on internal networks can reach only other containers; published ports stay "
-                + "open"
+            "services that are only on internal networks can reach only other containers, and publish no ports"
         ),
         "ipam": (.changed, "the cluster assigns IP addresses; connect by service name"),
         "labels": (.ignored, "network labels are not used"),

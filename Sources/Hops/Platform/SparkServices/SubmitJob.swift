@@ -49,7 +49,7 @@ public struct SubmitJob: Encodable {
         var spec = ServiceSpec(name: Self.name, image: image, workingDirectory: "/tmp", health: HealthCheck(.disabled))
         if let model {
             (spec.environment, spec.secrets, spec.configs) = (model.environment, model.secrets, model.configs)
-            (spec.user, spec.networks) = (model.user, model.networks)
+            (spec.user, spec.networks) = (model.user, model.joinedNetworks)
             spec.mounts = model.mounts.filter { if case .nfs = $0.source { true } else { false } }
             // This would be the master's own address.
             spec.environment["SPARK_LOCAL_IP"] = nil

@@ -19,8 +19,13 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
             Without a range, the app's published ports are closed to them; 0.0.0.0/0 allows
             all. Containers are matched only by name, never by address.
 
-            A policy does not override Compose networks. If the target is on any, a caller
-            must be on one of them: see --network of `job run` and `cron create`.
+            Without a policy, a Compose project accepts only its own networks, and other
+            apps accept only their namespace. With --exception, the target also accepts the
+            listed callers, and nobody loses access. `--to '*'` then means all apps of the
+            namespace that are not Compose projects.
+
+            A policy does not override the networks that a Compose file names. A caller must
+            be on one of them, or have an exception.
 
             With --egress, the policy limits outgoing connections: the app or service in
             --from can connect only to the --to targets. A target is an app, a service, a
@@ -34,6 +39,7 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
 
             Examples:
               hivemind network policy create db --to shop/db:5432 --from shop/api namespace:backup
+              hivemind network policy create cache --exception --to shop/cache:6379 --from blog
               hivemind network policy create office --to wiki --from 192.0.2.0/24
               hivemind network policy create api-out --egress --from shop/api --to shop/db --to 198.51.100.0/24:443
             """)
@@ -41,6 +47,8 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
     @OptionGroup var policy: NameArgument
     @Flag(help: "Create an egress policy, which limits an app's outgoing connections.")
     var egress = false
+    @Flag(help: "Allow these callers besides the target's own project or namespace, and deny nobody.")
+    var exception: Bool = false
     @Option(
         help: ArgumentHelp(
             "Target to protect: APP[/SERVICE][:PORT[/udp]]. With --egress, an allowed destination (repeatable).",
@@ -59,6 +67,11 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
     func run() async throws {
         let name = try policy.required("policy")
         let output = try global.result(scope)
+        guard !egress || !exception else {
+            throw CLIError.usage(
+                "cannot combine --exception with --egress",
+                hint: "outgoing connections are allowed by default; create the exception for their target")
+        }
         if egress { try await limit(name, output) } else { try await guardApp(name, output) }
         output.next("network policy matrix")
     }
@@ -72,12 +85,13 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
         }
         let answer = try await global.client(scope).call(
             NetworkPolicyAPI.put, name,
-            body: NetworkPolicyRequest(to: target, from: from))
+            body: NetworkPolicyRequest(to: target, from: from, exception: exception ? true : nil))
         let view = answer.value
         let blocked: [String] = view.blocked ?? []
         let admitted: [String] = view.from.filter { !blocked.contains($0) }
         try output.show(json: answer.body, names: [name]) { _ in
-            admitted.isEmpty
+            if exception { return "`\(view.to)` also accepts connections from \(view.from.joined(separator: ", "))\n" }
+            return admitted.isEmpty
                 ? "policy `\(name)` allows no connections to `\(view.to)`\n"
                 : "`\(view.to)` accepts connections only from \(admitted.joined(separator: ", ")), unless other "
                     + "policies allow more\n"
@@ -86,8 +100,8 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
             output.note(
                 "warning: \(EachOf.list(blocked)) cannot connect to `\(view.to)` without a network in common")
             output.note(
-                "hint: add --network NAME to the caller, such as a job or a schedule; `hivemind security "
-                    + "network policy matrix` shows the networks. A network does not span namespaces")
+                "hint: add --network NAME to the caller, or create the same rule again with --exception and another name"
+            )
         }
         if let lost = view.shutOut {
             let more: String = lost.count > 10 ? " and \(lost.count - 10) more" : ""

@@ -9,10 +9,13 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "default", abstract: "Set the default network policy of a namespace.",
         discussion: """
-            The default applies to apps that have no policy. With `deny`, only an app's own
-            services, health checks and the nodes can connect to it. Its published ports
-            are closed to external clients until a policy allows their address range. With
-            `allow`, the initial setting, all connections are allowed.
+            The default applies to apps that have no policy. With `private`, the initial
+            setting, a Compose project accepts its own networks, and other apps accept their
+            namespace. With `allow`, those other apps accept all namespaces.
+
+            With `deny`, only an app's own services, health checks and the nodes can connect
+            to it. Its published ports are closed to external clients until a policy allows
+            their address range.
 
             With --egress, the default applies to outgoing connections. With `deny`, a
             service can then reach only the other services of its app, DNS and its node.
@@ -22,7 +25,7 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
               hivemind network policy default deny --egress --namespace shop
             """)
 
-    @Argument(help: "Default action: allow or deny.") var rule: NetworkDefaultRequest.Default
+    @Argument(help: "Default action: private, allow or deny.") var rule: NetworkDefaultRequest.Default
     @Flag(help: "Set the default for outgoing connections.")
     var egress = false
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -40,7 +43,8 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
     private var text: String {
         switch (rule, egress) {
         case (.deny, false): "apps without a policy now accept connections only from their own services\n"
-        case (.allow, false): "apps without a policy now accept all connections\n"
+        case (.allow, false): "apps without a policy now accept all namespaces; Compose projects stay private\n"
+        case (.private, _): "apps without a policy now accept only their project or namespace\n"
         case (.deny, true): "apps without an egress policy can now connect only to their own services\n"
         case (.allow, true): "apps without an egress policy can now connect to any destination\n"
         }

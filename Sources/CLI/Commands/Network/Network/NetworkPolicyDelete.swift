@@ -9,8 +9,8 @@ struct NetworkPolicyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm", abstract: "Delete network policies.",
         discussion: """
-            If an app has no other policy, its connections are no longer restricted, unless
-            the namespace's default is `deny`.
+            If an app has no other policy, the default of its namespace applies again.
+            Deleting an exception blocks new connections from its callers.
 
             Example:
               hivemind network policy rm db --yes

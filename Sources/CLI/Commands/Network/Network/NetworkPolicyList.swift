@@ -57,7 +57,8 @@ struct NetworkPolicyListCommand: WatchableVerb {
             [
                 Cell(policy.name), Cell(policy.namespace), Cell(policy.to),
                 Cell("\(policy.services)", policy.services == 0 ? .bad : .plain),
-                Cell(policy.from.joined(separator: ", ")), Cell(Format.age(policy.createdAt, now: now)),
+                Cell((policy.exception == nil ? "" : "also ") + policy.from.joined(separator: ", ")),
+                Cell(Format.age(policy.createdAt, now: now)),
             ]
         }
         return table

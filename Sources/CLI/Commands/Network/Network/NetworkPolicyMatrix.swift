@@ -9,7 +9,7 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "matrix", abstract: "Show which services can connect to each other.",
         discussion: """
-            Takes both network policies and Compose networks into account. A service can
+            Takes namespaces, Compose networks and policies into account. A service can
             always connect to itself, and nodes can connect to every service. Outgoing
             connections are shown only if an egress policy applies.
 
@@ -59,6 +59,7 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
     private static func text(_ other: NetworkMatrixView.Caller, _ item: NetworkMatrixView.Item) -> String {
         let place = other.namespace == item.namespace ? "" : "\(other.namespace)/"
         let ports = other.ports.map { ":\($0.joined(separator: ","))" } ?? ""
+        if other.app == "*" { return "namespace:\(other.namespace)\(ports)" }
         return "\(place)\(other.app)/\(other.service)\(ports)"
     }
 

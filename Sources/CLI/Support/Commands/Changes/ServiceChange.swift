@@ -134,7 +134,7 @@ package struct ServiceChange: Sendable {
         spec.placement = placement.isEmpty ? nil : placement
         if given.options != nil { spec.options = (spec.options ?? ContainerOptions()).merged(with: given.options) }
         if let aliases = given.aliases { spec.aliases = Set(aliases + (spec.aliases ?? [])).sorted() }
-        if let networks = given.networks { spec.networks = Set(networks + (spec.networks ?? [])).sorted() }
+        if let networks = given.networks { spec.networks = Set(networks + (spec.joinedNetworks ?? [])).sorted() }
         if let dependencies = given.dependsOn {
             let kept = (spec.dependsOn ?? []).filter { old in !dependencies.contains { $0.service == old.service } }
             spec.dependsOn = kept + dependencies

@@ -4,18 +4,23 @@ public import Store
 
 /// Who may call whom, by the networks that services are on and the policies of their namespaces. Pure.
 ///
-/// A service hears itself. On networks, it hears who shares one. Once a policy names it or its app, or its namespace denies by
-/// default, it hears whom the policies name, and the rest of its app unless a policy names the service itself. Both must agree,
-/// and what is said of the caller (`EgressRules`), too.
+/// A service accepts itself. By default it also accepts the members of its networks, or else its Compose project, or else its
+/// namespace; exceptions add callers. Once a policy names it or its app, or its namespace denies by default, it accepts whom the
+/// policies name, and the rest of its app unless a policy names the service itself. Named networks still apply then, and the
+/// caller's `EgressRules` always do.
 public struct Reachability: Sendable {
     /// A service with its containers.
     public struct Member: Hashable, Sendable {
         public var app: ObjectKey
         public var service: String
-        /// Nil for all callers.
-        public var networks: [String]?
-        /// The networks of a standalone container that accepts all callers. It may call their other members.
-        fileprivate var visitedNetworks: [String]?
+        /// The named networks that limit its callers.
+        public let networks: [String]?
+        public let projectNetwork: String?
+        /// The zones that it is in as a caller: its namespace, its app, and then its networks.
+        fileprivate let memberships: [Zone]
+        /// The zones that it accepts by default.
+        fileprivate let audience: [Zone]
+        public let joinedNetworks: [String]
         public var isConfined: Bool
         /// Sorted.
         public var addresses: [IPv4Address]
@@ -27,11 +32,18 @@ public struct Reachability: Sendable {
             isBeside = run != nil
             app = run.map { ObjectKey(namespace: row.app.namespace, name: $0.app) } ?? row.app
             service = run?.service ?? row.name
-            networks = row.spec.networks
-            if let own = row.spec.standalone {
-                let joined: [String] = own.endpoints.map(\.network)
-                networks = own.isOpen ? nil : joined
-                visitedNetworks = own.isOpen ? joined : nil
+            let joined: [String]? = row.spec.standalone?.endpoints.map(\.network) ?? row.spec.joinedNetworks
+            projectNetwork = row.spec.projectNetwork
+            networks = projectNetwork != nil || row.spec.standalone?.isOpen == true ? nil : joined
+            let namespace: String = row.app.namespace
+            let (whole, own): (Zone, Zone) = (Zone("namespace \(namespace)"), Zone("app \(namespace)/\(app.name)"))
+            joinedNetworks = joined ?? []
+            let shared: [Zone] = joinedNetworks.map { Zone("network \(namespace)/\($0)") }
+            memberships = [whole, own] + shared
+            if projectNetwork != nil || networks == [] {
+                audience = [own] + shared
+            } else {
+                audience = networks == nil ? [whole] : shared
             }
             isConfined = row.spec.confined == true
             self.addresses = addresses
@@ -40,6 +52,10 @@ public struct Reachability: Sendable {
 
     /// What people said about all apps.
     public struct Rules: Hashable, Sendable {
+        /// Whether projects and namespaces are isolated, which takes feature level 9.
+        public var isPrivate: Bool = false
+        public var exceptions: NetworkExceptions = NetworkExceptions()
+        /// Without the exceptions.
         public var policies: [NetworkPolicyRow] = []
         public var closedNamespaces: Set<String> = []
         public var egressPolicies: [EgressPolicyRow] = []
@@ -53,12 +69,15 @@ public struct Reachability: Sendable {
         public init() {}
 
         public init(_ state: StateView) throws {
-            policies = try state.networkPolicies()
+            let rows: [NetworkPolicyRow] = try state.networkPolicies()
+            isPrivate = try state.meta().level >= .level9
+            exceptions = NetworkExceptions(rows.filter { $0.spec.exception != nil })
+            policies = rows.filter { $0.spec.exception == nil }
             closedNamespaces = Set(try state.closedNamespaces())
             egressPolicies = try state.egressPolicies()
             egressClosedNamespaces = Set(try state.egressClosedNamespaces())
-            if !policies.isEmpty || !egressPolicies.isEmpty {
-                jobs = try state.runningJobs()
+            try readJobs(state)
+            if !rows.isEmpty || !egressPolicies.isEmpty {
                 administratorPolicies = try state.administratorPolicies()
             }
             guard !egressPolicies.isEmpty else { return }
@@ -67,7 +86,16 @@ public struct Reachability: Sendable {
             }
         }
 
-        /// Nobody said anything.
+        mutating func readJobs(_ state: StateView) throws {
+            if !policies.isEmpty || !egressPolicies.isEmpty || exceptions.namesApps { jobs = try state.runningJobs() }
+        }
+
+        /// As in Docker, a service that is only on internal networks publishes no ports.
+        public func publishesPorts(of service: ServiceRow) -> Bool {
+            service.spec.confined != true || !isPrivate || exceptions.keepsPorts(of: service.name, in: service.app)
+        }
+
+        /// No policy or default denies anything.
         var isEmpty: Bool {
             policies.isEmpty && closedNamespaces.isEmpty && egressPolicies.isEmpty && egressClosedNamespaces.isEmpty
         }
@@ -93,6 +121,8 @@ public struct Reachability: Sendable {
     }
 
     public let members: [Member]
+    private let isPrivate: Bool
+    private let exceptions: NetworkExceptions
     private let closedNamespaces: Set<String>
     private let policies: [ObjectKey: [NetworkPolicyRow]]
     private let administrator: AdministratorPolicies
@@ -102,12 +132,13 @@ public struct Reachability: Sendable {
     private let byApp: [ObjectKey: [Int]]
     private let byJob: [ObjectKey: [Int]]
     private let byNamespace: [String: [Int]]
-    private let byNetwork: [ObjectKey: [Int]]
+    private let byZone: [Zone: [Int]]
 
     /// - Parameter members: in any order, each service once.
     public init(_ members: [Member], _ rules: Rules) {
         let members = Self.joined(members).sorted { ($0.app, $0.service) < ($1.app, $1.service) }
         self.members = members
+        (isPrivate, exceptions) = (rules.isPrivate, rules.exceptions)
         closedNamespaces = rules.closedNamespaces
         policies = Dictionary(grouping: rules.policies) {
             ObjectKey(namespace: $0.key.namespace, name: $0.spec.to.app)
@@ -122,13 +153,11 @@ public struct Reachability: Sendable {
         for (app, name) in jobs { byJob[name, default: []] += byApp[app] ?? [] }
         self.byJob = byJob
         byNamespace = Dictionary(grouping: members.indices) { members[$0].app.namespace }
-        var byNetwork: [ObjectKey: [Int]] = [:]
+        var byZone: [Zone: [Int]] = [:]
         for (index, member) in members.enumerated() {
-            for network in member.networks ?? member.visitedNetworks ?? [] {
-                byNetwork[ObjectKey(namespace: member.app.namespace, name: network), default: []].append(index)
-            }
+            for zone in member.memberships.dropFirst(2) { byZone[zone, default: []].append(index) }
         }
-        self.byNetwork = byNetwork
+        self.byZone = byZone
     }
 
     /// What runs beside a service is among its containers.
@@ -152,6 +181,7 @@ public struct Reachability: Sendable {
 
     /// Those that say something about a service, by name.
     public func policies(for callee: Member) -> [NetworkPolicyRow] {
+        if policies.isEmpty { return [] }
         let all = (policies[callee.app] ?? []).filter { $0.spec.to.service.map { $0 == callee.service } ?? true }
         // Policies add up, so a tenant's policy would widen an administrator's rule. It may be older than that rule.
         let protected = all.filter { administrator.policies.contains($0.key) }, namespace = callee.app.namespace
@@ -160,8 +190,32 @@ public struct Reachability: Sendable {
         return all.filter { $0.spec.from.allSatisfy { $0.isWithin(namespace) } }
     }
 
+    /// Whether policies decide who calls it, instead of the default isolation.
+    public func isRestricted(_ callee: Member) -> Bool { isRestricted(callee, policies(for: callee)) }
+
+    public func exceptions(for callee: Member) -> [NetworkPolicyRow] { exceptions.entries(for: callee).map(\.row) }
+
+    /// The services to which a policy or an exception applies.
+    public func targets(of row: NetworkPolicyRow) -> [Member] {
+        let app: ObjectKey = ObjectKey(namespace: row.key.namespace, name: row.spec.to.app)
+        let indices: [Int]? = row.spec.to == .wholeNamespace ? byNamespace[app.namespace] : byApp[app]
+        return (indices ?? []).map { members[$0] }.filter { member in
+            if row.spec.exception == nil { return policies(for: member).contains(row) }
+            if row.spec.from.contains(where: \.isOutside) {
+                return member.isConfined && member.service == row.spec.to.service
+            }
+            return exceptions(for: member).contains(row)
+        }
+    }
+
     private func isRestricted(_ callee: Member, _ policies: [NetworkPolicyRow]) -> Bool {
         !policies.isEmpty || closedNamespaces.contains(callee.app.namespace)
+    }
+
+    /// What the callee's policies leave, whatever its networks are.
+    public func policyPassage(from caller: Member, to callee: Member) -> Passage {
+        let policies: [NetworkPolicyRow] = policies(for: callee)
+        return isRestricted(callee, policies) ? passage(of: caller, to: callee, naming: policies) : .open
     }
 
     public func passage(from caller: Member, to callee: Member) -> Passage {
@@ -171,17 +225,29 @@ public struct Reachability: Sendable {
     private func passage(from caller: Member, to callee: Member, _ policies: [NetworkPolicyRow]) -> Passage {
         let admission = admission(of: caller, to: callee, policies)
         return admission == .refused
-            ? .refused : admission.and(egress.passage(from: caller, as: jobs[caller.app], to: callee))
+            ? .refused : admission.and(egressPassage(from: caller, to: callee))
     }
 
     private func admission(of caller: Member, to callee: Member, _ policies: [NetworkPolicyRow]) -> Passage {
+        let isolation: Passage = defaultPassage(from: caller, to: callee)
+        return isRestricted(callee, policies)
+            ? isolation.and(passage(of: caller, to: callee, naming: policies)) : isolation
+    }
+
+    private func passage(of caller: Member, to callee: Member, naming policies: [NetworkPolicyRow]) -> Passage {
+        let isOwn: Bool = caller.service == callee.service || policies.allSatisfy { $0.spec.to.service == nil }
+        return caller.app == callee.app && isOwn ? .open : passage(of: caller, through: policies)
+    }
+
+    /// The passage that networks, projects and namespaces leave, with their exceptions.
+    public func defaultPassage(from caller: Member, to callee: Member) -> Passage {
         if caller.app == callee.app, caller.service == callee.service { return .open }
-        if let networks = callee.networks {
-            let shares = (caller.networks ?? caller.visitedNetworks)?.contains(where: networks.contains) ?? false
-            guard shares, caller.app.namespace == callee.app.namespace else { return .refused }
-        }
-        guard isRestricted(callee, policies) else { return .open }
-        if caller.app == callee.app, policies.allSatisfy({ $0.spec.to.service == nil }) { return .open }
+        if callee.networks == nil, !isPrivate || isRestricted(callee) { return .open }
+        if caller.memberships.contains(where: callee.audience.contains) { return .open }
+        return passage(of: caller, through: exceptions(for: callee))
+    }
+
+    private func passage(of caller: Member, through policies: [NetworkPolicyRow]) -> Passage {
         var ports: Set<HostPort> = []
         for policy in policies where policy.names(caller, as: jobs[caller.app]) {
             guard let port = policy.spec.to.port else { return .open }
@@ -190,25 +256,32 @@ public struct Reachability: Sendable {
         return ports.isEmpty ? .refused : .ports(ports.sorted())
     }
 
-    /// Itself and all others that get through; nil when it hears everybody who may call it.
+    /// The namespaces that a service without policies accepts as a whole, each with the only port, if any. `*` stands for all.
+    public func namespaces(calling callee: Member) -> [(name: String, port: HostPort?)] {
+        if isRestricted(callee) { return [] }
+        let isPlain: Bool = callee.networks == nil && callee.projectNetwork == nil
+        var found: [(name: String, port: HostPort?)] = isPlain ? [(callee.app.namespace, nil)] : []
+        for row in exceptions(for: callee) {
+            for case .namespace(let name) in row.spec.from { found.append((name, row.spec.to.port)) }
+        }
+        return found
+    }
+
+    /// Itself and the others that get through, besides those of `namespaces(calling:)`; nil if it accepts everybody.
     public func callers(of callee: Member) -> [(caller: Member, passage: Passage)]? {
-        let policies = policies(for: callee)
-        guard callee.networks != nil || isRestricted(callee, policies) else { return nil }
-        var candidates = Set(byApp[callee.app] ?? [])
-        if let networks = callee.networks {
-            for network in networks {
-                candidates.formUnion(byNetwork[ObjectKey(namespace: callee.app.namespace, name: network)] ?? [])
-            }
-        } else {
-            for caller in policies.flatMap(\.spec.from) {
-                switch caller {
-                case .app(let name, _):
-                    let key = ObjectKey(namespace: callee.app.namespace, name: name)
-                    candidates.formUnion((byApp[key] ?? []) + (byJob[key] ?? []))
-                case .allNamespaces: candidates.formUnion(members.indices)
-                case .namespace(let name): candidates.formUnion(byNamespace[name] ?? [])
-                case .clients: break
-                }
+        let policies: [NetworkPolicyRow] = policies(for: callee)
+        let isRestricted: Bool = isRestricted(callee, policies)
+        if !isRestricted, audience(of: callee).contains(.everyone) { return nil }
+        var candidates: Set<Int> = Set(byApp[callee.app] ?? [])
+        for zone in isRestricted ? [] : callee.audience { candidates.formUnion(byZone[zone] ?? []) }
+        for caller in (isRestricted ? policies : exceptions(for: callee)).flatMap(\.spec.from) {
+            switch caller {
+            case .app(let name, _):
+                let key = ObjectKey(namespace: callee.app.namespace, name: name)
+                candidates.formUnion((byApp[key] ?? []) + (byJob[key] ?? []))
+            case .allNamespaces where isRestricted: candidates.formUnion(members.indices)
+            case .namespace(let name) where isRestricted: candidates.formUnion(byNamespace[name] ?? [])
+            case .namespace, .clients: break
             }
         }
         return candidates.sorted().compactMap { index in
@@ -217,8 +290,15 @@ public struct Reachability: Sendable {
         }
     }
 
+    /// The zones that a service without policies accepts.
+    private func audience(of callee: Member) -> [Zone] {
+        if !isPrivate, callee.networks == nil { return [.everyone] }
+        return exceptions.isEmpty ? callee.audience : callee.audience + exceptions.entries(for: callee).map(\.zone)
+    }
+
     /// Clients outside of the cluster that published ports let in; nil for all. None holds another one of the same port.
     public func clients(of callee: Member) -> [OutsideRange]? {
+        if callee.isConfined, isPrivate, !exceptions.keepsPorts(of: callee.service, in: callee.app) { return [] }
         let policies = policies(for: callee)
         guard isRestricted(callee, policies) else { return nil }
         var all: [OutsideRange] = []
@@ -252,6 +332,11 @@ public struct Reachability: Sendable {
         }
     }
 
+    /// What the caller's egress rules leave, whatever the callee accepts.
+    public func egressPassage(from caller: Member, to callee: Member) -> Passage {
+        egress.passage(from: caller, as: jobs[caller.app], to: callee)
+    }
+
     /// Addresses outside of the cluster that a service may call; nil for all. None holds another one of the same port.
     public func ranges(of caller: Member) -> [OutsideRange]? {
         let policies = egress.policies(for: caller, as: jobs[caller.app])
@@ -272,6 +357,9 @@ public struct Reachability: Sendable {
         var words = policies.map { "policy `\($0.key.name)`" }
         if policies.isEmpty, isRestricted(callee, policies) {
             words.append("the default policy of namespace `\(callee.app.namespace)`")
+        }
+        if words.isEmpty, callee.networks == nil, !audience(of: callee).contains(.everyone) {
+            return [callee.projectNetwork.map { "network `\($0)`" } ?? "namespace `\(callee.app.namespace)`"]
         }
         return words + (callee.networks ?? []).map { "network `\($0)`" }
     }
@@ -296,25 +384,36 @@ extension NetworkPolicyRow {
 // MARK: - As rules of a node
 
 extension Reachability {
-    /// The same as `guards` of a value made of both, and costs next to nothing where nobody said anything.
+    /// The same as `guards` of a value made of both. Only policies need the members sorted and indexed.
     static func guards(_ members: [Member], _ rules: Rules) -> NetworkGuards? {
-        let isOpen = rules.isEmpty && members.allSatisfy { $0.networks == nil && !$0.isConfined }
-        return isOpen ? nil : Reachability(members, rules).guards()
+        rules.isEmpty ? Reachability([], rules).guards(of: members) : Reachability(members, rules).guards()
     }
 
-    /// Nil while everybody may call everybody. Costs what guarded and limited services have, and those at the other end.
-    public func guards() -> NetworkGuards? {
+    /// Nil while everybody may call everybody.
+    public func guards() -> NetworkGuards? { guards(of: members) }
+
+    /// Zones cost the same for each container. A policy costs what its service has, and those at the other end.
+    private func guards(of members: [Member]) -> NetworkGuards? {
         var guards: [NetworkGuard] = []
         var limits: [NetworkLimit] = []
         var (guardNumbers, limitNumbers) = (Set<UInt32>(), Set<UInt32>())
+        var numbering: ZoneNumbering = ZoneNumbering()
+        let hasZones: Bool = isPrivate || members.contains { $0.networks != nil }
         for member in members where !member.addresses.isEmpty {
-            if let callers = callers(of: member) {
-                let peers = Self.peers(callers.map { ($0.caller, $0.passage) })
+            if hasZones {
+                for zone in member.memberships { numbering.join(zone, member.addresses) }
+                for pass in exceptions.passes(of: member, as: jobs[member.app]) {
+                    numbering.join(pass.zone, member.addresses, port: pass.port)
+                }
+            }
+            if isRestricted(member) {
+                let peers = Self.peers((callers(of: member) ?? []).map { ($0.caller, $0.passage) })
                 guards.append(
                     NetworkGuard(
                         number: Self.number(of: member, &guardNumbers), addresses: member.addresses,
-                        callers: peers.open, portCallers: peers.ports,
-                        clients: clients(of: member) ?? OutsideRange.everywhere))
+                        callers: peers.open, portCallers: peers.ports, clients: clients(of: member) ?? []))
+            } else if hasZones {
+                numbering.accept(audience(of: member), at: member.addresses)
             }
             if let goals = goals(of: member) {
                 let peers = Self.peers(goals.map { ($0.callee, $0.passage) })
@@ -325,10 +424,10 @@ extension Reachability {
             }
         }
         let confined = members.filter(\.isConfined).flatMap(\.addresses).sorted()
-        if guards.isEmpty, limits.isEmpty, confined.isEmpty { return nil }
+        if guards.isEmpty, limits.isEmpty, confined.isEmpty, !hasZones { return nil }
         return NetworkGuards(
             guards: guards.sorted { $0.number < $1.number }, confined: confined,
-            limits: limits.sorted { $0.number < $1.number })
+            limits: limits.sorted { $0.number < $1.number }, zones: hasZones ? numbering.zones : nil)
     }
 
     /// Containers at the other end, by the ports that are open between them.

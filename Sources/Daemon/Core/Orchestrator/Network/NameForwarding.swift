@@ -64,7 +64,9 @@ struct NameForwarding {
         }
         return callees.allSatisfy { callee in
             if let limit, !has(callee, limit.goals, limit.portGoals) { return false }
-            guard let door = guards.guards.first(where: { $0.addresses.contains(callee) }) else { return true }
+            guard let door = guards.guards.first(where: { $0.addresses.contains(callee) }) else {
+                return guards.zones?.admits(caller, to: callee, port: port) ?? true
+            }
             return has(caller, door.callers, door.portCallers)
         }
     }

@@ -16,6 +16,8 @@ struct TableParts: Sendable {
             (self.app, self.names, self.balancing, self.members) = (app, names, balancing, members)
         }
 
+        var addresses: Set<IPv4Address> { Set(members.flatMap(\.addresses)) }
+
         var endpoints: Set<IPv4Address> {
             Set(names.services.flatMap(\.endpoints) + balancing.services.flatMap(\.endpoints))
         }
@@ -26,13 +28,16 @@ struct TableParts: Sendable {
     private var parts: [Part] = []
     /// The clients of all parts, sorted; nil after a change. They change far less often than endpoints do.
     private var clients: [NameClient]?
+    /// Nil after a change of the members or the rules, which is rare too.
+    private var guards: NetworkGuards??
     private(set) var kept: KeptTasks = KeptTasks()
     private var silent: [NodeID: NodeRow.Liveness] = [:]
     private var rules = Reachability.Rules()
     private var externals: [ExternalName] = []
     private var tenants: [String]?
     private var ranges: AddressRanges?
-    /// The last `update` removed an endpoint, to which the earlier tables still send requests.
+    /// The last `update` removed an endpoint, to which the earlier tables still send requests, or added a container, whose
+    /// first request the firewall must know.
     private(set) var isUrgent: Bool = true
 
     /// - Parameter node: the one the tables are for.
@@ -45,7 +50,7 @@ struct TableParts: Sendable {
         externals = try Tables.externals(state)
         tenants = try Tables.tenants(state)
         ranges = try state.meta().ranges
-        (kept, clients) = (KeptTasks(), nil)
+        (kept, clients, guards) = (KeptTasks(), nil, nil)
         let keys: [ObjectKey] = try state.apps().map(\.key).sorted()
         let all: [Part] = try keys.compactMap { try part(state, $0) }
         parts = all
@@ -55,9 +60,11 @@ struct TableParts: Sendable {
     ///   - rewritten: as in `Touched`; nil for all of `apps`.
     ///   - nodes: whether something about nodes changed.
     ///   - policies: whether something about who may call whom did, or about names that lead out of the cluster.
+    ///   - jobs: whether a job started or ended.
     /// - Returns: whether the tables are other than before.
     mutating func update(
-        _ state: StateView, apps: Set<ObjectKey>, rewritten: Set<ObjectKey>? = nil, nodes: Bool, policies: Bool = false
+        _ state: StateView, apps: Set<ObjectKey>, rewritten: Set<ObjectKey>? = nil, nodes: Bool, policies: Bool = false,
+        jobs: Bool = false
     ) throws -> Bool {
         kept.forget(rewritten ?? apps)
         var touched = apps
@@ -70,8 +77,17 @@ struct TableParts: Sendable {
             self.silent = silent
         }
         var isChanged = false
+        if jobs, !policies {
+            let known: [ObjectKey: String] = rules.jobs
+            try rules.readJobs(state)
+            if rules.jobs != known { (isChanged, guards) = (true, nil) }
+        }
         if policies {
             let rules = try Reachability.Rules(state)
+            if rules != self.rules {
+                guards = nil
+                touched.formUnion(parts.filter { $0.members.contains(where: \.isConfined) }.map(\.app))
+            }
             let externals = try Tables.externals(state)
             let tenants = try Tables.tenants(state)
             isChanged = rules != self.rules || externals != self.externals || tenants != self.tenants
@@ -90,6 +106,10 @@ struct TableParts: Sendable {
             let new: Part? = try part(state, key)
             if new?.names == old?.names, new?.balancing == old?.balancing, new?.members == old?.members { continue }
             if !isUrgent, let old { isUrgent = !old.endpoints.isSubset(of: new?.endpoints ?? []) }
+            if new?.members ?? [] != old?.members ?? [] {
+                guards = nil
+                isUrgent = isUrgent || !(new?.addresses ?? []).isSubset(of: old?.addresses ?? [])
+            }
             if new?.names.clients ?? [] != old?.names.clients ?? [] { clients = nil }
             parts.replaceSubrange(position..<position + (old == nil ? 0 : 1), with: new.map { [$0] } ?? [])
             isChanged = true
@@ -105,10 +125,12 @@ struct TableParts: Sendable {
         names.externals = externals
         names.tenants = tenants
         names.ranges = ranges
+        let guards: NetworkGuards? = self.guards ?? Reachability.guards(all { $0.members }, rules)
+        self.guards = .some(guards)
         let balancing = BalancingTable(
             index: index, services: Self.sorted(all { $0.balancing.services }) { $0.vip },
             pinned: all { $0.balancing.pinned }.sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) },
-            guards: Reachability.guards(all { $0.members }, rules))
+            guards: guards)
         names.clients = NameForwarding.permitted(names.clients, balancing)
         return (names, balancing)
     }
@@ -143,7 +165,7 @@ struct TableParts: Sendable {
         let (names, balancing) = Tables.make(
             index: 0, node: node, services: services, tasks: tasks, ailing: try Tables.ailing(tasks, state),
             ports: try state.ports(of: key), aliases: try state.aliases(of: key), silent: silent,
-            canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services))
+            canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services), rules: rules)
         return Part(app: key, names: names, balancing: balancing, members: Tables.members(services, tasks))
     }
 }

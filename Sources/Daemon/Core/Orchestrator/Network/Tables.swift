@@ -18,14 +18,15 @@ public enum Tables {
         _ state: StateView, index: UInt64, node: NodeID? = nil
     ) throws -> (names: NameTable, balancing: BalancingTable) {
         let tasks = try state.tasks(), services = try state.services()
+        let rules: Reachability.Rules = try Reachability.Rules(state)
         var tables = make(
             index: index, node: node, services: services, tasks: tasks, ailing: try ailing(tasks, state),
             ports: try state.ports(), aliases: try state.aliases(),
             silent: Dictionary(
                 try state.nodes().filter { $0.liveness != .ready }.map { ($0.id, $0.liveness) },
                 uniquingKeysWith: { first, _ in first }),
-            canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services))
-        tables.balancing.guards = Reachability.guards(members(services, tasks), try Reachability.Rules(state))
+            canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services), rules: rules)
+        tables.balancing.guards = Reachability.guards(members(services, tasks), rules)
         tables.names.externals = try externals(state)
         tables.names.tenants = try tenants(state)
         tables.names.ranges = try state.meta().ranges
@@ -77,7 +78,7 @@ public enum Tables {
         index: UInt64, node: NodeID? = nil, services: [ServiceRow], tasks: [TaskRow],
         ailing: Set<TaskID> = [], ports: [PortRow], aliases: [ObjectKey: [String]] = [:],
         silent: [NodeID: NodeRow.Liveness] = [:], canaries: [ObjectKey: [String: CanaryWeight]] = [:],
-        roles: [ObjectKey: [String: ServiceRoles]] = [:]
+        roles: [ObjectKey: [String: ServiceRoles]] = [:], rules: Reachability.Rules = Reachability.Rules()
     ) -> (names: NameTable, balancing: BalancingTable) {
         struct ServiceKey: Hashable {
             var app: ObjectKey
@@ -98,6 +99,8 @@ public enum Tables {
             }
         }
         endpoints.merge(doubtful) { serving, _ in serving }
+        let unpublished: Set<ServiceKey> = Set(
+            services.filter { !rules.publishesPorts(of: $0) }.map { ServiceKey(app: $0.app, service: $0.name) })
         let published: [ObjectKey: [PortRow]] = Dictionary(grouping: ports, by: \.app)
         var ownNames: [TaskID: OwnNames] = [:]
         for service in services where roles[service.app]?[service.name] == nil {
@@ -134,7 +137,7 @@ public enum Tables {
             name.hosts = hosts(service.spec, name.replicas)
             name.domainName = service.spec.options?.domainName
             name.discovery = service.removed ? nil : service.spec.discovery
-            name.networks = service.spec.networks
+            name.networks = service.spec.joinedNetworks
             name.standalone = namedEndpoints(of: service.spec)
             if name.standalone != nil, ready.isEmpty { continue }
             named.append(name)
@@ -152,22 +155,30 @@ public enum Tables {
                 balanced.append(
                     BalancedService(
                         vip: vip, endpoints: starting.isEmpty ? canary?.slots(ready, of: own) ?? ready : starting,
-                        ports: publishedPorts(of: service, published[service.app] ?? []),
+                        ports: unpublished.contains(key)
+                            ? [] : publishedPorts(of: service, published[service.app] ?? []),
                         balance: service.spec.balance, forwarded: service.spec.discovery?.forwarded))
                 if assigned != nil { balanced[balanced.count - 1].isExclusive = true }
                 if !starting.isEmpty { balanced[balanced.count - 1].isStarting = true }
             }
         }
-        let pinned = tasks.filter { $0.node == node && isEndpoint($0) }.flatMap { task in
+        let pinned = tasks.filter {
+            $0.node == node && isEndpoint($0) && !unpublished.contains(ServiceKey(app: $0.app, service: $0.service))
+        }.flatMap { task in
             task.spec.hostPorts.map { PinnedPort(port: $0, endpoint: task.address) }
         }
+        let specs: [ServiceKey: ServiceSpec] = Dictionary(
+            services.map { (ServiceKey(app: $0.app, service: $0.name), $0.spec) }
+        ) { first, _ in first }
         let clients = tasks.filter { !$0.status.state.isTerminal && $0.spec.isInCluster }
             .map { task in
                 // What is run by hand beside a service asks as that does.
                 let app = RunOf(task.spec).map { ObjectKey(namespace: task.app.namespace, name: $0.app) }
                 var client: NameClient = NameClient(
                     address: task.address, app: app ?? task.app, servers: NameForwarding.named(by: task.spec))
-                client.networks = task.spec.standalone?.endpoints.map(\.network) ?? task.spec.networks
+                // A change of networks replaces no task.
+                let spec: ServiceSpec = specs[ServiceKey(app: task.app, service: task.service)] ?? task.spec
+                client.networks = task.spec.standalone?.endpoints.map(\.network) ?? spec.joinedNetworks
                 client.links = task.spec.standalone.map { $0.links ?? [:] }
                 client.own = ownNames[task.id]
                 return client

@@ -387,7 +387,7 @@ public struct NodeCore {
             if let touched {
                 return try tables.update(
                     view, apps: touched.apps, rewritten: touched.rewrittenApps, nodes: touched.nodes,
-                    policies: touched.policies || touched.jobs)
+                    policies: touched.policies, jobs: touched.jobs)
             }
             try tables.read(view)
             return true
@@ -410,9 +410,7 @@ public struct NodeCore {
         let made = tables.joined(index: appliedIndex)
         publishedIndex = appliedIndex
         publishWake = nil
-        // Where the firewall restricts callers, it must know a new task before that task's first request.
-        let tasks: Int = made.balancing.guards == nil ? made.names.clients.count : 0
-        pace.count(services: made.names.services.count, tasks: tasks, now: now)
+        pace.count(services: made.names.services.count, tasks: made.names.clients.count, now: now)
         effects.append(.publish(made.names, made.balancing))
     }
 

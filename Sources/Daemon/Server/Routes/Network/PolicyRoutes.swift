@@ -14,8 +14,9 @@ package enum PolicyRoutes {
             .put(NetworkPolicyAPI.put, version: \.version) { request in
                 let key = try request.key("policy")
                 let wanted = try request.json(for: NetworkPolicyAPI.put)
-                return try await policies.putNetworkPolicy(
-                    key, NetworkPolicySpec(to: wanted.to, from: wanted.from), isBound: request.caller.namespace != nil)
+                let spec: NetworkPolicySpec = try NetworkPolicySpec(
+                    to: wanted.to, from: wanted.from, isException: wanted.exception == true)
+                return try await policies.putNetworkPolicy(key, spec, isBound: request.caller.namespace != nil)
             },
             .delete(NetworkPolicyAPI.delete) { request in
                 try await policies.removeNetworkPolicy(request.key("policy"), isBound: request.caller.namespace != nil)
@@ -34,14 +35,19 @@ package enum PolicyRoutes {
             Route(NetworkPolicyAPI.putDefault, dryRun: .supported) { request in
                 let wanted = try request.json(for: NetworkPolicyAPI.putDefault)
                 let namespace = try request.namespace()
-                let denies = wanted.default == .deny
                 let index: UInt64
                 if wanted.egress == true {
+                    guard wanted.default != .private else {
+                        throw Problem(
+                            .badRequest, "`private` applies only to incoming connections",
+                            hint: "use `allow` or `deny` for outgoing connections"
+                        ).at("default")
+                    }
                     index = try await policies.setEgressDefault(
-                        namespace, denies: denies, isBound: request.caller.namespace != nil)
+                        namespace, denies: wanted.default == .deny, isBound: request.caller.namespace != nil)
                 } else {
                     index = try await policies.setNetworkDefault(
-                        namespace, denies: denies, isBound: request.caller.namespace != nil)
+                        namespace, to: wanted.default, isBound: request.caller.namespace != nil)
                 }
                 return try .json(wanted, index: index)
             },

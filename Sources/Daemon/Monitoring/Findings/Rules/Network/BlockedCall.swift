@@ -12,14 +12,13 @@ struct BlockedCall {
         /// The policies and networks among the rules.
         var objects: [Finding.Object] = []
         var command: String?
+        var alternative: String?
     }
 
     private let facts: Facts
     private let services: [ServiceRow]
     private let rules: Reachability.Rules
-    // Each end with only its own rules, so that neither is blamed for what the other blocks.
-    private let inbound: Reachability
-    private let outbound: Reachability
+    private let reachability: Reachability
 
     init(_ facts: Facts, _ services: [ServiceRow]) throws {
         self.facts = facts
@@ -28,10 +27,7 @@ struct BlockedCall {
         // Policies name a job that has ended as they name its next run.
         for app in facts.apps { rules.jobs[app.app.key] = app.job?.name }
         self.rules = rules
-        var (entering, leaving): (Reachability.Rules, Reachability.Rules) = (rules, rules)
-        (entering.egressPolicies, entering.egressClosedNamespaces) = ([], [])
-        (leaving.policies, leaving.closedNamespaces) = ([], [])
-        (inbound, outbound) = (Reachability([], entering), Reachability([], leaving))
+        reachability = Reachability([], rules)
     }
 
     /// Nil if the call is allowed now.
@@ -44,38 +40,31 @@ struct BlockedCall {
             "call_blocked", facts.object(of: task), "", evidence: [RefusedCall.refusals(call, facts)])
         var (blocks, target): ([Block], String) = ([], "\(call.seen.destination)")
         if let service = call.callee {
-            var callee: Reachability.Member = Reachability.Member(service)
+            let callee: Reachability.Member = Reachability.Member(service)
             let isVisible: Bool = facts.isVisible(callee.app.namespace)
             target = isVisible ? "`\(callee.app.name(ofService: callee.service))`" : "a service in another namespace"
             if isVisible { finding.affects = [.app(callee.app, service: callee.service)] }
-            let isAdmitted: Bool = inbound.passage(from: caller, to: callee).allows(port)
-            let networks: [String] = callee.networks ?? []
-            callee.networks = nil
-            if !outbound.passage(from: caller, to: callee).allows(port) {
+            let isNamed: Bool = reachability.policyPassage(from: caller, to: callee).allows(port)
+            let isNear: Bool = reachability.defaultPassage(from: caller, to: callee).allows(port)
+            if !reachability.egressPassage(from: caller, to: callee).allows(port) {
                 let name: String =
                     callee.app.namespace == caller.app.namespace
                     ? callee.app.name(ofService: callee.service) : "namespace:\(callee.app.namespace)"
                 blocks.append(
-                    egress(
+                    try egress(
                         of: caller, to: isVisible ? "\(name):\(port.shown)" : nil,
                         named: isVisible ? callee.app.name : ""))
             }
             if !isVisible {
-                if !isAdmitted { blocks.append(Block(rules: ["a rule of that namespace"])) }
+                let line: String =
+                    "the owner of that service can allow them: `hivemind network policy create NAME --exception --to "
+                    + "APP:\(port.shown) --from namespace:\(caller.app.namespace)`"
+                if !isNamed || !isNear {
+                    blocks.append(Block(rules: ["a rule of that namespace"], alternative: isNamed ? line : nil))
+                }
             } else {
-                if !inbound.passage(from: caller, to: callee).allows(port) {
-                    blocks.append(ingress(caller, callee, port))
-                }
-                let own: [String] = caller.networks ?? []
-                let isNeighbour: Bool = callee.app.namespace == caller.app.namespace
-                if !isAdmitted, let network = networks.first, !isNeighbour || !own.contains(where: networks.contains) {
-                    let canJoin: Bool = isNeighbour && finding.object.kind == "app" && row.spec.standalone == nil
-                    blocks.append(
-                        Block(
-                            rules: ["network `\(network)`, which the caller has not joined,"],
-                            objects: [Finding.Object("network", namespace: callee.app.namespace, name: network)],
-                            command: canJoin ? task.app.updateCommand(service: row.name, "--network \(network)") : nil))
-                }
+                if !isNamed { blocks.append(try ingress(caller, callee, port)) }
+                if !isNear { blocks.append(try isolation(caller, callee, port)) }
             }
         } else {
             let (address, ranges): (IPv4Address, AddressRanges) = (call.seen.destination, try facts.state.meta().ranges)
@@ -85,11 +74,12 @@ struct BlockedCall {
                 return nil
             }
             if caller.isConfined { blocks.append(Block(rules: ["its internal network, which has no route out,"])) }
-            if let open = outbound.ranges(of: caller),
+            if let open = reachability.ranges(of: caller),
                 !open.contains(where: { $0.range.contains(.v4(address)) && ($0.port ?? port) == port })
             {
                 blocks.append(
-                    egress(of: caller, to: "\(address):\(port.shown)", named: "\(address)".replacing(".", with: "-")))
+                    try egress(
+                        of: caller, to: "\(address):\(port.shown)", named: "\(address)".replacing(".", with: "-")))
             }
         }
         let names: [String] = blocks.flatMap(\.rules)
@@ -107,6 +97,7 @@ struct BlockedCall {
             finding.command == nil
             ? "if these calls are wanted, ask the owner of that rule to allow them" + owner
             : "if these calls are wanted, allow them"
+        finding.evidence += blocks.compactMap(\.alternative)
         finding.affects += blocks.flatMap(\.objects)
         // A policy cannot name a single app of another namespace.
         if finding.command != nil, call.callee?.app.namespace ?? task.app.namespace != task.app.namespace {
@@ -119,8 +110,36 @@ struct BlockedCall {
         rules.jobs[member.app] ?? member.app.name(ofService: member.service)
     }
 
-    private func ingress(_ caller: Reachability.Member, _ callee: Reachability.Member, _ port: HostPort) -> Block {
-        let (policies, namespace): ([NetworkPolicyRow], String) = (inbound.policies(for: callee), callee.app.namespace)
+    /// The default isolation of the callee's networks, project or namespace.
+    private func isolation(
+        _ caller: Reachability.Member, _ callee: Reachability.Member, _ port: HostPort
+    ) throws -> Block {
+        let namespace: String = callee.app.namespace
+        let isNeighbour: Bool = caller.app.namespace == namespace
+        let source: String = isNeighbour ? name(of: caller) : "namespace:\(caller.app.namespace)"
+        let key: ObjectKey = try freeKey("allow-\(caller.app.name)-to-\(callee.app.name)", in: namespace)
+        let target: String = "\(callee.app.name)/\(callee.service):\(port.shown)"
+        let scope: String = isNeighbour ? key.namespaceFlag : " --namespace \(namespace)"
+        let command: String =
+            "hivemind network policy create \(key.name) --exception --to \(target) --from \(source)\(scope)"
+        guard isNeighbour, let network: String = callee.joinedNetworks.first else {
+            let rule: String = isNeighbour ? "the lack of a network" : "the isolation of namespace `\(namespace)`"
+            return Block(rules: [rule], command: command)
+        }
+        return Block(
+            rules: ["network `\(network)`, which the caller has not joined,"],
+            objects: [Finding.Object("network", namespace: namespace, name: network)], command: command,
+            alternative: caller.joinedNetworks.isEmpty
+                ? "the caller can also join that network, with `--network \(network)`"
+                : "the caller's Compose file can also join that network: `networks: [default, \(network)]` in the "
+                    + "service, and `networks: {\(network): {external: true}}` at the top level")
+    }
+
+    private func ingress(_ caller: Reachability.Member, _ callee: Reachability.Member, _ port: HostPort) throws -> Block
+    {
+        let (policies, namespace): ([NetworkPolicyRow], String) = (
+            reachability.policies(for: callee), callee.app.namespace
+        )
         // A first policy for a single service would shut out the rest of its app.
         let target: String =
             callee.app.name + (policies.contains { $0.spec.to.service != nil } ? "/\(callee.service)" : "")
@@ -130,25 +149,25 @@ struct BlockedCall {
         let scope: String =
             namespace == ObjectKey.defaultNamespace && source.contains(":") ? " --namespace \(namespace)" : ""
         return Block(
-            rules: inbound.refusals(of: callee), objects: policies.map { Finding.Object("policy", $0.key) },
-            command: command(
+            rules: reachability.refusals(of: callee), objects: policies.map { Finding.Object("policy", $0.key) },
+            command: try command(
                 "\(caller.app.name)-to-\(callee.app.name)", in: namespace,
                 "--to \(target):\(port.shown) --from \(source)\(scope)",
                 besides: policies.map(\.key), isProtected: isProtected))
     }
 
-    private func egress(of caller: Reachability.Member, to target: String?, named name: String) -> Block {
+    private func egress(of caller: Reachability.Member, to target: String?, named name: String) throws -> Block {
         let (policies, namespace): ([EgressPolicyRow], String) = (
-            outbound.egressPolicies(for: caller), caller.app.namespace
+            reachability.egressPolicies(for: caller), caller.app.namespace
         )
         let source: String =
             rules.jobs[caller.app]
             ?? caller.app.name + (policies.contains { $0.spec.from.service != nil } ? "/\(caller.service)" : "")
         return Block(
-            rules: outbound.egressRefusals(of: caller).map { policies.isEmpty ? $0 : "egress \($0)" },
+            rules: reachability.egressRefusals(of: caller).map { policies.isEmpty ? $0 : "egress \($0)" },
             objects: policies.map { Finding.Object("policy", $0.key) },
-            command: target.flatMap {
-                command(
+            command: try target.flatMap {
+                try command(
                     "\(caller.app.name)-out-\(name)", in: namespace, "--egress --from \(source) --to \($0)",
                     besides: policies.map(\.key),
                     isProtected: rules.administratorPolicies.egressDefaults.contains(namespace))
@@ -158,18 +177,18 @@ struct BlockedCall {
     /// A tenant cannot widen an administrator's rule, and an administrator's policy would override the tenant's.
     private func command(
         _ wish: String, in namespace: String, _ flags: String, besides policies: [ObjectKey], isProtected: Bool
-    ) -> String? {
+    ) throws -> String? {
         let isAdministrators: Bool = policies.contains(where: rules.administratorPolicies.policies.contains)
         if facts.visibleNamespace != nil, isAdministrators || isProtected { return nil }
         if facts.visibleNamespace == nil, !policies.isEmpty, !isAdministrators { return nil }
-        let taken: Set<ObjectKey> = Set(rules.policies.map(\.key) + rules.egressPolicies.map(\.key))
-        let stem: String = wish.prefix(36).split(separator: "-").joined(separator: "-")
-        var (key, number): (ObjectKey, Int) = (ObjectKey(namespace: namespace, name: stem), 1)
-        while taken.contains(key) {
-            number += 1
-            key.name = "\(stem)-\(number)"
-        }
+        let key: ObjectKey = try freeKey(wish, in: namespace)
         return "hivemind network policy create \(key.name) \(flags)\(key.namespaceFlag)"
+    }
+
+    private func freeKey(_ wish: String, in namespace: String) throws -> ObjectKey {
+        let taken: [ObjectKey] =
+            try facts.state.networkPolicies(namespace: namespace).map(\.key) + rules.egressPolicies.map(\.key)
+        return ObjectKey(namespace: namespace, name: wish).freePolicyKey(besides: Set(taken))
     }
 }
 

@@ -4,6 +4,6 @@ extension FindingRules {
     /// A failing call comes before the route errors that it may cause.
     static let network: [FindingRule] = [
         UnreachablePort.find, BrokenOverlay.find, UnknownName.find, RefusedCall.find, UnansweredCall.find,
-        LocalhostCall.find, StalledServer.find, FailingRequests.find, ProxyRedirectLoop.find,
+        LocalhostCall.find, StalledServer.find, FailingRequests.find, ProxyRedirectLoop.find, OpenSinceUpgrade.find,
     ]
 }

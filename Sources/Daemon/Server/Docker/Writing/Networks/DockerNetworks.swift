@@ -53,7 +53,7 @@ struct DockerNetworks: Sendable {
                 ]
                 found[key] = DockerNetwork(
                     key: key, origin: .app, createdAt: container.createdAt, settings: ["Labels": .texts(labels)],
-                    isOpen: container.spec.networks == nil)
+                    isOpen: container.spec.joinedNetworks == nil)
             }
         }
         for record in records {
