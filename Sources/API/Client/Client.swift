@@ -60,7 +60,7 @@ public struct Client: Sendable {
     public let transport: any Transport
     /// Nil leaves the choice to the daemon.
     public let namespace: String?
-    /// The namespace whose images and registry logins are meant; nil for the cluster's, or a bound token's own.
+    /// The namespace whose images and registry logins are meant, or `ScopedName.cluster`. Nil leaves it to the daemon.
     public var imageOwner: String?
     /// The daemon grants each request no more than this, even if the caller has more permissions.
     public var limits: CallerLimits?

@@ -24,7 +24,7 @@ extension EditableObject {
             "/v1/registries/{name...}", settings: [], nameField: "registry",
             key: { request in
                 let scoped: ScopedName = ScopedName(try Problem.at("name", RegistryName.named(request.name)))
-                let owner: String? = scoped.owner ?? request.query["owner"] ?? request.caller.namespace
+                let owner: String? = try scoped.owner ?? request.imageOwner()
                 return ObjectKey(namespace: owner ?? "", name: scoped.name)
             }),
         EditableObject("/v1/admission-policies/{name}"),

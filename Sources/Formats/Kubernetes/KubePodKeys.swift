@@ -25,7 +25,7 @@ extension KubeSection {
         "hostUsers": .ignored("containers share the node's user namespace", .flag),
         "securityContext": .done(.map(.podSecurity)),
         "imagePullSecrets": .changed(
-            "logins belong to the cluster, not to a pod; if an image cannot be pulled, log in once: hivemind registry login REGISTRY"
+            "logins belong to the namespace, not to a pod; if an image cannot be pulled, log in once: hivemind registry login REGISTRY"
         ),
         "hostname": .done(.text), "subdomain": .done(.text),
         "setHostnameAsFQDN": .changed("`hostname` prints the short name, `hostname -f` the full one", .flag),

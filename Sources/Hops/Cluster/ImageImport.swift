@@ -13,26 +13,30 @@ extension Cluster {
     /// - Returns: the image's reference. Its tag is a digest of the content.
     public func ensure(_ image: Image, willSend: (Int64) throws -> Void = { _ in }) throws -> String {
         let archive = try ImageArchive(image)
-        if try find(ImageAPI.details, query: [("name", archive.reference)]) != nil { return archive.reference }
+        // The image has the user's files, and an import without an owner would serve every namespace.
+        let namespace: String = try client.namespace ?? call(TokenAPI.whoAmI).namespace ?? ObjectKey.defaultNamespace
+        let owner: Client.Query = [("owner", namespace)]
+        if try find(ImageAPI.details, query: owner + [("name", archive.reference)]) != nil { return archive.reference }
         let digests = archive.layers.prefix(100).map(\.digest).joined(separator: ",")
         let known = Set(try call(ImageAPI.blobs, query: [("digest", digests)]).items)
         do {
-            try upload(archive, without: known, willSend)
+            try upload(archive, without: known, owner, willSend)
         } catch let error as HopsError where error.code == .notFound && !known.isEmpty {
             // The node has removed a layer since it listed them.
-            try upload(archive, without: [], willSend)
+            try upload(archive, without: [], owner, willSend)
         }
         return archive.reference
     }
 
-    private func upload(_ archive: ImageArchive, without known: Set<String>, _ willSend: (Int64) throws -> Void) throws
-    {
+    private func upload(
+        _ archive: ImageArchive, without known: Set<String>, _ owner: Client.Query, _ willSend: (Int64) throws -> Void
+    ) throws {
         try willSend(archive.layers.filter { !known.contains($0.digest) }.map(\.size).reduce(0, +))
         let file = try NamelessFile()
         defer { withExtendedLifetime(file) {} }
         try archive.write(to: file.writer, without: known)
         try file.writer.flush()
-        try send(ImageAPI.importArchive, body: .file(file.path), timeout: .seconds(1800))
+        try send(ImageAPI.importArchive, query: owner, body: .file(file.path), timeout: .seconds(1800))
     }
 }
 

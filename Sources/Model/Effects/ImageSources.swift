@@ -9,6 +9,8 @@ public struct HeldImage: Hashable, Codable, Sendable {
     public var importedAt: Timestamp?
     /// True if the archive came from a build, which can be repeated.
     public var isBuilt: Bool?
+    /// True if a caller that is not limited to a namespace built, imported or tagged it.
+    public var isTrusted: Bool?
     /// The digest that a built or imported image got when it was pushed to the repository in its name.
     public var pushedDigest: String?
     /// Set while it is on its way there.
@@ -31,6 +33,12 @@ public struct HeldImage: Hashable, Codable, Sendable {
         self.importedAt = importedAt
         self.arrival = arrival
     }
+}
+
+/// The caller for which a runtime works.
+public enum ImageCaller {
+    /// True if it is not limited to a namespace. The images that it stores are trusted, and it can use local registries.
+    @TaskLocal public static var isTrusted: Bool = false
 }
 
 /// A source beside the registry that has an image, or will have it soon.

@@ -7,6 +7,8 @@ public struct RegistryLogin: Hashable, Codable, Sendable {
 
     /// True while a `LoginSource` is asked on behalf of a push.
     @TaskLocal public static var isForPush: Bool = false
+    /// True while a `LoginSource` is asked only for the login that is stored under exactly the given name.
+    @TaskLocal public static var isExact: Bool = false
 
     public var username: String
     public var secret: Secret

@@ -187,6 +187,8 @@ public struct ImageSummary: Hashable, Codable, Sendable {
     public var node: String?
     /// The namespace that owns the image; nil from the runtime, and for an image that the cluster shares.
     public var namespace: String?
+    /// True for the result of a build.
+    public var isBuilt: Bool?
 
     public init(name: String, digest: String, sizeBytes: Int64, createdAt: Timestamp?) {
         self.name = name

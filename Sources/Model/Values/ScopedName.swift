@@ -5,6 +5,9 @@
 /// Nodes store a namespace's images, and the state its registry logins, under this form. No valid image reference
 /// contains `//`, so an unscoped name can never reach them.
 public struct ScopedName: Hashable, Sendable, CustomStringConvertible {
+    /// The value of `?owner=` that means the cluster.
+    public static let cluster: String = "*"
+
     /// Nil for an image or login that the whole cluster shares.
     public var owner: String?
     public var name: String

@@ -58,11 +58,11 @@ import Testing
         }
     }
 
-    @Test func `what an admin imports or logs in to without an owner serves every namespace`() async throws {
+    @Test func `an import without an owner and a cluster-wide login serve every namespace`() async throws {
         try await withTokenServer { server in
             let (admin, a) = (try await server.client("admin", .admin), try await server.client("a", namespace: "a"))
             try await admin.send("POST", "/v1/images/import?name=missing:1", "tar")
-            try await admin.send("PUT", "/v1/registries/r.example", Self.login)
+            try await admin.send("PUT", "/v1/registries/r.example?owner=*", Self.login)
             try await expectEqual(a.deploy(ServiceSpec(name: "web", image: "missing:1")).status, 202)
             try await expectEqual(owner(of: "web", in: "a", server), nil)
             try await expectEqual(a.deploy(ServiceSpec(name: "api", image: "r.example/private/api:1")).status, 202)
@@ -101,6 +101,44 @@ import Testing
                 namespace: "a")
             try await expectEqual(owner(of: "agent", in: "a", server), nil)
         }
+    }
+
+    @Test(arguments: ["default", "a"])
+    func `an admin's login and build serve only the namespace of the request`(namespace: String) async throws {
+        try await withTokenServer { server in
+            let (admin, b) = (try await server.client("admin", .admin), try await server.client("b", namespace: "b"))
+            try await admin.send("PUT", "/v1/registries/r.example?namespace=\(namespace)", Self.login)
+            try await admin.send("POST", "/v1/images/import?name=missing:1&built=true&namespace=\(namespace)", "tar")
+            for (app, image) in [("built", "missing:1"), ("pulled", "r.example/private/api:1")] {
+                let service = ServiceSpec(name: app, image: image, capabilitiesAdd: ["CAP_NET_ADMIN"])
+                try await server.node.deploy(app, [service], namespace: namespace)
+                try await expectEqual(owner(of: app, in: namespace, server), namespace)
+                try await expectEqual(b.deploy(ServiceSpec(name: app, image: image)).status / 100, 4, "\(image)")
+            }
+            let tag = #"{"image":"missing:1","target":"missing:1"}"#
+            try await expectEqual(b.send("POST", "/v1/images/tag?owner=*", tag).status, 403)
+            try await admin.send("POST", "/v1/images/tag?owner=*&namespace=\(namespace)", tag)
+            try await expectEqual(b.deploy(ServiceSpec(name: "built", image: "missing:1")).status, 202)
+        }
+    }
+
+    @Test func `a tenant cannot replace the image of an app that reaches its node`() async throws {
+        try await withTokenServer { server in
+            let (admin, a) = (try await server.client("admin", .admin), try await server.client("a", namespace: "a"))
+            try await admin.send("POST", "/v1/images/import?name=missing:1&owner=a", "tar")
+            let service = ServiceSpec(name: "agent", image: "missing:1", capabilitiesAdd: ["CAP_NET_ADMIN"])
+            try await server.node.deploy("agent", [service], namespace: "a")
+            try await expectEqual(a.send("POST", "/v1/images/import?name=missing:1", "tar").status, 403)
+            try await expectEqual(a.send("POST", "/v1/images/import?name=missing:2", "tar").status, 200)
+        }
+    }
+
+    @Test func `only a trusted import or a login lets a namespace's image reach a node`() {
+        #expect(ImageSupply(own: .trusted, shared: .trusted).isTrustedOwn)
+        #expect(ImageSupply(own: .pulled, hasOwnLogin: true).isTrustedOwn)
+        #expect(!ImageSupply(own: .pulled).isTrustedOwn)
+        #expect(!ImageSupply(own: .imported, hasOwnLogin: true).isTrustedOwn)
+        #expect(!ImageSupply(shared: .trusted, hasOwnLogin: true).isTrustedOwn)
     }
 
     @Test func `a tenant that deploys an unchanged app of the cluster's images makes no release`() async throws {

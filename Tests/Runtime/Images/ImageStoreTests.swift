@@ -424,6 +424,7 @@ struct ImageStoreTests {
             expectEqual(held.importedAt, at)
             expectEqual(held.arrival, nil)
             try await expectEqual(store.held(image: "other/app@\(image.digest)")?.digest, image.digest)
+            try await expectEqual(store.held(image: "team//other/app@\(image.digest)"), nil)
             try await expectEqual(store.held(image: "\(lab.registry)/team/app:2"), nil)
             let layer = image.layers[0]
             let digest = Digest.of(layer)

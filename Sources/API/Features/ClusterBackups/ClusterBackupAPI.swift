@@ -134,6 +134,8 @@ package struct ClusterBackupImage: Hashable, Codable, Sendable {
     package var name: String
     package var digest: String
     package var sizeBytes: Int64
+    /// As in `HeldImage`.
+    package var isTrusted: Bool?
 
     package init(name: String, digest: String, sizeBytes: Int64) {
         (self.name, self.digest, self.sizeBytes) = (name, digest, sizeBytes)

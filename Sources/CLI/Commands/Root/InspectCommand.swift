@@ -100,8 +100,9 @@ struct InspectCommand: AsyncParsableCommand {
 
     private func showImage(_ name: String) async throws {
         let output = try global.result()
-        let images = try await global.client().call(ImageAPI.list)
-        guard let image = images.value.items.first(where: { Self.isNamed($0, name) }) else {
+        let images = try await global.client(scope).call(ImageAPI.list)
+        let named = images.value.items.filter { Self.isNamed($0, name) }
+        guard let image = named.first(where: { $0.namespace != nil }) ?? named.first else {
             throw CLIError(.notFound, "no image `\(name)` on this node")
         }
         var block = Block()

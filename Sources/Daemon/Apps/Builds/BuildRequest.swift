@@ -89,7 +89,7 @@ package struct BuildRequest: Sendable {
                     hint: "use a directory, docker-image://IMAGE or an HTTP URL")
             }
         }
-        (self.source, self.caller, self.owner, self.namespace) = (source, caller, caller.namespace, namespace)
+        (self.source, self.caller, self.owner, self.namespace) = (source, caller, namespace, namespace)
         (self.cacheKey, self.deadline, self.basePull) = (cacheKey, deadline, given.pulls ? .always : .missing)
     }
 

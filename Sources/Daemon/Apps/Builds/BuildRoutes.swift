@@ -64,9 +64,8 @@ package enum BuildRoutes {
         owner: String?, namespace: String
     ) {
         let caller: Caller = request.caller
-        let owner: String? = request.query["owner"] ?? caller.namespace
-        let namespace: String = owner ?? request.query["namespace"] ?? ObjectKey.defaultNamespace
-        try Validation.name(namespace, kind: "namespace")
+        let owner: String? = try request.imageOwner()
+        let namespace: String = try owner ?? request.namespace()
         if let owner {
             try Authorization.judge(caller, .write, .image, namespace: owner)
             if try await !ImageChoice(builder.backend).hasImageOwners(waits: true) {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 package import FeatureAPI
 package import HTTPAPI
 internal import Model
@@ -26,6 +27,7 @@ package struct BuildTerms: Codable, Sendable {
     private var rights: Rights
     /// The namespace that owns the result; nil for the cluster.
     var owner: String?
+    var lender: String? = ImageChoice.lender
     /// The builder's job runs here.
     var namespace: String
     var cacheKey: String
@@ -44,7 +46,7 @@ package struct BuildTerms: Codable, Sendable {
             kind: caller.kind.rawValue, name: caller.name, token: caller.token, role: caller.role,
             namespace: caller.namespace, without: caller.without)
         (self.names, self.namespace) = (names, namespace)
-        (owner, cacheKey) = (caller.namespace, Builder.cacheKey(for: caller))
+        (owner, cacheKey) = (namespace, Builder.cacheKey(for: caller))
     }
 
     /// The builds of a namespace delay neither its deploys nor the builds of others.

@@ -5,6 +5,7 @@ internal import ClusterAdmin
 internal import ContainerRuntime
 internal import FeatureAPI
 internal import FoundationEssentials
+internal import HTTPAPI
 internal import Model
 internal import Replication
 package import Sessions
@@ -88,7 +89,9 @@ extension Builder {
                 if case .output(let bytes) = piece { try? await client.write(bytes) }
                 guard case .errorOutput(let bytes) = piece else { continue }
                 var event = try JSON.decode(BuildEvent.self, from: Data(bytes))
-                if let images = event.images { event.images?.items = try await fetch(images.items) }
+                if let images = event.images {
+                    event.images?.items = try await terms.caller.storingImages { try await fetch(images.items) }
+                }
                 try await client.report(event)
                 guard event.ready == true, sending == nil else { continue }
                 sending = Task {

@@ -37,6 +37,7 @@ extension Builder {
             }
         }
         var words: [String] = [try BuildDirectory.cli(), "build", build.context] + build.names.map { "--tag=\($0)" }
+        words.append(request.owner.map { "--namespace=\($0)" } ?? "--cluster-wide")
         func stored(_ bytes: [UInt8], as name: String) throws -> String {
             try Data(bytes).write(to: URL(filePath: "\(directory.path)/\(name)"))
             return "\(directory.path)/\(name)"
@@ -55,6 +56,8 @@ extension Builder {
             try await log("warning: \(program) does not get the network, hosts, shm_size and ulimits of the build\n")
         }
         try await directory.run(words, settings: settings, show: log)
-        return try await ImageLibrary(backend).images().items.filter { build.isNamed($0.name) }
+        return try await ImageLibrary(backend).images().items.filter {
+            $0.namespace == request.owner && build.isNamed($0.name)
+        }
     }
 }

@@ -62,7 +62,7 @@ package struct ProjectDeploy: Sendable {
     private let deadline: Int64
 
     /// - Parameters:
-    ///   - caller: owns the built images.
+    ///   - caller: builds the images.
     ///   - deadline: that of `BuildRequest`.
     package init(_ job: ProjectJob, as caller: Caller, backend: NodeBackend, builder: Builder, deadline: Int64) {
         cacheKey = Builder.cacheKey(for: caller)

@@ -15,19 +15,29 @@ package struct BaseImage: Sendable {
 
 extension ImageLibrary {
     /// Fetches an image to this node. A caller that is bound to a namespace gets what its deploy would run. Any other
-    /// caller gets the cluster's image, because a tenant chooses what the names of its namespace mean.
-    package func baseImage(_ name: String, for caller: Caller, pull: PullPolicy) async throws -> BaseImage {
+    /// caller gets no image that a tenant has stored.
+    /// - Parameters:
+    ///   - owner: of the build's result.
+    ///   - lender: see `ImageChoice.lender`.
+    package func baseImage(_ name: String, for caller: Caller, owner: String?, lender: String?, pull: PullPolicy)
+        async throws -> BaseImage
+    {
         try Validation.image(name)
         let choice = ImageChoice(backend)
         var stored: String = name
+        var asksRegistry: Bool = pull == .always
         if let namespace = caller.namespace {
             let act: Act = Act(by: caller, what: "build", kind: .image, namespace: namespace, name: name)
             stored = try await RequestContext(caller: caller, act: act, isAudited: false).perform {
                 try await choice.withImageOwners([ServiceSpec(name: "base", image: name)], in: namespace) { _ in pull }[
                     0]
             }.storedImage
+        } else if let owner {
+            let chosen: String? = try await choice.trustedOwner(of: name, in: owner, lender: lender)
+            stored = ScopedName(owner: chosen, name: name).description
+            asksRegistry = try await choice.distrustsCopy(of: stored) || asksRegistry
         }
-        var digest: String? = pull == .always ? nil : try await choice.storedImage(stored)?.digest
+        var digest: String? = asksRegistry ? nil : try await choice.storedImage(stored)?.digest
         if digest == nil, pull != .never { digest = try await choice.resolve(stored).digest }
         guard let digest else { throw ImageChoice.neverPulled(name) }
         do { try await backend.effects.runtime.pull(image: stored, digest: digest) } catch {

@@ -18,6 +18,14 @@ package struct ImageLibrary: Sendable {
         do { return ownImages(try await backend.effects.runtime.images()) } catch { throw backend.problem(for: error) }
     }
 
+    /// Whether this node has an image of a namespace that no tenant has imported.
+    package func holds(_ name: String, of owner: String) async -> Bool {
+        let stored = ScopedName(owner: owner, name: name).description
+        // The next use of an invalid name reports it.
+        guard let held = try? await backend.effects.runtime.held(image: stored) else { return false }
+        return held.importedAt == nil || held.isTrusted == true
+    }
+
     package func pullImage(_ reference: String) async throws -> ImageSummary {
         do {
             let resolved = try await backend.effects.runtime.resolve(image: reference)

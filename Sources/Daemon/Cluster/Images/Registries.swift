@@ -56,7 +56,6 @@ package struct Registries: Sendable {
     }
 
     package func removeRegistryLogin(_ registry: String) async throws -> UInt64 {
-        try await backend.catchUp()
         guard try await backend.state.read({ try $0.registryLogin(registry) }) != nil else {
             let scoped = ScopedName(registry), owner = scoped.owner.map { "namespace `\($0)`" } ?? "the cluster"
             throw Problem(

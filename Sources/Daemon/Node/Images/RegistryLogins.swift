@@ -33,6 +33,7 @@ package final class RegistryLogins: Sendable {
     /// The order is a namespace's own login, the node's credential helper, and the cluster's login.
     /// - Throws: when there is one and no node opens it now, or when the helper fails and no login is stored.
     package func find(_ registry: String, refused: RegistryLogin?) async throws -> RegistryLogin? {
+        if RegistryLogin.isExact { return try await stored(registry) }
         let scoped = ScopedName(registry)
         if scoped.owner != nil, let own = try await stored(registry, refused: refused) { return own }
         do {

@@ -32,6 +32,7 @@ package final class SimulatedRuntime: Runtime {
         var images: [String: ImageSummary] = [:]
         /// When those that no registry gave were imported, here or elsewhere.
         var imports: [String: Timestamp] = [:]
+        var trusted: [String: Bool] = [:]
         /// The imports that came from a build.
         var builds: Set<String> = []
         /// The tags that have another digest than the one made from their text.
@@ -133,16 +134,18 @@ package final class SimulatedRuntime: Runtime {
             throw SimulatedError(.digestMismatch, "the digest of `\(name.text)` is \(name.digest), not \(digest)")
         }
         var importedAt: Timestamp?
+        var isTrusted: Bool?
         if name.isMissing {
             guard let source = await elsewhere(name.text).sources.first,
                 let content = try await source.read(digest, 0, name.content.count), content == name.content
             else { throw name.missing }
-            importedAt = source.image.importedAt
+            (importedAt, isTrusted) = (source.image.importedAt, source.image.isTrusted)
         }
         let at = now()
         state.withLock { state in
             Self.store(name, at, &state)
             state.imports[name.text] = importedAt
+            state.trusted[name.text] = isTrusted
         }
     }
 
@@ -178,6 +181,7 @@ package final class SimulatedRuntime: Runtime {
             }
             let image = try SimulatedImage(try storedAs(name))
             state.imports[image.text] = at
+            state.trusted[image.text] = ImageCaller.isTrusted
             if isBuilt { state.builds.insert(image.text) } else { state.builds.remove(image.text) }
             return [Self.store(image, at, &state)]
         }
@@ -205,6 +209,7 @@ package final class SimulatedRuntime: Runtime {
             (image.name, image.createdAt) = (new.text, at)
             state.images[new.text] = image
             state.imports[new.text] = at
+            state.trusted[new.text] = ImageCaller.isTrusted
             return image
         }
     }
@@ -262,6 +267,7 @@ package final class SimulatedRuntime: Runtime {
                 digest: image.digest, storedAt: image.createdAt ?? Timestamp(milliseconds: 0),
                 importedAt: state.imports[image.name])
             if state.builds.contains(image.name) { held.isBuilt = true }
+            if state.trusted[image.name] == true { held.isTrusted = true }
             return held
         }
     }

@@ -73,10 +73,10 @@ final class Arrivals: Sendable {
     }
 
     /// The first pull of this digest.
-    /// - Parameter owner: a namespace sees only its own pulls, because the others may have used a login that it lacks.
+    /// - Parameter owner: sees only its own pulls, because the others may have used a login that it lacks.
     func arrival(of digest: String, for owner: String? = nil) -> HeldImage.Arrival? {
         arrivals.withLock { arrivals in
-            let visible = arrivals.filter { owner == nil || ScopedName($0.value.pull.image).owner == owner }
+            let visible = arrivals.filter { ScopedName($0.value.pull.image).owner == owner }
             return visible.filter { $0.value.digest == digest }.min { $0.key < $1.key }.map {
                 HeldImage.Arrival(turn: $0.key, receivedBytes: $0.value.pull.receivedBytes)
             }

@@ -47,7 +47,7 @@ extension ContainerdRuntime {
         let parts = ImageStore.Parts(
             target: target, index: nil, manifestDescriptor: target, manifestBytes: manifestBytes, manifest: manifest,
             configBytes: try await config.document(bytesMax: ImageLimits.configBytesMax))
-        let labels = ImportLabel.imported(at: Self.now(), isBuilt: true)
+        let labels = ImportLabel.imported(at: Self.now(), isBuilt: true, isTrusted: ImageCaller.isTrusted)
         try await images.withLease { [images, layers] in
             try await images.store(parts, as: try ImageReference(name), labels: labels) { layer in
                 try await images.content.write(layer, labels: [:]) { sink in

@@ -50,7 +50,9 @@ extension ImageStore {
 
     /// From now on the registry's tag counts for the services that run a built or imported image.
     private func notePush(of image: StoredImage, to reference: ImageReference) async throws {
-        let twin = Self.twin(reference, image.target.digest)
+        // The target's owner is that of the login, which may not own the image.
+        let repository = ScopedName(owner: image.reference.owner, name: ScopedName(reference.name).name)
+        let twin = "\(repository)@\(image.target.digest)"
         guard var labels = try await self.image(named: twin)?.labels, !labels.isEmpty else { return }
         labels[ImportLabel.pushed] = image.manifestDescriptor.digest
         try await name(try ImageReference(twin), image.target, labels: labels)

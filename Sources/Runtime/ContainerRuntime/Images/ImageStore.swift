@@ -115,12 +115,8 @@ public final class ImageStore: Sendable {
         let reference = try ImageReference(text)
         if let stored = try await image(named: reference.description) { return HeldImage(stored) }
         guard let digest = reference.digest else { return nil }
-        // It may have another name, or be about to get its first one: a manifest is stored after all it lists.
-        // A namespace gets only what it has under one of its own names: knowing a digest must not give it another's image.
-        if reference.owner == nil, let info = try await content.info(digest) {
-            return HeldImage(digest: digest, storedAt: Timestamp(protobuf: info.createdAt))
-        }
-        if reference.owner != nil, let other = try await image(digest: digest, ownedLike: reference) {
+        // It may have another name, but only those of its owner count: a digest must not give access to another's image.
+        if let other = try await image(digest: digest, ownedLike: reference) {
             return HeldImage(digest: digest, storedAt: Timestamp(protobuf: other.updatedAt))
         }
         return arrivals.arrival(of: digest, for: reference.owner).map {
@@ -213,10 +209,11 @@ public final class ImageStore: Sendable {
             // Half removed content must not hide the other images.
             let size = (try? await details(of: image.target.digest, image: image.name))?.sizeBytes
             let seconds = image.hasCreatedAt ? image.createdAt.seconds : nil
-            summaries.append(
-                ImageSummary(
-                    name: image.name, digest: image.target.digest, sizeBytes: size ?? image.target.size,
-                    createdAt: seconds.map { Timestamp(milliseconds: $0 * 1000) }))
+            var summary = ImageSummary(
+                name: image.name, digest: image.target.digest, sizeBytes: size ?? image.target.size,
+                createdAt: seconds.map { Timestamp(milliseconds: $0 * 1000) })
+            summary.isBuilt = HeldImage(image).isBuilt
+            summaries.append(summary)
         }
         return summaries.sorted { $0.name < $1.name }
     }

@@ -142,7 +142,8 @@ extension ImageStore {
                 target: image.target.descriptor, index: index, manifestDescriptor: image.manifestBlob.descriptor,
                 manifestBytes: manifest, manifest: try Documents.manifest(manifest, of: reference.description),
                 configBytes: config)
-            let labels = ImportLabel.imported(at: ContainerdRuntime.now(), isBuilt: isBuilt)
+            let labels = ImportLabel.imported(
+                at: ContainerdRuntime.now(), isBuilt: isBuilt, isTrusted: ImageCaller.isTrusted)
             try await store(parts, as: reference, labels: labels) { [content] layer in
                 guard let blob = image.layers.first(where: { $0.descriptor.digest == layer.digest }),
                     case .entry(let entry) = blob.source

@@ -11,12 +11,17 @@ enum ImportLabel {
 
     /// Set beside one of those if the archive came from a build.
     static let built = "hivemind.built"
+    /// See `HeldImage.isTrusted`.
+    static let trusted: String = "hivemind.trusted"
     /// The digest that the image got when it was pushed to the repository in its name.
     static let pushed = "hivemind.pushed"
 
     /// The labels of an image that this node imports or builds.
-    static func imported(at time: Timestamp, isBuilt: Bool) -> [String: String] {
-        isBuilt ? [here: "\(time)", built: "true"] : [here: "\(time)"]
+    static func imported(at time: Timestamp, isBuilt: Bool, isTrusted: Bool) -> [String: String] {
+        var labels = [here: "\(time)"]
+        if isBuilt { labels[built] = "true" }
+        if isTrusted { labels[trusted] = "true" }
+        return labels
     }
 
     /// The labels of an image that other nodes have; none if they have it from a registry.
@@ -25,6 +30,7 @@ enum ImportLabel {
         var labels = [elsewhere: "\(time)"]
         // A user's import of the same content may be the only copy outside the cluster.
         if images.allSatisfy({ $0.importedAt == nil || $0.isBuilt == true }) { labels[built] = "true" }
+        if images.allSatisfy({ $0.importedAt == nil || $0.isTrusted == true }) { labels[trusted] = "true" }
         labels[pushed] = images.compactMap(\.pushedDigest).first
         return labels
     }
@@ -60,6 +66,7 @@ extension HeldImage {
             digest: stored.target.digest, storedAt: storedAt,
             importedAt: ImportLabel.time(stored.labels, storedAt: storedAt))
         if stored.labels[ImportLabel.built] != nil { isBuilt = true }
+        if stored.labels[ImportLabel.trusted] != nil { isTrusted = true }
         pushedDigest = stored.labels[ImportLabel.pushed]
     }
 }

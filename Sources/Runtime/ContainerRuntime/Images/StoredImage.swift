@@ -101,7 +101,8 @@ extension ImageStore {
         let stored = try await stored(text)
         let now = ContainerdRuntime.now()
         let isBuilt = try await held(image: text)?.isBuilt == true
-        try await name(new, stored.target, labels: ImportLabel.imported(at: now, isBuilt: isBuilt))
+        let labels = ImportLabel.imported(at: now, isBuilt: isBuilt, isTrusted: ImageCaller.isTrusted)
+        try await name(new, stored.target, labels: labels)
         return ImageSummary(
             name: new.description, digest: stored.target.digest,
             sizeBytes: stored.blobs.reduce(stored.manifestDescriptor.size) { $0 + $1.size }, createdAt: now)

@@ -25,21 +25,17 @@ final class RegistryGate: Sendable {
         var expires: ContinuousClock.Instant
     }
 
-    /// A closure that is directly in a `Mutex` is wrapped once more on every access.
-    private struct Logins: Sendable { var source: LoginSource = { _, _ in nil } }
-
     private static let grantsMax = 1000
     private static let basicLife = Duration.seconds(300)
 
     private let sources: RegistrySources
-    private let logins: Mutex<Logins> = Mutex(Logins())
     private let grants = Mutex<[String: Grant]>([:])
 
     init(sources: RegistrySources) {
         self.sources = sources
     }
 
-    func useLogins(_ logins: @escaping LoginSource) { self.logins.withLock { $0.source = logins } }
+    func useLogins(_ logins: @escaping LoginSource) { sources.useLogins(logins) }
 
     /// Asks as often as it takes: as the cluster's login, as what that is by now, and as anybody, so that a login which is
     /// good no more keeps nobody from what is public.
@@ -118,12 +114,11 @@ final class RegistryGate: Sendable {
     private func login(
         for source: RegistrySettings.Source, refused: RegistryLogin?, isPush: Bool, _ visitor: inout RegistryVisitor
     ) async -> RegistryLogin? {
-        let logins: LoginSource = self.logins.withLock { $0 }.source
         visitor.missing = nil
         let registry = ScopedName(owner: source.owner, name: RegistryName.canonical(source.host))
         do {
             return try await RegistryLogin.$isForPush.withValue(isPush) {
-                try await logins(registry.description, refused)
+                try await sources.loginSource(registry.description, refused)
             }
         } catch {
             // What is public can be had without it; else this is why not.

@@ -25,6 +25,9 @@ final class RegistrySources: Sendable {
         var resting: [Source: ContinuousClock.Instant] = [:]
     }
 
+    /// A closure that is directly in a `Mutex` is wrapped once more on every access.
+    private struct Logins: Sendable { var source: LoginSource = { _, _ in nil } }
+
     static let connectLimit = Duration.seconds(30)
     /// There is another source to ask.
     private static let mirrorConnectLimit = Duration.seconds(2)
@@ -38,6 +41,7 @@ final class RegistrySources: Sendable {
     /// Of Docker: a directory for each `host[:port]` with authorities in it.
     private let certificates: String
     private let state = Mutex(State())
+    private let logins: Mutex<Logins> = Mutex(Logins())
 
     init(http: HTTPClient, settings: RegistrySettings, certificates: String = "/etc/docker/certs.d") {
         self.http = http
@@ -46,8 +50,21 @@ final class RegistrySources: Sendable {
         self.certificates = certificates
     }
 
-    /// For every request on behalf of a source, including those for its tokens.
-    func client(for source: Source) -> HTTPClient { settings.avoidsLocalAddresses(source) ? restricted : http }
+    var loginSource: LoginSource { logins.withLock { $0 }.source }
+
+    func useLogins(_ source: @escaping LoginSource) { logins.withLock { $0.source = source } }
+
+    /// For every request on behalf of a source, including those for its tokens. `way(to:)` guards a local host itself.
+    func client(for source: Source) -> HTTPClient {
+        settings.avoidsLocalAddresses(source) && !RegistryName.isLocal(source.host) ? restricted : http
+    }
+
+    /// Only a trusted caller can give a namespace its first login for a local registry, so that login is a permission.
+    private func permitsLocal(_ source: Source) async -> Bool {
+        if ImageCaller.isTrusted { return true }
+        let registry = ScopedName(owner: source.owner, name: source.host).description
+        return (try? await RegistryLogin.$isExact.withValue(true) { try await loginSource(registry, nil) }) != nil
+    }
 
     /// Mirrors that are worth asking now, in their order.
     func mirrors(of registry: String) -> [Source] {
@@ -64,7 +81,9 @@ final class RegistrySources: Sendable {
 
     /// - Throws: `registryUnreachable` when an authority that is to be believed cannot be read.
     func way(to source: Source) async throws(ImageError) -> Way {
-        if let owner = source.owner, settings.avoidsLocalAddresses(source), RegistryName.isLocal(source.host) {
+        if let owner = source.owner, settings.avoidsLocalAddresses(source), RegistryName.isLocal(source.host),
+            await !permitsLocal(source)
+        {
             throw ImageError(
                 .registryDenied,
                 "namespace `\(owner)` may not use registry \(source.host): it is a loopback or link-local address",

@@ -11,12 +11,13 @@ internal import Projects
 
 /// What has to be there before services of a project run.
 extension ProjectPlan {
-    /// The builds that must run now: all, or those whose image the node lacks.
+    /// The builds that must run now: all, or those whose image the namespace lacks on the node.
     func openBuilds(_ client: Client, all: Bool) async throws -> [ImageBuild] {
         guard !all, builds.contains(where: { !rebuilt.contains($0.image) }) else { return builds }
-        let there = try await client.call(ImageAPI.list)
+        // A cluster-wide image of the same name may come from another namespace's files.
+        let own = try await client.call(ImageAPI.list).value.items.filter { $0.namespace != nil }
         let open = builds.filter { image in
-            rebuilt.contains(image.image) || !there.value.items.contains { image.isNamed($0.name) }
+            rebuilt.contains(image.image) || !own.contains { image.isNamed($0.name) }
         }
         return try await distrustsImages(besides: open, client) ? builds : open
     }

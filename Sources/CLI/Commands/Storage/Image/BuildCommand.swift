@@ -11,9 +11,10 @@ package struct BuildCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "build", abstract: "Build an image from a Dockerfile.",
         discussion: """
-            The cluster builds the image, so this machine needs no builder. Every node can
-            use the result. To build on this machine instead, set HIVEMIND_BUILDER to
-            docker, podman or buildctl, or to `local` for the first installed builder.
+            The cluster builds the image, so this machine needs no builder. The result
+            belongs to the current namespace, and every node can run it. To build on this
+            machine instead, set HIVEMIND_BUILDER to docker, podman or buildctl, or to
+            `local` for the first installed builder.
 
             Examples:
               hivemind build -t shop:1.4 .
@@ -74,7 +75,7 @@ package struct BuildCommand: AsyncParsableCommand {
         try output.show(json: images.body, names: images.value.items.map(\.name)) {
             ImageList.table(images.value.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
         }
-        output.next("app deploy NAME --image \(image)")
+        output.next("app deploy NAME --image \(image)\(owner.namespace.map { ObjectKey.flag(namespace: $0) } ?? "")")
     }
 
     /// As in Docker, an ID alone names an environment variable or else a file.

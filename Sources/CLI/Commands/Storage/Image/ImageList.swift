@@ -40,6 +40,8 @@ package struct ImageList: WatchableVerb {
         if isNamed { columns.append("NODE") }
         let hasOwners = images.contains { $0.namespace != nil }
         if hasOwners { columns.append("NAMESPACE") }
+        let showsBuilds = isWide && images.contains { $0.isBuilt == true }
+        if showsBuilds { columns.append("BUILT") }
         return Table(
             columns,
             images.map { image in
@@ -49,6 +51,7 @@ package struct ImageList: WatchableVerb {
                 ]
                 if isNamed { cells.append(Cell(image.node)) }
                 if hasOwners { cells.append(Cell(image.namespace)) }
+                if showsBuilds { cells.append(Cell(image.isBuilt == true ? "yes" : "no")) }
                 return cells
             })
     }

@@ -8,12 +8,12 @@ internal import Parse
 
 struct ImageLogin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "login", abstract: "Log the cluster in to a registry.",
+        commandName: "login", abstract: "Log in to a registry.",
         discussion: """
-            The credentials are checked with the registry first. Every node then uses them
-            to pull images. The cluster stores them encrypted and never shows them again.
-            With --namespace, or a token restricted to a namespace, only that namespace
-            uses the login.
+            The credentials are checked with the registry first. The cluster stores them
+            encrypted and never shows them again. Every node then uses them to pull the
+            images of the current namespace. With --cluster-wide, all namespaces can pull
+            with the login.
 
             Examples:
               hivemind registry login -u anna
@@ -47,7 +47,8 @@ struct ImageLogin: AsyncParsableCommand {
         try output.show(json: made.body, names: [registry]) { _ in
             "\(ImageOwnerOption.text(made.value.namespace)) is logged in to \(registry) as `\(made.value.username.printable)`\n"
         }
-        output.next("registry ls", "registry logout \(registry)")
+        let flag: String = made.value.namespace.map { ObjectKey.flag(namespace: $0) } ?? " --cluster-wide"
+        output.next("registry ls", "registry logout \(registry)\(flag)")
     }
 
     private func login(_ registry: String, _ terminal: Terminal) throws(CLIError) -> RegistryLoginRequest {

@@ -7,8 +7,9 @@ internal import Model
 
 struct ImageLogout: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logout", abstract: "Log the cluster out of a registry.",
+        commandName: "logout", abstract: "Log out of a registry.",
         discussion: """
+            Deletes the login of the current namespace, or else the cluster-wide one.
             Running apps are not affected, and nodes can still copy images from each other.
 
             Example:
@@ -25,7 +26,7 @@ struct ImageLogout: AsyncParsableCommand {
         let output = try global.result()
         let reply = try await owner.client(global).send(RegistryAPI.delete, registry)
         try output.show(json: reply.body, names: [registry]) { _ in
-            "\(ImageOwnerOption.text(owner.namespace)) is no longer logged in to \(registry)\n"
+            "logged out of \(registry)\n"
         }
         output.next("registry ls")
     }

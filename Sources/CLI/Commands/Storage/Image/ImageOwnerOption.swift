@@ -2,18 +2,25 @@
 internal import APIClient
 internal import ArgumentParser
 internal import Console
+internal import Model
 
-/// On verbs about images and registry logins. `HIVEMIND_NAMESPACE` does not set it.
+/// On verbs about images and registry logins.
 struct ImageOwnerOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Namespace that owns the image or login (default: the whole cluster, or the token's namespace if it has "
-                + "one).", valueName: "ns"))
+            "Namespace that owns the image or login (default: the current one; an import is cluster-wide).",
+            valueName: "ns"))
     var namespace: String?
+    @Flag(help: "Use or create the image or login that all namespaces share.") var clusterWide: Bool = false
+
+    func validate() throws {
+        guard clusterWide, namespace != nil else { return }
+        throw CLIError.usage("cannot use --cluster-wide with --namespace", hint: "use only one of them")
+    }
 
     func client(_ global: GlobalOptions) -> Client {
         var client = global.client()
-        client.imageOwner = namespace
+        client.imageOwner = clusterWide ? ScopedName.cluster : namespace
         return client
     }
 

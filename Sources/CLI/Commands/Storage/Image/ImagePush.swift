@@ -18,7 +18,7 @@ struct ImagePush: AsyncParsableCommand {
             -) is also pushed to the cluster.
 
             If the name has a registry host (docker.io for Docker Hub), or you specify a
-            second name, the node's image is pushed to that registry with the cluster's
+            second name, the node's image is pushed to that registry with the stored
             login (`hivemind registry login`). For a multi-platform image, only this node's
             platform is pushed.
 

@@ -10,11 +10,12 @@ struct ImageTag: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tag", abstract: "Add a name (tag) to an image on this node.",
         discussion: """
-            The new name refers to this image in the whole cluster. As with an imported
-            image, the name is not looked up in a registry.
+            The new name has the same owner as the image, unless you pass --namespace or
+            --cluster-wide. As with an imported image, it is not looked up in a registry.
 
-            Example:
+            Examples:
               hivemind image tag app:1.2 registry:5000/team/app:1.2
+              hivemind image tag base:1 base:1 --cluster-wide
             """)
 
     @Argument(help: "Existing name of the image.", completion: .custom(completeNames)) var source: String

@@ -4,7 +4,7 @@ internal import APIModel
 package import Console
 package import Model
 
-/// Gives the cluster the login that Docker has here for a registry that wants one or rejects the stored one, and tries
+/// Gives the namespace the login that Docker has here for a registry that wants one or rejects the stored one, and tries
 /// again.
 package struct LoginHandover: LoginOffer {
     package let client: Client
@@ -26,7 +26,7 @@ package struct LoginHandover: LoginOffer {
     }
 
     private struct Saved {
-        var registry: String
+        var login: RegistryLoginView
         /// It has replaced no other login.
         var isNew: Bool
     }
@@ -45,11 +45,13 @@ package struct LoginHandover: LoginOffer {
                 let registry = refusal.registry ?? (refusal.cause == .registryLogin ? refusal.subject?.name : nil)
                 let isMissing = refusal.code == Problem.Code.imageNotFound.rawValue
                 let isLimited = refusal.code == Problem.Code.registryUnreachable.rawValue
-                if let last, last.isNew, registry == last.registry && !isLimited || isMissing {
+                if let last, last.isNew, registry == last.login.registry && !isLimited || isMissing {
                     try await remove(last)
                 }
                 // Work that another caller stored must not get this user's logins.
                 guard let registry, client.limits == nil, tried.insert(registry).inserted else { throw refusal }
+                // Only `registry login` shares a login.
+                guard client.imageOwner != ScopedName.cluster else { throw refusal }
                 clearing()
                 guard let found = find(registry) else { throw refusal }
                 do { last = try await save(found, for: registry, after: refusal) } catch let error as CLIError {
@@ -65,30 +67,32 @@ package struct LoginHandover: LoginOffer {
     private func save(_ found: Found, for registry: String, after refusal: CLIError) async throws -> Saved {
         var client = client
         var old: RegistryLoginView?
-        if refusal.cause == .registryLogin {
-            let logins = try await client.call(RegistryAPI.list).value.items.filter { $0.registry == registry }
-            // A namespace prefers its own login, so that is the one to renew.
-            old = logins.first { $0.namespace == refusal.subject?.namespace } ?? logins.first { $0.namespace == nil }
+        if refusal.cause == .registryLogin, let namespace = refusal.subject?.namespace {
+            let logins = try await client.call(RegistryAPI.list).value.items
+            old = logins.first { $0.registry == registry && $0.namespace == namespace }
             if let old { client.imageOwner = old.namespace }
         }
         var body = RegistryLoginRequest(username: found.login.username, password: found.login.secret)
         // A mistyped image name is denied too. That must not replace a valid login with this user's personal one.
         if old != nil, !found.isFromHelper || old?.username != body.username { body.keepsValid = true }
-        _ = try await client.call(RegistryAPI.put, registry, body: body)
+        let saved = try await client.call(RegistryAPI.put, registry, body: body).value
+        let place = saved.namespace.map { "namespace `\($0)`" } ?? "the cluster"
         let need = refusal.code == Problem.Code.registryDenied.rawValue ? "requires a login" : "limits anonymous pulls"
         let note =
             old == nil
-            ? "\(registry) \(need): saved \(found.description) in the cluster; to remove it: hivemind registry "
-                + "logout \(registry)"
+            ? "\(registry) \(need): saved \(found.description) in \(place); to remove it: hivemind registry "
+                + "logout \(registry)\(saved.namespace.map { ObjectKey.flag(namespace: $0) } ?? "")"
             : "\(registry) rejected the stored login: replaced it with \(found.description)"
         terminal.note(note.printable)
-        return Saved(registry: registry, isNew: old == nil)
+        return Saved(login: saved, isNew: old == nil)
     }
 
     /// Some registries answer "denied" for an image that does not exist, so the login is not needed after all.
     private func remove(_ saved: Saved) async throws {
+        var client = client
+        client.imageOwner = saved.login.namespace
         do {
-            _ = try await client.send(RegistryAPI.delete, saved.registry)
+            _ = try await client.send(RegistryAPI.delete, saved.login.registry)
             terminal.note("the login did not grant access to the image and was removed from the cluster")
         } catch let kept as CLIError {
             terminal.note(

@@ -147,7 +147,7 @@ final class BaseImageMirror: Sendable {
 extension ImageLibrary {
     func baseImage(_ name: String, for terms: BuildTerms, pull: PullPolicy) async throws -> BaseImage {
         try await HTTPClient.$share.withValue(terms.downloadShare) {
-            try await baseImage(name, for: terms.caller, pull: pull)
+            try await baseImage(name, for: terms.caller, owner: terms.owner, lender: terms.lender, pull: pull)
         }
     }
 }

@@ -167,7 +167,11 @@ struct CommitRun: Sendable {
         // A deploy can wait for a registry, while the next leader deploys a newer commit.
         deploy.authority = .request(context, term: leader.term)
         let outcome: ProjectDeploy.Outcome
-        do { outcome = try await deploy.apply() } catch let problem as Problem {
+        do {
+            outcome = try await ImageChoice.$lender.withValue(isPreview ? source.key.namespace : nil) {
+                try await deploy.apply()
+            }
+        } catch let problem as Problem {
             if (400..<500).contains(problem.code.status) {
                 let isPublic: Bool = problem.code == .forbidden || problem.code.status == 409
                 act.refusal = isPublic ? Act.capped(problem.detail) : problem.code.rawValue

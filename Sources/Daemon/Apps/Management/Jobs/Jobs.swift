@@ -134,10 +134,13 @@ package struct Jobs: Sendable {
         try await PortConflicts(backend).refuseTakenPorts(of: [spec.service])
         spec.service = try await images.withImageOwners([spec.service], in: namespace) { _ in request.pull ?? .missing
         }[0]
-        spec.service.imageDigest = try await digest(of: spec.service.storedImage, request.pull ?? .missing)
+        let pull: PullPolicy = try await images.safePolicy(request.pull ?? .missing, for: spec.service)
+        spec.service.imageDigest = try await images.naming(otherTagsOf: spec.service.image, in: namespace) {
+            try await digest(of: spec.service.storedImage, pull)
+        }
         spec.service = try await images.chooseOtherImages(
             of: spec.service, in: ObjectKey(namespace: namespace, name: request.name), present: nil,
-            pull: request.pull ?? .missing, images.resolve
+            pull: pull, images.resolve
         ).service
         spec.service = try await images.withArchitectures(spec.service)
         return try await enqueue(

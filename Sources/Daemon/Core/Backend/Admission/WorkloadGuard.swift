@@ -77,19 +77,23 @@ extension NodeBackend {
                     hint: "choose another name")
             }
         }
-        guard !caller.without.isEmpty else { return checkReserved }
-        var unbound = caller
-        // Workloads that reach their node never take images from a namespace.
-        unbound.namespace = nil
-        let workloads = try await state.read { [unbound] in
-            try Workloads($0, namespace: caller.namespace, caller: unbound)
-        }
+        guard caller.isRestricted else { return checkReserved }
+        let workloads = try await state.read { try Workloads($0, namespace: caller.namespace, caller: caller) }
         return { image in
             try checkReserved(image)
             let name = Self.fullName(ScopedName(image).name)
-            try workloads.judge("replace image `\(name)`") {
-                $0.spec.containers.contains { Self.fullName($0.image) == name }
+            let action = "replace image `\(name)`"
+            func users(_ item: Workloads.Item) -> [ServiceSpec] {
+                item.spec.containers.filter { Self.fullName($0.image) == name }
             }
+            try workloads.judge(action) {
+                Authorization.reachesNode($0.spec) && users($0).contains { $0.imageOwner != nil }
+            }
+            guard !caller.without.isEmpty else { return }
+            var unbound = workloads
+            // The other workloads that reach their node keep the cluster's image.
+            unbound.caller.namespace = nil
+            try unbound.judge(action) { !users($0).isEmpty }
         }
     }
 

@@ -37,6 +37,10 @@ package struct ImageChoice: Sendable {
         _ find: @escaping @Sendable (String) async throws -> ResolvedImage?
     ) async throws -> ChosenApp {
         let key = spec.key
+        var pull = pull
+        for service in spec.services {
+            if let policy = pull[service.name] { pull[service.name] = try await safePolicy(policy, for: service) }
+        }
         var chosen = ChosenApp(spec: spec)
         for index in spec.services.indices { chosen.spec.services[index].setArchitectures { _ in nil } }
         let (present, former) = try await backend.reader.read {

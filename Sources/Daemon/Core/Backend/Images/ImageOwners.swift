@@ -10,6 +10,9 @@ internal import Store
 
 /// Decides whether a container's image comes from its namespace or from the cluster.
 extension ImageChoice {
+    /// Set while a preview is deployed: the namespace of its source, whose images and logins it can also use.
+    @TaskLocal package static var lender: String?
+
     /// Sets `imageOwner` of every container, whatever the request said.
     package func withImageOwners(_ spec: AppSpec, pull: [String: PullPolicy]) async throws -> AppSpec {
         let present = try await backend.reader.read { try $0.services(of: spec.key) }.filter { !$0.removed }.map(\.spec)
@@ -41,15 +44,15 @@ extension ImageChoice {
         }
         let open = hasOwners ? services.flatMap(\.containers).filter { kept($0) == nil }.map(\.image) : []
         let supplies = try await ImageQuestions.answers(to: open) { image in
-            try await supply(of: image, in: namespace, isBound: isBound)
+            try await supply(of: image, in: namespace, lender: Self.lender, isBound: isBound)
         }
         return services.map { service in
             func owner(_ container: ServiceSpec) -> String? {
                 if let kept = kept(container) { return kept.imageOwner }
-                // A tenant chooses what its namespace's names mean, so they must not reach a node.
-                guard var supply = supplies[container.image], !Authorization.reachesNode(service) else { return nil }
+                guard var supply = supplies[container.image] else { return nil }
+                if Authorization.reachesNode(service) { return supply.isTrustedOwn ? supply.namespace : nil }
                 supply.runsShared = running.contains { $0.image == container.image && $0.imageOwner == nil }
-                return supply.isOwn(isBound: isBound, pull: pull(service.name)) ? namespace : nil
+                return supply.isOwn(isBound: isBound, pull: pull(service.name)) ? supply.namespace : nil
             }
             var stamped = service
             stamped.imageOwner = owner(service)
@@ -58,6 +61,27 @@ extension ImageChoice {
             }
             return stamped
         }
+    }
+
+    /// The owner of a base image for a caller that is not limited to a namespace. Its build may get any privilege.
+    package func trustedOwner(of image: String, in namespace: String, lender: String?) async throws -> String? {
+        let supply = try await supply(of: image, in: namespace, lender: lender, isBound: false)
+        return supply.isTrustedOwn ? supply.namespace : nil
+    }
+
+    /// Whether the stored copy of an image must not reach a node. A tenant can leave any content under its names.
+    package func distrustsCopy(of image: String) async throws -> Bool {
+        guard let owner = ScopedName(image).owner, !image.contains("@"),
+            try await backend.reader.read({ try $0.tenantNamespaces() }).contains(owner)
+        else { return false }
+        return try await copy(of: image) != .trusted
+    }
+
+    /// Turns `missing` into `always` for a service that reaches its node and would take a distrusted copy.
+    package func safePolicy(_ pull: PullPolicy, for service: ServiceSpec) async throws -> PullPolicy {
+        guard pull == .missing, Authorization.reachesNode(service) else { return pull }
+        for container in service.containers where try await distrustsCopy(of: container.storedImage) { return .always }
+        return pull
     }
 
     /// Below feature level 6 all images and logins belong to the cluster.
@@ -69,14 +93,24 @@ extension ImageChoice {
         return true
     }
 
+    private func supply(of image: String, in namespace: String, lender: String?, isBound: Bool) async throws
+        -> ImageSupply
+    {
+        let own = try await supply(of: image, in: namespace, isBound: isBound)
+        guard let lender, !own.isPrivate else { return own }
+        let lent = try await supply(of: image, in: lender, isBound: isBound)
+        return lent.isPrivate ? lent : own
+    }
+
     private func supply(of image: String, in namespace: String, isBound: Bool) async throws -> ImageSupply {
         let registry = RegistryName.of(image: image)
         var supply = ImageSupply(isLocalRegistry: RegistryName.isLocal(registry), isPinned: image.contains("@"))
+        supply.namespace = namespace
         let login = ScopedName(owner: namespace, name: registry).description
         supply.hasOwnLogin = try await backend.reader.read { try $0.registryLogin(login) != nil }
         if backend.registries.credentialHelpers[login] != nil { supply.hasOwnLogin = true }
         supply.own = try await copy(of: ScopedName(owner: namespace, name: image).description)
-        if isBound || supply.own != .absent { supply.shared = try await copy(of: image) }
+        if isBound || supply.hasOwnLogin || supply.own != .absent { supply.shared = try await copy(of: image) }
         return supply
     }
 
@@ -94,7 +128,8 @@ extension ImageChoice {
         do { copies.append(try await backend.effects.runtime.held(image: image)) } catch {
             throw backend.problem(for: error)
         }
-        if copies[0]?.importedAt == nil {
+        // The latest import of any node decides whether a namespace's image is trusted.
+        if copies[0]?.importedAt == nil || ScopedName(image).owner != nil {
             for (_, answer) in try await backend.calls.askOthers(
                 ImageCall.image(image), deadline: NodeImages.answerLimit)
             {
@@ -102,29 +137,37 @@ extension ImageChoice {
             }
         }
         let whole = copies.compactMap { $0 }.filter { $0.arrival == nil }
-        return whole.isEmpty ? .absent : whole.contains { $0.importedAt != nil } ? .imported : .pulled
+        guard let latest = whole.compactMap(\.importedAt).max() else { return whole.isEmpty ? .absent : .pulled }
+        return whole.allSatisfy { $0.importedAt != latest || $0.isTrusted == true } ? .trusted : .imported
     }
 }
 
 /// Where an image could come from. Pure.
 struct ImageSupply: Sendable {
-    enum Copy: Sendable { case absent, pulled, imported }
+    /// `trusted` is an import by a caller that is not limited to a namespace.
+    enum Copy: Comparable, Sendable { case absent, pulled, imported, trusted }
 
+    var namespace: String = ""
     var own = Copy.absent
     var shared = Copy.absent
     var hasOwnLogin = false
     /// The app already runs the cluster's image of this name.
     var runsShared = false
     var isLocalRegistry = false
-    /// The name has a digest. Nodes then report any content with that digest as shared, regardless of its owner.
+    /// The name has a digest. A node of 0.5.0 then reports any content with that digest as shared.
     var isPinned = false
+
+    /// The namespace has stored the image, or pulls it with its own login.
+    var isPrivate: Bool { own >= .imported || hasOwnLogin && shared < .imported }
+
+    /// A tenant chooses the content of its own imports, so they must not reach a node.
+    var isTrustedOwn: Bool { isPrivate && own != .imported }
 
     /// Whether the namespace owns the image. Whatever a bound caller makes a node fetch is the namespace's own, so
     /// that the limits on its requests apply.
     func isOwn(isBound: Bool, pull: PullPolicy) -> Bool {
-        if own == .imported { return true }
-        if shared == .imported { return false }
-        if hasOwnLogin { return true }
+        if isPrivate { return true }
+        if shared >= .imported { return false }
         guard isBound else { return own == .pulled && pull != .always }
         if runsShared { return false }
         return own == .pulled || shared == .absent || isPinned || isLocalRegistry

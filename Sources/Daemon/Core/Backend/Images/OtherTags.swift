@@ -5,11 +5,15 @@ internal import Store
 
 /// Helps whoever asked for a tag that cannot be had, while the cluster runs another one of the same image.
 extension ImageChoice {
-    func naming<Value: Sendable>(
+    package func naming<Value: Sendable>(
         otherTagsOf image: String, in namespace: String, _ find: () async throws -> Value
     ) async throws -> Value {
         do { return try await find() } catch var problem as Problem {
             problem.subject = problem.subject ?? Problem.Subject(kind: "image", name: image)
+            // The hint of a denied pull ends with `registry login`.
+            if problem.code == .registryDenied, problem.registry != nil || problem.cause == .registryLogin {
+                problem.hint = problem.hint.map { $0 + ObjectKey.flag(namespace: namespace) }
+            }
             guard [.imageNotFound, .registryUnreachable, .registryDenied].contains(problem.code) else { throw problem }
             let specs = try await backend.state.read { try $0.services(namespace: namespace) }.filter { !$0.removed }
                 .map(

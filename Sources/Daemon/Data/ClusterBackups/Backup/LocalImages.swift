@@ -57,7 +57,9 @@ struct LocalImages: Sendable {
         for image in try await runtime.images() {
             guard let held = try await runtime.held(image: image.name), held.importedAt != nil, held.arrival == nil
             else { continue }
-            found.append(ClusterBackupImage(name: image.name, digest: image.digest, sizeBytes: image.sizeBytes))
+            var local = ClusterBackupImage(name: image.name, digest: image.digest, sizeBytes: image.sizeBytes)
+            if ScopedName(image.name).owner != nil { local.isTrusted = held.isTrusted }
+            found.append(local)
         }
         return found
     }

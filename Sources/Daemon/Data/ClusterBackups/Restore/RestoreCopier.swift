@@ -73,7 +73,9 @@ package struct RestoreCopier: Controller {
                 next = try await directory.run(
                     from: try await repository(of: restore), until: restore.value.toTime, transfers)
             } else {
-                next = try await copyImage(part, restore)
+                next = try await ImageCaller.$isTrusted.withValue(part.isTrusted == true) {
+                    try await copyImage(part, restore)
+                }
             }
         } catch {
             // A user may repair the target, and a living cluster expires backups.

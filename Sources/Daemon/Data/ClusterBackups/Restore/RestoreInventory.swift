@@ -119,7 +119,8 @@ struct RestoreInventory: Sendable {
             let isTaken: Bool = presentImages.contains { $0.name == name && $0.digest != digest }
             let stored: String = isTaken ? "\((try? ImageReference(name))?.name ?? name)@\(digest)" : name
             guard !presentImages.contains(where: { $0.name == stored && $0.digest == digest }) else { return nil }
-            let part: RestorePart = RestorePart(image: stored, digest: digest, at: now)
+            var part: RestorePart = RestorePart(image: stored, digest: digest, at: now)
+            part.isTrusted = images.first { $0.name == name && $0.digest == digest }?.isTrusted
             return seen.insert(part.id).inserted ? part : nil
         }
     }

@@ -125,6 +125,7 @@ struct RestorePart: Hashable, Codable, Sendable {
     var term: UInt64?
     /// Of an image.
     var digest: String?
+    var isTrusted: Bool?
     var volume: Volume?
     var directory: Directory?
     var database: Database?

@@ -17,15 +17,19 @@ package enum ImageRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let library = ImageLibrary(backend)
         var pull = Route.perform(ImageAPI.pull, isImageWork: true) { request in
-            let reference = try await ImageScope(request, backend).changed(try request.json(for: ImageAPI.pull).image)
-            return try await library.pullImage(reference)
+            let scope = try await ImageScope(request, backend), image = try request.json(for: ImageAPI.pull).image
+            let reference = scope.audited(try await scope.transferred(image))
+            try Validation.image(image)
+            return try await request.caller.storingImages { try await library.pullImage(reference) }
         }
         pull.waitsForPull = true
         return [
             .list(ImageAPI.list, reads: nil) { request in
-                let owner = try await ImageScope(request, backend).owner
+                let scope = try await ImageScope(request, backend)
                 var list = try await library.images()
-                if try owner != nil || !request.flag("all") { list.items.removeAll { $0.namespace != owner } }
+                if try scope.isExact || !request.flag("all") {
+                    list.items.removeAll { $0.namespace != scope.owner && (scope.isExact || $0.namespace != nil) }
+                }
                 return list
             },
             .list(ImageAPI.pulls, reads: nil) { request in
@@ -43,14 +47,24 @@ package enum ImageRoutes {
                 let scope = try await ImageScope(request, backend)
                 let check = try await backend.imageNameCheck(for: request.caller)
                 let isBuilt = try request.flag("built")
+                let owner: String? = scope.isExact || isBuilt ? scope.owner : nil
                 let list = try await Worker.$share.withValue(request.caller.shareName) {
-                    try await library.importImages(archive: archive, name: request.query["name"], isBuilt: isBuilt) {
-                        name in
-                        try check(name)
-                        return try scope.stored(name)
+                    try await request.caller.storingImages {
+                        try await library.importImages(archive: archive, name: request.query["name"], isBuilt: isBuilt)
+                        {
+                            name in
+                            try check(name)
+                            return try scope.stored(name, of: owner)
+                        }
                     }
                 }
-                request.audit(name: list.items.map(\.name).joined(separator: ", "))
+                request.audit(name: list.items.map(\.name).joined(separator: ", "), namespace: owner ?? "")
+                for image in list.items where image.namespace == nil && !image.name.contains("@") {
+                    // An older image of the caller's namespace must not hide the new one.
+                    let found = try await scope.found(image.name)
+                    guard found != image.name else { continue }
+                    _ = try await request.caller.storingImages { try await library.tagImage(image.name, as: found) }
+                }
                 return list
             },
             .list(ImageAPI.blobs, reads: nil) { request in
@@ -65,7 +79,7 @@ package enum ImageRoutes {
                 return list
             },
             .perform(ImageAPI.details) { request in
-                let reference = try await ImageScope(request, backend).stored(try named(request)[0])
+                let reference = try await ImageScope(request, backend).found(try named(request)[0])
                 var details = try await library.describe(image: reference)
                 details.name = ScopedName(details.name).name
                 return details
@@ -73,24 +87,36 @@ package enum ImageRoutes {
             Route(ImageAPI.archive, isImageWork: true) { request in
                 let scope = try await ImageScope(request, backend)
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
-                reply.body = .stream(try await library.archive(of: try named(request).map { try scope.stored($0) }))
+                var images: [String] = []
+                for name in try named(request) { images.append(try await scope.found(name)) }
+                reply.body = .stream(try await library.archive(of: images))
                 return reply
             },
             .perform(ImageAPI.tag) { request in
                 let wanted = try request.json(for: ImageAPI.tag), scope = try await ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
-                let target = try Problem.at("target", scope.changed(wanted.target))
-                try await backend.imageNameCheck(for: request.caller)(target)
-                return try await library.tagImage(scope.stored(wanted.image), as: target)
+                try Problem.at("target", Validation.image(wanted.target))
+                let source = try await scope.source(wanted.image, isRenewed: wanted.image == wanted.target)
+                var target = try await scope.found(wanted.target)
+                // A new name keeps a private image private.
+                if !scope.isExact, let owner = ScopedName(source).owner {
+                    target = try scope.stored(wanted.target, of: owner)
+                }
+                try await backend.imageNameCheck(for: request.caller)(scope.audited(target))
+                return try await request.caller.storingImages { try await library.tagImage(source, as: target) }
             },
             .perform(ImageAPI.push, isImageWork: true) { request in
                 let wanted = try request.json(for: ImageAPI.push), scope = try await ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
-                let target = try Problem.at("target", scope.changed(wanted.target ?? wanted.image))
+                let name = wanted.target ?? wanted.image
+                try Problem.at("target", Validation.image(name))
+                let source = try await scope.source(wanted.image)
+                let target = scope.audited(try await scope.transferred(name))
                 try await backend.imageNameCheck(for: request.caller)(target)
-                try await requireOwnLogin(toPush: ScopedName(target), backend)
-                var pushed = try await library.push(
-                    image: try scope.stored(wanted.image), to: wanted.target == nil ? nil : target)
+                if request.caller.namespace != nil { try await requireOwnLogin(toPush: ScopedName(target), scope) }
+                var pushed = try await request.caller.storingImages {
+                    try await library.push(image: source, to: target)
+                }
                 pushed.name = ScopedName(pushed.name).name
                 return pushed
             },
@@ -98,21 +124,20 @@ package enum ImageRoutes {
                 guard let reference = request.query["name"] else {
                     throw Problem(.badRequest, "no image is specified", hint: "add ?name=REFERENCE")
                 }
-                try await library.removeImage(try await ImageScope(request, backend).changed(reference))
+                let scope = try await ImageScope(request, backend)
+                let stored = scope.audited(try await scope.found(reference))
+                try Validation.image(reference)
+                try await library.removeImage(stored)
                 return APIReply(.noContent, index: await backend.appliedIndex())
             },
         ]
     }
 
-    /// A namespace may pull with the cluster's login, but not push with it.
-    private static func requireOwnLogin(toPush target: ScopedName, _ backend: NodeBackend) async throws {
+    /// A tenant may pull with the cluster's login, but not push with it.
+    private static func requireOwnLogin(toPush target: ScopedName, _ scope: ImageScope) async throws {
         guard let owner = target.owner else { return }
         let registry = RegistryName.of(image: target.name)
-        guard
-            try await !Registries(backend).registryLogins(of: owner).items.contains(where: { $0.registry == registry })
-        else {
-            return
-        }
+        if try await scope.hasLogin(for: registry) { return }
         var problem = Problem(
             .registryDenied, "namespace `\(owner)` needs its own login to push to \(registry)",
             hint: "hivemind registry login \(registry) -u USER --namespace \(owner)")

@@ -60,7 +60,7 @@ final class ContainerCreation: Sendable {
         if level < .level7 {
             draft.notes += spec.removeLevel7Options().map { "\($0) has no effect until all nodes run version 0.4.0" }
         }
-        spec.imageDigest = image.id
+        (spec.imageDigest, spec.imageOwner) = (image.id, image.owners[image.reference])
         spec.ports = try await choose(draft.ports)
         spec.name = try await ContainerName.app(for: name, task: task, in: request.namespace, backend)
         try await request.audited("create", .app, ObjectKey(namespace: request.namespace, name: spec.name)) {
@@ -99,6 +99,12 @@ final class ContainerCreation: Sendable {
         let key: ObjectKey = ObjectKey(namespace: request.namespace, name: draft.name)
         // Before the paths are checked, so that a caller who may not mount them learns nothing about the node.
         try Authorization.judge(request.caller, AppSpec(key: key, services: [draft]))
+        if try await ImageChoice(backend).safePolicy(.missing, for: draft) == .always {
+            throw DockerError(
+                403,
+                "a limited token may have stored image `\(draft.image)`, and the container has access to its node; "
+                    + "name the image by its digest")
+        }
         var deploy: PutAppRequest = PutAppRequest(services: [draft])
         deploy.pull = [key.name: .never]
         var missing: [String] = []

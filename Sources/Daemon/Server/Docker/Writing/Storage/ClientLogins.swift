@@ -13,7 +13,13 @@ package final class ClientLogins: Sendable {
     package init() {}
 
     /// - Parameter registry: as in `LoginSource`.
-    package func find(_ registry: String) -> RegistryLogin? { Self.sent[registry] }
+    package func find(_ registry: String) -> RegistryLogin? {
+        RegistryLogin.isExact ? nil : Self.sent[ScopedName(registry).name]
+    }
+
+    static func isSent(with request: DockerRequest) throws -> Bool {
+        try login(inHeader: request.header("X-Registry-Auth") ?? "") != nil
+    }
 
     func using<Value>(_ request: DockerRequest, for image: String, _ transfer: () async throws -> Value) async throws
         -> Value
@@ -21,8 +27,7 @@ package final class ClientLogins: Sendable {
         guard let login = try Self.login(inHeader: request.header("X-Registry-Auth") ?? "") else {
             return try await transfer()
         }
-        let key: String = ScopedName(owner: request.caller.namespace, name: RegistryName.of(image: image)).description
-        return try await Self.$sent.withValue([key: login]) { try await transfer() }
+        return try await Self.$sent.withValue([RegistryName.of(image: image): login]) { try await transfer() }
     }
 
     /// Go matches the keys without regard to case, and clients rely on that.

@@ -15,6 +15,8 @@ package struct DockerImage: Sendable {
     var names: [ImageReference] = []
     /// The names that this node stores for the caller. The others come from containers.
     var stored: [ImageReference] = []
+    /// The namespace under which each name is stored. The other names belong to the cluster.
+    var owners: [String: String] = [:]
     /// Another node that has it.
     var node: NodeID?
     var storedAt: Timestamp?

@@ -32,6 +32,12 @@ package struct DockerImages: Sendable {
             {
                 found = DockerImage(id: shared.digest, reference: shared.name, names: [name])
             }
+            if let stored = found?.names.first(where: { $0 == name })
+                ?? found?.names.first(where: { $0.name == name.name })
+            {
+                let owner: String? = found?.owners[stored.description]
+                found?.owners[name.description] = owner
+            }
             found?.reference = name.description
         }
         let byID: [DockerImage] = all.filter { DockerID.isPrefix(text, ofDigest: $0.id) }
@@ -140,22 +146,30 @@ package struct DockerImages: Sendable {
     private func visible(among held: [ImageSummary], _ request: DockerRequest) async throws -> [DockerImage] {
         var images: [String: DockerImage] = [:]
         var taken: Set<ImageReference> = []
-        for item in held where item.namespace == request.caller.namespace {
-            guard let name = try? ImageReference(item.name) else { continue }
+        var items: [ImageSummary] = held.filter { $0.namespace == request.namespace }
+        if request.caller.namespace == nil {
+            // A tenant chooses the content of its imports, so they must not count for another caller.
+            for item in items where await !ImageLibrary(catalog.backend).holds(item.name, of: request.namespace) {
+                items.removeAll { $0 == item }
+            }
+            items += held.filter { $0.namespace == nil }
+        }
+        for item in items {
+            guard let name = try? ImageReference(item.name), taken.insert(name).inserted else { continue }
             var image: DockerImage = images[item.digest] ?? DockerImage(id: item.digest, reference: item.name)
             image.stored.append(name)
             (image.names, image.storedAt) = (image.stored, item.createdAt)
+            image.owners[name.description] = item.namespace
             images[item.digest] = image
-            taken.insert(name)
         }
         for container in try await catalog.snapshot().containers(for: request) {
             guard let digest = container.spec.imageDigest else { continue }
             if images[digest] == nil, let name = try? ImageReference(container.spec.image) {
-                // A tenant chooses the content behind its own names, so they must not count for another caller.
                 let isTrusted: Bool = request.caller.namespace != nil || container.spec.imageOwner == nil
                 images[digest] = DockerImage(
                     id: digest, reference: "\(name.name)@\(digest)",
                     names: isTrusted && taken.insert(name).inserted ? [name] : [], node: container.node)
+                images[digest]?.owners["\(name.name)@\(digest)"] = container.spec.imageOwner
             }
             if container.isUp { images[digest]?.node = container.node }
             images[digest]?.containers += 1

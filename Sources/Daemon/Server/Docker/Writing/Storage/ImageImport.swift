@@ -21,7 +21,7 @@ struct ImageImport: Sendable {
         var words: [String] = [try BuildDirectory.cli(), "image", "import", directory.upload, name]
         words +=
             request.queries("changes").map { "--change=\($0)" } + request.queries("message").map { "--message=\($0)" }
-        try await directory.run(words)
+        try await directory.run(words + ["--namespace=\(request.namespace)"])
         let id: String = try await images.find(name, request).id
         images.publish("import", id, name: name, request)
         return .stream { try await $0.write(json: ["status": .text(id)]) }

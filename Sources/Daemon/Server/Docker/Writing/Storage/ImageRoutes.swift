@@ -80,7 +80,8 @@ struct ImageRoutes: Sendable {
         try request.requireOwnPlatform()
         let loaded: [ImageSummary] = try await request.withUpload { path in
             try await request.call(
-                ImageAPI.importArchive, query: ["name": DockerImage.newUntaggedName()], archive: path
+                ImageAPI.importArchive, query: ["name": DockerImage.newUntaggedName(), "owner": request.namespace],
+                archive: path
             ).items
         }
         for image in loaded { images.publish("load", image.digest, name: image.name, request) }

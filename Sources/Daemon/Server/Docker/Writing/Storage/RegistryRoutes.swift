@@ -37,8 +37,12 @@ struct RegistryRoutes: Sendable {
         let first: JSONValue = [
             "status": .text("Pulling from \(reference.repository)"), "id": .text(reference.tag ?? shown),
         ]
+        // An image that needs the client's login must not serve other namespaces.
+        let query: [String: String] = try ClientLogins.isSent(with: request) ? ["owner": request.namespace] : [:]
         return try await report(name, ImageAPI.pulls, as: "Downloading", first: first, request) {
-            let digest: String = try await request.call(ImageAPI.pull, body: PullImageRequest(image: name)).digest
+            let digest: String = try await request.call(
+                ImageAPI.pull, query: query, body: PullImageRequest(image: name)
+            ).digest
             images.publish("pull", shown, name: reference.name, request)
             let result: String = digest == before ? "Image is up to date" : "Downloaded newer image"
             return warnings + [

@@ -12,7 +12,7 @@ import { bare } from '../monitoring/logs.js';
 import { attempt, button, empty, facts, refused, save, small, tell, waiting } from '../widgets/parts.js';
 import { table } from '../widgets/table.js';
 import { buttons, loaded } from '../widgets/views.js';
-import { imageTabs, ownerField, ownerFlag } from './registries.js';
+import { imageTabs, ownerField, ownerFlag, ownerOf } from './registries.js';
 import { imageScan } from './scans.js';
 import { outdatedNote } from './updates.js';
 
@@ -45,7 +45,7 @@ const pull = action({
 const importArchive = action({
   label: 'Import', title: 'Import images', submit: 'Import', icon: 'upload', test: 'import', endpoint: 'POST /v1/images/import', renew: 'images',
   fields: () => ownHints({ file: { label: 'Archive', widget: 'file', required: true, hint: 'From `docker save` or in the OCI format. It may be compressed with gzip or zstd.' },
-    name: reference('Name', 'the name in the archive'), owner: ownerField() }),
+    name: reference('Name', 'the name in the archive'), owner: ownerField('the whole cluster') }),
   body: values => values.file, headers: () => AS_TAR, done: stored('Imported'),
   command: values => ['image', 'import', values.file.name, flags({ name: values.name }), ownerFlag(values.owner)], example: { values: { file: { name: 'shop.tar' } } },
 });
@@ -99,25 +99,25 @@ const build = action({
     ownerFlag(values.owner), values.url ?? '.'],
 });
 
-const ofImage = { renew: 'images', query: (_, image) => ({ owner: image.namespace, namespace: undefined }), body: ({ target }, image) => ({ image: image.name, target }) };
+const ofImage = { renew: 'images', query: (_, image) => ({ owner: ownerOf(image), namespace: undefined }), body: ({ target }, image) => ({ image: image.name, target }) };
 
 const tag = action({
   ...ofImage, label: 'Tag', title: image => `Tag ${shortImage(image.name)}`, submit: 'Tag', test: 'tag', endpoint: 'POST /v1/images/tag',
   fields: { target: reference('New name', 'shop:stable', { hint: 'The image also keeps its present name. Another image with the new name loses it.' }) },
-  done: image => stored('Tagged')({ items: [image] }), command: ({ target }, image) => ['image', 'tag', image.name, target, ownerFlag(image.namespace)],
+  done: image => stored('Tagged')({ items: [image] }), command: ({ target }, image) => ['image', 'tag', image.name, target, ownerFlag(ownerOf(image))],
 });
 
 const push = action({
   ...ofImage, label: 'Push', title: image => `Push ${shortImage(image.name)}`, submit: 'Push', icon: 'upload', test: 'push', endpoint: 'POST /v1/images/push',
-  fields: { target: reference('Destination', 'registry.example.com/shop:1.4', { required: true, hint: 'The push uses the cluster\'s login to that registry, and replaces a tag that exists there.' }) },
+  fields: { target: reference('Destination', 'registry.example.com/shop:1.4', { required: true, hint: 'The push uses the stored login to that registry, and replaces a tag that exists there.' }) },
   values: image => ({ target: image.name }), view: () => transfers('pushes', 'Pushing'),
-  done: pushed => `Pushed \`${pushed.name}\` (${bytes(pushed.sent_bytes)} sent).`, command: ({ target }, image) => ['image', 'push', image.name, target, ownerFlag(image.namespace)],
+  done: pushed => `Pushed \`${pushed.name}\` (${bytes(pushed.sent_bytes)} sent).`, command: ({ target }, image) => ['image', 'push', image.name, target, ownerFlag(ownerOf(image))],
 });
 
 const remove = action({
   label: 'Delete', title: image => `Delete ${shortImage(image.name)}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/images', renew: 'images',
-  loses: 'The image is deleted from this node. An imported or built image cannot be pulled again.', query: (_, image) => ({ name: image.name, owner: image.namespace, namespace: undefined }),
-  done() { location.hash = '#/images'; }, command: (_, image) => ['image', 'rm', image.name, ownerFlag(image.namespace)],
+  loses: 'The image is deleted from this node. An imported or built image cannot be pulled again.', query: (_, image) => ({ name: image.name, owner: ownerOf(image), namespace: undefined }),
+  done() { location.hash = '#/images'; }, command: (_, image) => ['image', 'rm', image.name, ownerFlag(ownerOf(image))],
 });
 
 const isLocal = item => item.is_imported || item.is_built;
@@ -145,7 +145,7 @@ export const prune = action({
 });
 
 const download = image => attempt('save-image', async () => {
-  const answer = await send('GET', '/v1/images/archive', { query: { name: image.name, owner: image.namespace } });
+  const answer = await send('GET', '/v1/images/archive', { query: { name: image.name, owner: ownerOf(image) } });
   save(await answer.blob(), `${shortImage(image.name).replace(/[^\w.-]+/g, '_')}.tar`);
 });
 
@@ -175,7 +175,7 @@ const detailFacts = details => [
 export function imageView(owner, name) {
   const found = images(), image = found.value?.items.find(other => other.name === name && (other.namespace ?? '-') === owner);
   if (!image) return { title: shortImage(name), body: found.value ? empty(`This node has no image \`${name}\`.`, h('a', { href: '#/images' }, 'All images')) : refused(found.error) || waiting() };
-  const details = need(`image/${owner}/${name}`, () => get('/v1/images/details', { name, owner: image.namespace }), { stamp: image.digest });
+  const details = need(`image/${owner}/${name}`, () => get('/v1/images/details', { name, owner: ownerOf(image) }), { stamp: image.digest });
   return {
     title: shortImage(name), label: `Image ${name}`,
     tools: [buttons([tag, push], image), can('GET /v1/images/archive') && button('Download', { icon: 'save', busy: 'save-image', 'data-test': 'save-image', onclick: () => download(image) }), remove.button(image, { bare: true, kind: 'quiet' })],

@@ -10,12 +10,13 @@ import { section } from '../widgets/views.js';
 export const imageTabs = here => tabs([can('GET /v1/images') && ['images', 'Images', '#/images'], ['updates', 'Updates', '#/updates'], ['scans', 'Scans', '#/scans'], can('GET /v1/registries') && ['registries', 'Registries', '#/registries']], here, 'Images, updates, scans and registries');
 
 /** Images and logins belong to the cluster or to one namespace. A token that is limited to a namespace has no choice. */
-export const ownerField = () => !known.me.namespace && { label: 'Only for namespace', pick: 'namespace', placeholder: 'the whole cluster', advanced: true, hint: undefined };
-export const ownerFlag = owner => owner && ['--namespace', owner];
+export const ownerField = (placeholder = 'default') => !known.me.namespace && { label: 'Namespace', pick: 'namespace', placeholder, advanced: true, hint: 'Only this namespace can use it. Enter `*` to share it with all namespaces.' };
+export const ownerFlag = owner => owner && (owner === '*' ? ['--cluster-wide'] : ['--namespace', owner]);
+export const ownerOf = item => item.namespace ?? '*';
 
 export const logIn = action({
   label: 'Log in', title: 'Log in to a registry', submit: 'Log in', icon: 'plus', kind: 'primary', test: 'log-in-registry', formTest: 'registry-form', endpoint: 'PUT /v1/registries/{name}', renew: '/v1/registries',
-  text: 'Every node uses these credentials to pull images from this registry. They replace an earlier login to it.',
+  text: 'Every node uses these credentials to pull the namespace\'s images from this registry. They replace an earlier login to it.',
   fields: () => ownHints({ name: { label: 'Registry', value: 'docker.io', mono: true }, username: 'User name', password: { label: 'Password or access token', widget: 'secret' }, owner: ownerField() }),
   done(login) {
     location.hash = '#/registries';
@@ -27,8 +28,8 @@ export const logIn = action({
 const logOut = action({
   label: 'Log out', title: login => `Log out of ${login.registry}?`, test: 'log-out-registry', endpoint: 'DELETE /v1/registries/{name}', renew: '/v1/registries',
   loses: 'The credentials are deleted. Nodes can no longer pull private images from this registry.',
-  path: (_, login) => ({ name: login.registry }), query: (_, login) => ({ owner: login.namespace, namespace: undefined }),
-  command: (_, login) => ['registry', 'logout', login.registry, ownerFlag(login.namespace)], example: { subject: { registry: 'ghcr.io' } },
+  path: (_, login) => ({ name: login.registry }), query: (_, login) => ({ owner: ownerOf(login), namespace: undefined }),
+  command: (_, login) => ['registry', 'logout', login.registry, ownerFlag(ownerOf(login))], example: { subject: { registry: 'ghcr.io' } },
 });
 
 export const registryList = () => [imageTabs('registries'), h('div.page', section({
