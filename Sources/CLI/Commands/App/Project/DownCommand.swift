@@ -12,6 +12,8 @@ package struct DownCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
         discussion: """
+            A secret stays too, unless `up` can create it again from the project's files.
+
             Without a Compose file, name the app. Its secrets and configs then stay, and
             --volumes asks before it deletes the mounted volumes that are named APP-*.
 
@@ -25,7 +27,8 @@ package struct DownCommand: AsyncParsableCommand {
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Flag(
         name: [.customShort("v"), .long],
-        help: "Also delete the volumes that the Compose file declares, with all their data.")
+        help: "Also delete the volumes that the Compose file declares, with all their data, and all secrets of the app."
+    )
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
     @Flag(name: .yes, help: .skipPrompt) var yes = false
@@ -113,7 +116,8 @@ package struct DownCommand: AsyncParsableCommand {
             }
             if let failure { throw failure }
         }
-        if let plan { try await Self.removeFiles(of: plan, current, client) }
+        var keptSecrets: [String] = []
+        if let plan { keptSecrets = try await removeFiles(of: plan, current, client) }
         if let reply { try output.show(json: reply.body, names: [app]) { _ in "app `\(app)` deleted\n" } }
         let unchosen = Set((target.project?.leftOut ?? []).map { ObjectName.make($0) })
         let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
@@ -137,6 +141,11 @@ package struct DownCommand: AsyncParsableCommand {
                     : "the app's data is kept in \(kept.joined(separator: ", ")); to delete it: hivemind volume rm "
                         + "\(kept.joined(separator: " "))\(output.context)")
         }
+        if !keptSecrets.isEmpty {
+            output.note(
+                "secrets that exist only in the cluster are kept; to delete them: hivemind secret rm "
+                    + "\(keptSecrets.joined(separator: " "))\(output.context)")
+        }
         for volume in foreign where volumes {
             output.note("note: volume `\(volume.name)` is kept: it belongs to project `\(volume.project ?? "")`")
         }
@@ -150,7 +159,9 @@ package struct DownCommand: AsyncParsableCommand {
     }
 
     /// Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.
-    private static func removeFiles(of plan: ProjectPlan, _ current: CurrentApp?, _ client: Client) async throws {
+    /// - Returns: the secrets that stay because `up` cannot create them again.
+    private func removeFiles(of plan: ProjectPlan, _ current: CurrentApp?, _ client: Client) async throws -> [String] {
+        var kept: Set<String> = []
         let named = Set(plan.services.flatMap(\.fileKeys))
         // The Compose file may have lost some since they were deployed.
         let dropped = Set((current?.services ?? []).flatMap(\.fileKeys)).subtracting(named).sorted().map {
@@ -159,8 +170,28 @@ package struct DownCommand: AsyncParsableCommand {
         for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
             // The backups outlive the app, and a restore needs their credentials.
             if file.opensBackups(of: plan.services + (current?.services ?? [])) { continue }
-            _ = try await file.remove(client)
+            if !volumes, file.kind == .secret, try await Self.isOnlyCopy(file, of: plan, client) {
+                kept.insert(file.name)
+            } else {
+                _ = try await file.remove(client)
+            }
         }
+        return kept.sorted()
+    }
+
+    /// Whether the cluster has a secret whose value the project's files lack. A dry run compares them without reading it.
+    private static func isOnlyCopy(_ file: ProjectPlan.GivenFile, of plan: ProjectPlan, _ client: Client) async throws
+        -> Bool
+    {
+        let probe = DryRun()
+        do {
+            _ = try await client.call(SecretAPI.get, file.name)
+            guard plan.files.contains(file) else { return true }
+            try await DryRun.$current.withValue(probe) {
+                _ = try await client.send(SecretAPI.put, file.name, body: PutSecretRequest(file.content))
+            }
+        } catch let error as CLIError { return error.exit != .notFound }
+        return !probe.outcome.changes.isEmpty
     }
 
     /// Names that volumes would have in place of paths which the app has as they are.
