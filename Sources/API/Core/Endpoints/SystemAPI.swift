@@ -20,7 +20,7 @@ public enum SystemAPI {
         .get, "/v1/system/df", access: .read(.disk), group: .images, summary: "Show disk usage")
     public static let prunable = Endpoint<NoBody, NodesList<LeftoverView>>(
         .get, "/v1/system/prune", access: .read(.disk), group: .images, summary: "List unused data",
-        query: ["volumes", "build_cache"])
+        query: ["volumes", "build_cache", "all"])
     // Most of the data that a prune removes is images.
     public static let prune = Endpoint<PruneRequest, NodesList<LeftoverView>>(
         .post, "/v1/system/prune", access: .write(.disk), group: .images, summary: "Remove unused data")

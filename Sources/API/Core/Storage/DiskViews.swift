@@ -81,6 +81,8 @@ public struct LeftoverView: Hashable, Codable, Sendable {
 /// What to remove: as `GET /v1/system/prune` lists it. What is needed by now stays.
 public struct PruneRequest: Hashable, Codable, Sendable {
     public var items: [LeftoverView]
+    /// Also removes the named volumes and the images that no registry has. Otherwise they are refused.
+    public var all: Bool?
 
-    public init(items: [LeftoverView]) { self.items = items }
+    public init(items: [LeftoverView], all: Bool? = nil) { (self.items, self.all) = (items, all) }
 }

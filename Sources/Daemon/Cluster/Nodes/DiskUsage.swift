@@ -22,12 +22,22 @@ package struct DiskUsage: Sendable {
     }
 
     /// What nobody needs, neither now nor for going back to an earlier release.
-    package func leftovers(withVolumes: Bool, withCaches: Bool) async throws -> NodesList<LeftoverView> {
+    /// - Parameter all: also the named volumes, and the images that exist nowhere else.
+    package func leftovers(withVolumes: Bool, withCaches: Bool, all: Bool) async throws -> NodesList<LeftoverView> {
         let call = ImageCall.leftovers(withVolumes: withVolumes, withCaches: withCaches)
         let found = try await askEverybody(call, \.leftovers) {
             try await $0.leftovers(withVolumes: withVolumes, withCaches: withCaches)
         }
-        return NodesList(items: found.items.flatMap(\.self), index: found.index, silent: found.silent ?? [])
+        let items: [LeftoverView] = try await backend.state.read { view in
+            try found.items.joined().filter { try all || !$0.isOnlyCopy && !Self.isNamedVolume($0, view) }
+        }
+        return NodesList(items: items, index: found.index, silent: found.silent ?? [])
+    }
+
+    private static func isNamedVolume(_ item: LeftoverView, _ view: StateView) throws -> Bool {
+        let key = ObjectKey(namespace: item.namespace ?? ObjectKey.defaultNamespace, name: item.name)
+        guard item.kind == .volume, let volume = try view.volume(key) else { return false }
+        return try view.origin(of: volume).anonymous != true
     }
 
     /// - Returns: what was removed, or should have been.
@@ -37,8 +47,8 @@ package struct DiskUsage: Sendable {
         var removed = NodesList<LeftoverView>(items: [], index: backend.appliedIndex)
         removed.items = try await removeCaches(request.items.filter { $0.kind == .buildCache })
         if request.items.contains(where: { $0.kind != .volume }) {
-            let found = try await askEverybody(ImageCall.removeImages(names), \.leftovers) {
-                try await $0.prune(images: names)
+            let found = try await askEverybody(ImageCall.removeImages(names, all: request.all), \.leftovers) {
+                try await $0.prune(images: names, all: request.all == true)
             }
             removed.items += found.items.flatMap(\.self)
             removed.silent = found.silent
@@ -52,6 +62,10 @@ package struct DiskUsage: Sendable {
                         models: $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume))
                 }
                 guard !needs.contains(volume: key) else { continue }
+                if request.all != true, try await backend.state.read({ [volume] in try Self.isNamedVolume(volume, $0) })
+                {
+                    throw Problem(.conflict, "it is a named volume, so only `all` removes it")
+                }
                 removed.index = try await VolumeDeletion(backend).deleteVolume(key)
             } catch let problem as Problem {
                 if problem.code == .notFound { continue }

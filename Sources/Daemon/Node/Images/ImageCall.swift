@@ -15,7 +15,7 @@ package enum ImageCall: NodeCall {
     /// Lists the node's unused data. A node of 0.4.0 ignores `withCaches`, and does not send it.
     case leftovers(withVolumes: Bool, withCaches: Bool?)
     /// Removes those of these images that nobody needs.
-    case removeImages(Set<String>)
+    case removeImages(Set<String>, all: Bool?)
     /// Removes these build caches, given with their sizes. Only for a node that has listed them.
     case removeCaches([String: Int64])
 
@@ -63,7 +63,8 @@ extension ImageCall {
             case .leftovers(let withVolumes, let withCaches):
                 Answer(leftovers: try await disk.leftovers(withVolumes: withVolumes, withCaches: withCaches == true))
             case .removeCaches(let sizes): Answer(leftovers: await disk.remove(caches: sizes))
-            case .removeImages(let names): Answer(leftovers: try await disk.prune(images: names))
+            case .removeImages(let names, let all):
+                Answer(leftovers: try await disk.prune(images: names, all: all == true))
             }
         }
     }

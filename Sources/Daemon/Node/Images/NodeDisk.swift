@@ -57,14 +57,7 @@ package struct NodeDisk: Sendable {
         let (name, needs, rows) = try await facts()
         var found: [LeftoverView] = []
         for image in try await runtime.images() where !needs.contains(image) {
-            var leftover = LeftoverView(.image, name: image.name, node: name, sizeBytes: image.sizeBytes)
-            let held = try await runtime.held(image: image.name)
-            if held?.isBuilt == true {
-                leftover.isBuilt = true
-            } else if held?.importedAt != nil {
-                leftover.isImported = true
-            }
-            found.append(leftover)
+            found.append(LeftoverView(image, try await runtime.held(image: image.name), on: name))
         }
         found += Self.partialPulls(try await (runtime as? ContainerdRuntime)?.partialPullBytes() ?? 0, on: name)
         for row in rows where withVolumes && Self.isUnused(row, needs) {
@@ -77,7 +70,7 @@ package struct NodeDisk: Sendable {
         return found + entries.map { Self.leftover($0, on: name, sizes: sizes) }
     }
 
-    /// The unused images that a pull or a build can bring back. An imported one may be the only copy.
+    /// The unused images whose loss costs nothing: see `LeftoverView.isOnlyCopy`.
     func replaceableImages(where isWanted: (ImageSummary) -> Bool = { _ in true }) async throws
         -> [DiskCleanup.Candidate]
     {
@@ -87,7 +80,7 @@ package struct NodeDisk: Sendable {
         var found: [DiskCleanup.Candidate] = []
         for image in images where !needs.contains(image) {
             guard let held = try await runtime.held(image: image.name), held.arrival == nil else { continue }
-            guard held.isBuilt == true || held.importedAt == nil else { continue }
+            guard !LeftoverView(image, held, on: "").isOnlyCopy else { continue }
             found.append(
                 DiskCleanup.Candidate(
                     kind: held.isBuilt == true ? .builtImage : .pulledImage, name: image.name,
@@ -116,10 +109,17 @@ package struct NodeDisk: Sendable {
     }
 
     /// Like `remove(images:)`, and also deletes what interrupted pulls have left.
-    package func prune(images names: Set<String>) async throws -> [LeftoverView] {
+    /// - Parameter all: otherwise an image that exists nowhere else is refused.
+    package func prune(images names: Set<String>, all: Bool) async throws -> [LeftoverView] {
         let bytes = try await runtime.discardPartialPulls(all: true)
         let node = try await state.read { [own] in try $0.node(own)?.name } ?? own.raw
-        return try await remove(images: names) + Self.partialPulls(bytes, on: node)
+        var kept: [LeftoverView] = []
+        for image in try await runtime.images() where !all && names.contains(image.name) {
+            var leftover = LeftoverView(image, try await runtime.held(image: image.name), on: node)
+            leftover.refusal = "no registry has it, so only `all` removes it"
+            if leftover.isOnlyCopy { kept.append(leftover) }
+        }
+        return try await remove(images: names.subtracting(kept.map(\.name))) + kept + Self.partialPulls(bytes, on: node)
     }
 
     /// Listed as an image, because released clients know no other kind. No real image can have this name.
@@ -175,5 +175,19 @@ package struct NodeDisk: Sendable {
                 metadata: ["volume": "\(volume)", "reason": "\(reason(for: error).message)"])
             return 0
         }
+    }
+}
+
+extension LeftoverView {
+    fileprivate init(_ image: ImageSummary, _ held: HeldImage?, on node: String) {
+        self.init(.image, name: image.name, node: node, sizeBytes: image.sizeBytes)
+        guard let held, held.pushedDigest == nil else { return }
+        if held.isBuilt == true { isBuilt = true } else if held.importedAt != nil { isImported = true }
+    }
+
+    /// Whether no registry has the image. A build does not count once a newer one has its tag, or if it was for a preview.
+    package var isOnlyCopy: Bool {
+        isImported == true
+            || isBuilt == true && !name.contains("@") && ScopedName(name).owner?.hasPrefix("preview-") != true
     }
 }

@@ -17,10 +17,10 @@ struct SystemPrune: AsyncParsableCommand {
 
             Examples:
               hivemind system prune
-              hivemind system prune --volumes --dry-run
+              hivemind system prune --all --volumes --dry-run
             """)
 
-    @Flag(help: "Also delete volumes that no app mounts, including their data.")
+    @Flag(help: "Also delete anonymous volumes that no app mounts, including their data.")
     var volumes = false
     @OptionGroup var prune: PruneOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -33,6 +33,7 @@ struct ImagePrune: AsyncParsableCommand {
         commandName: "prune", abstract: "Remove unused images from all nodes.",
         discussion: """
             Keeps the images that an app needs for a rollback to an earlier release.
+            Without --all, it also keeps the images that no registry has.
 
             Example:
               hivemind image prune
@@ -48,8 +49,8 @@ struct PruneOptions: ParsableArguments {
     @Flag(help: "List the items that would be removed, without removing them.")
     var dryRun = false
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    /// What Docker needs to be told, and this one does anyway.
-    @Flag(name: .shortAndLong, help: .hidden) var all = false
+    @Flag(name: .shortAndLong, help: "Also remove what cannot come back: named volumes, and imported or built images.")
+    var all = false
 
     /// - Parameter isWanted: which of what nobody needs goes.
     func run(
@@ -57,13 +58,19 @@ struct PruneOptions: ParsableArguments {
         isWanted: (LeftoverView) -> Bool = { _ in true }
     ) async throws {
         let (client, output) = try global.connect()
-        let query = [("volumes", withVolumes ? "true" : nil), ("build_cache", withCaches ? "true" : nil)]
+        let query = [
+            ("volumes", withVolumes ? "true" : nil), ("build_cache", withCaches ? "true" : nil),
+            ("all", all ? "true" : nil),
+        ]
         let found = try await client.call(SystemAPI.prunable, query: query, timeout: .seconds(120))
         var list = found.value
         list.items.removeAll { !isWanted($0) }
         let items = list.items
         for silent in found.value.silent ?? [] {
             output.note("note: skipping node `\(silent.node)`, which did not report its unused data: \(silent.why)")
+        }
+        if !all, items.isEmpty {
+            output.note("note: named volumes and imported or built images are kept without --all")
         }
         if dryRun || items.isEmpty {
             let isAll = items.count == found.value.items.count
@@ -77,7 +84,8 @@ struct PruneOptions: ParsableArguments {
                 Array(Self.table(items).rendered(Style(usesColor: output.terminal.usesErrorColor)).utf8))
         }
         try output.terminal.confirm("permanently remove \(Self.summary(items))", yes: yes)
-        let gone = try await client.call(SystemAPI.prune, body: PruneRequest(items: items), timeout: .seconds(1800))
+        let gone = try await client.call(
+            SystemAPI.prune, body: PruneRequest(items: items, all: all ? true : nil), timeout: .seconds(1800))
         let removed = gone.value.items.filter { $0.refusal == nil }
         try output.show(json: gone.body, names: removed.map(\.name)) { _ in
             removed.isEmpty ? "nothing was removed\n" : "removed \(Self.summary(removed))\n"

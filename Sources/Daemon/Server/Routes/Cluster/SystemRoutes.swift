@@ -23,7 +23,9 @@ package enum SystemRoutes {
             },
             .list(SystemAPI.diskUsage, isImageWork: true, reads: nil) { _ in try await disks.diskUse() },
             .list(SystemAPI.prunable, isImageWork: true, reads: nil) { request in
-                try await disks.leftovers(withVolumes: request.flag("volumes"), withCaches: request.flag("build_cache"))
+                try await disks.leftovers(
+                    withVolumes: request.flag("volumes"), withCaches: request.flag("build_cache"),
+                    all: request.flag("all"))
             },
             .list(SystemAPI.prune, isImageWork: true, reads: nil) { request in
                 try await disks.prune(request.json(for: SystemAPI.prune))

@@ -130,18 +130,18 @@ function summary(items) {
 
 export const prune = action({
   label: 'Prune', title: 'Prune unused images and build cache?', submit: 'Delete', test: 'prune', wide: true, endpoint: 'POST /v1/system/prune', renew: 'images',
-  values: async () => ({ unused: (await get('/v1/system/prune', { build_cache: true })).items }),
+  values: async () => ({ unused: (await get('/v1/system/prune', { build_cache: true, all: true })).items }),
   fields: { imported: { label: 'Also delete imported and built images, which cannot be pulled again', widget: 'check', when: values => values.unused.some(isLocal) } },
   view: values => (prunable(values).length ? small(['Name', 'Node', 'Size'], prunable(values).slice(0, SHOWN).map(item => ({ key: `${item.node}/${item.namespace}/${item.name}`,
     cells: [item.kind === 'image' ? h('code', shortImage(item.name)) : `Build cache ${item.name}`, item.node, bytes(item.size_bytes)] })), { label: 'Unused data' }) : h('p.dim', 'Nothing to delete.')),
   loses: (_, values) => `${values.unused ? summary(prunable(values)) : 'The images and caches'} will be deleted. No app needs them, now or for a rollback.`,
-  body: values => ({ items: prunable(values) }),
+  body: values => ({ items: prunable(values), all: Boolean(values.imported) }),
   done({ items }) {
     const left = items.filter(item => item.refusal), gone = items.filter(item => !item.refusal);
     if (left.length) tell(`Cannot delete ${summary(left)}: ${left[0].refusal}`, { tone: 'bad' });
     return `Deleted ${summary(gone)}.`;
   },
-  command: () => ['system', 'prune'],
+  command: values => ['system', 'prune', flags({ all: values.imported })],
 });
 
 const download = image => attempt('save-image', async () => {
