@@ -156,7 +156,7 @@ let targets: [Target] = [
         uses: "AppManagement CReplica CustomResources DatabasePlan"),
     module(
         "ClusterBackups", "Daemon/Data/ClusterBackups", [.loose],
-        uses: "Databases OfflineTools ProjectDeploys StandbyPlan"),
+        uses: "Databases GitSources OfflineTools StandbyPlan"),
 
     // Monitoring.
     module("NodeMetrics", "Daemon/Monitoring/Metrics", [.optimized, .loose], uses: "DaemonSupport"),

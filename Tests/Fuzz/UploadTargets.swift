@@ -45,7 +45,7 @@ extension FuzzTarget {
         let manifest: ClusterManifest = try ClusterManifest.decode([UInt8](input[0].utf8))
         let digests: [String] = manifest.images.map { $0.digest }
         _ = contents.next(.manual, at: manifest.createdAt, images: digests)
-        _ = contents.expired(keep: manifest.rule.keep)
+        _ = contents.expired(keep: manifest.rule.retention)
     }
 
     /// Adds correct checksums, so that mutations reach the code behind them.

@@ -52,7 +52,7 @@ enum AutomationExport {
         let rule: VolumeBackupRule = item.rule
         return object([
             "volume": text(item.mount), "schedule": text(rule.schedule), "zone": text(rule.zone),
-            "to": text(rule.directory), "keep": number(rule.keep), "before": text(rule.before),
+            "to": text(rule.directory), "keep": number(rule.retention.chosen), "before": text(rule.before),
             "after": text(rule.after), "credentials": text(rule.bucket?.credentials),
             "endpoint": text(rule.bucket?.endpoint), "region": text(rule.bucket?.region),
             "init": rule.creates.map(JSONValue.bool), "freeze": rule.freeze.map(JSONValue.bool),

@@ -17,9 +17,13 @@ struct AutomationMapping {
     private let sources: FileSources
     /// The names of the volumes in the cluster, by those in the file.
     private let volumes: [String: String]
+    private let level: FeatureLevel
 
-    init(_ project: Project, app: String, services: [ServiceSpec], sources: FileSources, volumes: [String: String]) {
-        self.volumes = volumes
+    init(
+        _ project: Project, app: String, services: [ServiceSpec], sources: FileSources, volumes: [String: String],
+        level: FeatureLevel
+    ) {
+        (self.volumes, self.level) = (volumes, level)
         (self.project, self.app, self.services, self.sources) = (project, app, services, sources)
         for index in services.indices { readService(index) }
         for volume in project.volumes { readVolume(volume) }
@@ -190,7 +194,9 @@ struct AutomationMapping {
             schedule: try entry.require("schedule", example: "\"0 3 * * *\"", entry.cronExpression),
             zone: try entry.text("zone"), directory: try entry.require("to", example: "s3://backups/shop", entry.text),
             creates: try entry.flag("init"), before: try entry.text("before"), after: try entry.text("after"))
-        rule.keep = try entry.integer("keep") ?? rule.keep
+        let keep: Int? = try entry.integer("keep")
+        rule.keep = keep ?? rule.keep
+        if level >= .level9 { rule.keepOnly = BackupRetention.keepOnly(for: keep) }
         (rule.freeze, rule.testSchedule) = (try entry.flag("freeze"), try entry.cronExpression("test_schedule"))
         if ["credentials", "endpoint", "region"].contains(where: { value[$0] != nil }) {
             let secret: String = try entry.require("credentials", example: "s3-keys", entry.text)

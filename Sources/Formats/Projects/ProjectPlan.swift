@@ -140,7 +140,7 @@ package struct ProjectPlan: Sendable {
         takeLinks(of: project.services, names)
         shareNamespaces(of: project.services)
         let automation: AutomationMapping = AutomationMapping(
-            project, app: app, services: services, sources: sources, volumes: known.names)
+            project, app: app, services: services, sources: sources, volumes: known.names, level: ground.level)
         services = automation.services
         findings += automation.findings
         takeNodeVolumes(of: project.services)

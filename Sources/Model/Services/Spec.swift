@@ -219,7 +219,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
 
     /// Start-first updates are safe only where two replicas may run side by side on the same data.
     public var hasWritableVolume: Bool {
-        mounts.contains(where: \.writesToNode)
+        mounts.contains { $0.writesToNode && ($0.hostPath == nil || !sharesHostPaths) }
     }
 
     // Every field but name and image may be left out of JSON.

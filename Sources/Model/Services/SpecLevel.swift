@@ -5,6 +5,7 @@ extension ServiceSpec {
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
         if !storesLogs || otherContainers.contains(where: { !$0.spec.storesLogs }) { return .level9 }
+        if automation?.backups?.contains(where: { $0.rule.level == .level9 }) == true { return .level9 }
         if automation?.autoUpdate != nil { return .level8 }
         if hasWritableFiles { return .level8 }
         if routes?.isEmpty == false || hasLevel7Options { return .level7 }

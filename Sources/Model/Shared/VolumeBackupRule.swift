@@ -13,6 +13,8 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public var zone: String?
     /// So many files stay, the newest ones.
     public var keep: Int
+    /// See `BackupRetention`. Feature level 9.
+    public var keepOnly: Bool?
     /// On the node of the volume, absolute; `s3://bucket/prefix`; or `restic:` and a repository, see `ResticPlace`.
     public var directory: String
     /// What opens the bucket or repository. May be left out in a request when that is known already.
@@ -50,7 +52,8 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         schedule = try container.decode(String.self, forKey: .schedule)
         zone = try container.decodeIfPresent(String.self, forKey: .zone)
-        keep = try container.decodeIfPresent(Int.self, forKey: .keep) ?? 7
+        keep = try container.decodeIfPresent(Int.self, forKey: .keep) ?? BackupRetention.defaultCount
+        keepOnly = try container.decodeIfPresent(Bool.self, forKey: .keepOnly)
         directory = try container.decode(String.self, forKey: .directory)
         bucket = try container.decodeIfPresent(BucketAccess.self, forKey: .bucket)
         creates = try container.decodeIfPresent(Bool.self, forKey: .creates)
@@ -71,6 +74,7 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
             ).at("keep")
         }
         var rule = self
+        rule.keepOnly = BackupRetention.keepOnly(for: retention.chosen)
         rule.directory = try order.validated().directory
         if let testSchedule {
             do throws(Problem) { rule.testSchedule = try Validation.cronExpression(testSchedule) } catch {
@@ -81,8 +85,11 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
         return rule
     }
 
+    public var retention: BackupRetention { BackupRetention(keep: keep, keepOnly: keepOnly) }
+
     /// The lowest feature level that stores all of its fields.
     public var level: FeatureLevel {
+        if keepOnly != nil { return .level9 }
         if freeze != nil || testSchedule != nil { return .level7 }
         return bucket?.level ?? .level5
     }

@@ -70,7 +70,10 @@ public struct NFSExport: Hashable, Sendable, CustomStringConvertible {
 
 extension ServiceSpec {
     /// Its old tasks end first unless its rules say otherwise: nothing tells whether two of them may write side by side.
-    public var writesExport: Bool { mounts.contains { $0.export != nil && !$0.readOnly } }
+    /// A shared host path counts as an export.
+    public var writesExport: Bool {
+        mounts.contains { !$0.readOnly && ($0.export != nil || $0.hostPath != nil && sharesHostPaths) }
+    }
 }
 
 extension MountSpec {

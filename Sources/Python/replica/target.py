@@ -37,6 +37,21 @@ def other_data(backups: list[Json], known: str, name: str) -> list[str]:
     ]
 
 
+def retention(rule: Json, backups: list[Json], at: float) -> tuple[int, list[str]]:
+    """Applies the rule of `BackupRetention.swift` to `backups`, oldest first, and a new full backup.
+
+    Returns how many full backups pgBackRest must keep, and the labels of those among them that expire too.
+    """
+    if rule["keep"] != 7 or rule.get("keep_only"):
+        return rule["keep"], []
+    fulls = [one for one in reversed(backups) if one["type"] == "full" and not basebackups.is_tar(one)]
+    days = [int(seconds // 86400) for seconds in [at, *(one["timestamp"]["stop"] for one in fulls)]]
+    kept = set(range(7))
+    for periods, count in (days, 7), ([(day + 3) // 7 for day in days], 4):
+        kept.update(periods.index(period) for period in list(dict.fromkeys(periods))[:count])
+    return max(kept) + 1, [one["label"] for index, one in enumerate(fulls[: max(kept)], 1) if index not in kept]
+
+
 class Target:
     def __init__(self, link: Link, name: str) -> None:
         self.link, self.name = link, name
@@ -181,7 +196,8 @@ class Target:
         return send(repository.history(first, archive, size).missing_in(DATA / "pg_wal"))
 
     def back_up(self, kind: str) -> None:
-        repository, keep, before = self.open(), self.entry["rule"]["keep"], self.own or []
+        repository, before = self.open(), self.own or []
+        keep, thinned = retention(self.entry["rule"], before, time.time())
         repository.bucket.check()
         if self.incomplete and not before:
             self.fault = f"files of the backup {max(self.incomplete)} are missing; a new backup is in progress"
@@ -204,6 +220,8 @@ class Target:
         newest = [one for one in found if one["stanza"] == repository.stanza][-1:]
         if not newest or repository.incomplete(newest):
             raise Fault("files of the new backup are missing in the bucket")
+        for label in thinned if kind == "full" else []:
+            repository.execute(f"--stanza={repository.stanza}", "expire", f"--set={label}", seconds_max=None)
         if kind == "full" and is_expiring:
             self.expire_earlier(repository, found)
         self.check(repository)

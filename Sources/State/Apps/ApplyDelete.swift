@@ -70,6 +70,7 @@ extension Applier {
         try forgetUnusedFiles(of: key, last: files)
         try forgetFormerNames(of: key)
         try forgetJob(key)
+        try releaseHostPaths(of: key)
         note(.app, key, .deleted)
         touched.apps.insert(key)
         return .done(.changed)

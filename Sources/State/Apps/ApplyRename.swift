@@ -164,6 +164,13 @@ extension Applier {
         if try StateMachine.level(db) >= .level7 {
             try db.run("UPDATE declared_routes SET app = ? WHERE namespace = ? AND app = ?", place)
         }
+        if try StateMachine.level(db) >= .level9 {
+            try db.run(
+                """
+                UPDATE OR REPLACE host_path_homes SET app = ?1, service = iif(?4 AND service = ?3, ?1, service)
+                WHERE namespace = ?2 AND app = ?3
+                """, place + [names.hasService])
+        }
         try db.run("UPDATE apps SET name = ? WHERE namespace = ? AND name = ?", place)
         try db.run(
             "UPDATE apps SET version = ?, updated_at = ? WHERE namespace = ? AND name = ?",

@@ -217,6 +217,12 @@ extension Applier {
             if !keepsReason, status.reason != nil || task.status.reason != nil {
                 try recordCause(of: status.reason, inTask: report.task)
             }
+            let hasStarted = task.status.startedAt == nil && status.startedAt != nil
+            if level >= .level9, hasStarted || ended && task.status.startedAt != nil,
+                let row = try StateView(db: db).task(report.task)
+            {
+                try recordHostPaths(of: row, hasStarted: hasStarted)
+            }
             if ended {
                 try releaseAddress(owner: "task/\(report.task)")
                 // At level 4 once a task, as 0.1.0 does: rows know the versions of their changes.

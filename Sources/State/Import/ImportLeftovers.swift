@@ -131,6 +131,22 @@ extension ImportDraft {
             }
         }
     }
+
+    /// Deletes these namespaces, and lets the git sources forget their previews, so that they deploy them again.
+    public func omit(previews: Set<String>) throws {
+        try state.database.write { db in
+            for table in ImportTable.all where table.columns.contains("namespace") {
+                try db.run(
+                    "DELETE FROM \(table.name) WHERE namespace IN (SELECT value FROM json_each(?))",
+                    [try encodeText(previews.sorted())])
+            }
+            try db.run(
+                """
+                UPDATE feature_records SET value = json_set(value, '$.deployments', json_array(value -> '$.deployments[0]'))
+                WHERE kind = 'app_source' AND json_array_length(value, '$.deployments') > 1
+                """)
+        }
+    }
 }
 
 extension ImportEditor {

@@ -59,6 +59,7 @@ extension Applier {
         let key = change.cron
         guard try StateView(db: db).cron(key) != nil else { return .refused(unknownCron(key)) }
         try db.run("DELETE FROM crons WHERE namespace = ? AND name = ?", [key.namespace, key.name])
+        try releaseHostPaths(of: key)
         note(.cron, key, .deleted)
         touched.jobs = true
         return .done(.changed)

@@ -96,7 +96,9 @@ enum Schema {
     ]
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
-    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = []
+    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
+        (HostPathHome.statements, HostPathHome.tables)
+    ]
 
     private static let level7Features: [(statements: String, tables: [(name: String, key: String)])] = [
         (DeclaredRouteTable.statements, DeclaredRouteTable.tables),

@@ -104,7 +104,8 @@ import Testing
             Self.add(.change, to: &contents)
         }
         expectEqual(apps.deleted.map(\.key), [shop])
-        let expired = contents.expired(keep: 1, pinned: Set(apps.deleted.map(\.backup))).map(\.name)
+        let expired = contents.expired(keep: BackupRetention(keep: 1), pinned: Set(apps.deleted.map(\.backup))).map(
+            \.name)
         expectEqual(expired.filter { $0.hasPrefix("state-") }, ["state-2.backup", "state-3.backup"])
         #expect(apps.next(present: [blog], after: nil, now: Self.time(31 * 86_400)).deleted.isEmpty)
         #expect(apps.next(present: [blog, shop], after: nil, now: Self.time(1)).deleted.isEmpty)
@@ -114,11 +115,12 @@ import Testing
         var contents = RepositoryContents(files: [])
         Self.add(.scheduled, images: ["sha256:aa", "sha256:bb"], to: &contents)
         for _ in 0..<6 { Self.add(.change, images: ["sha256:bb"], to: &contents) }
-        expectEqual(contents.expired(keep: 1).map(\.name), ["state-2.backup", "manifest-2.json"])
+        expectEqual(
+            contents.expired(keep: BackupRetention(keep: 1)).map(\.name), ["state-2.backup", "manifest-2.json"])
         Self.add(.scheduled, at: -100, to: &contents)
         expectEqual(contents.backups.first?.id, "8", "the clock does not decide the order")
         expectEqual(
-            contents.expired(keep: 1).map(\.name),
+            contents.expired(keep: BackupRetention(keep: 1)).map(\.name),
             [
                 "image-aa.tar", "state-1.backup", "manifest-1.json", "state-2.backup", "manifest-2.json",
             ])
@@ -126,13 +128,13 @@ import Testing
 
     @Test func `an interrupted backup is not listed, and nothing expires beside an unknown manifest`() {
         var contents = RepositoryContents(files: [RepositoryContents.File(id: "a", name: "image-aa.tar")])
-        #expect(contents.expired(keep: 1).isEmpty)
+        #expect(contents.expired(keep: BackupRetention(keep: 1)).isEmpty)
         Self.add(.manual, to: &contents)
         contents.files.append(RepositoryContents.File(id: "b", name: "state-2.backup"))
         expectEqual(contents.backups.map(\.id), ["1"])
-        expectEqual(contents.expired(keep: 1).map(\.id), ["a", "b"])
+        expectEqual(contents.expired(keep: BackupRetention(keep: 1)).map(\.id), ["a", "b"])
         contents.files.append(RepositoryContents.File(id: "c", name: "manifest-2.json", tags: ["kind=later"]))
-        #expect(contents.expired(keep: 1).isEmpty)
+        #expect(contents.expired(keep: BackupRetention(keep: 1)).isEmpty)
     }
 
     @Test func `a manifest that keeps an impossible number of backups is damaged`() throws {

@@ -66,7 +66,7 @@ import VolumeData
         var (excluded, recursive, old) = (plan, plan, plan)
         excluded.excluded = ["/opt/shop/data"]
         recursive.target = "/opt/shop/data/backups"
-        old.canBackUp = false
+        old.level = .level8
         for changed in [excluded, recursive, old] {
             let pieces = changed.paths.pieces([])
             #expect(pieces.map(\.status) == [.skipped] && pieces[0].reason?.message.hasPrefix("left out") == true)
@@ -104,7 +104,7 @@ import VolumeData
             contents.files.append(RepositoryContents.File(id: "s", name: RepositoryContents.stateName(entry.id)))
             contents.files.append(
                 RepositoryContents.File(id: "m", name: RepositoryContents.manifestName(entry.id), tags: tags))
-            return contents.expired(keep: 2).map(\.name).filter(names.contains)
+            return contents.expired(keep: BackupRetention(keep: 2)).map(\.name).filter(names.contains)
         }
         expectEqual(add(listing: names[0]), [names[1]])
         #expect(add(listing: names[1]).isEmpty)

@@ -35,6 +35,7 @@ enum StoredWorkTable {
             adminOnly
         ),
         ("cluster_backup cluster_backup_exclusion cluster_backup_status cluster_backup_target", adminOnly),
+        ("cluster_backup_included_path", adminOnly),
         ("cluster_backup_excluded_path cluster_restore cluster_restore_part recovery_confirmation", adminOnly),
         (
             "APITokenRow.rotationKind oidc_session oidc_used ui_login",

@@ -96,7 +96,7 @@ extension Fleet {
             at: time, path: "/backups/\(VolumeBackupPlan.fileName(key, at: time, data: id))", node: "", bytes: 1)
         made.dataId = id
         disks.backups[made.path] = body
-        let sorted = VolumeBackupPlan.sort(row.files, new: made, keep: row.rule.keep)
+        let sorted = VolumeBackupPlan.sort(row.files, new: made, keep: row.rule.retention)
         if let file = sorted.go.first(where: { disks.backups[$0.path] != body }) {
             throw Violation(.backupsKept, "\(made.path) expires \(file.path)")
         }

@@ -38,12 +38,16 @@ package struct ClusterBackupRule: Hashable, Codable, Sendable {
     package var zone: String?
     /// The number of scheduled backups that are kept of each piece of data.
     package var keep: Int
+    /// See `BackupRetention`.
+    package var keepOnly: Bool?
     /// Set by `--off`. The cluster then leaves the target alone.
     package var isOff: Bool?
 
     package init(target: ClusterTarget, schedule: String? = nil, zone: String? = nil, keep: Int = 7) {
         (self.target, self.schedule, self.zone, self.keep) = (target, schedule, zone, keep)
     }
+
+    package var retention: BackupRetention { BackupRetention(keep: keep, keepOnly: keepOnly) }
 }
 
 /// A field that is nil keeps the current setting.
@@ -80,6 +84,7 @@ package struct ClusterBackupRequest: Hashable, Codable, Sendable {
         }
         var rule: ClusterBackupRule = ClusterBackupRule(
             target: chosen, schedule: old?.schedule, zone: zone ?? old?.zone, keep: keep ?? old?.keep ?? 7)
+        rule.keepOnly = BackupRetention.keepOnly(for: keep ?? old?.retention.chosen)
         if let schedule {
             do throws(Problem) { rule.schedule = try Validation.cronExpression(schedule) } catch {
                 throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")

@@ -48,6 +48,8 @@ package struct DatabaseBackupRule: Hashable, Codable, Sendable {
     package var everySeconds: Int64
     /// The number of full backups that are kept, with their WAL.
     package var keep: Int
+    /// See `BackupRetention`.
+    package var keepOnly: Bool?
     /// A cron expression for the full backups, which replaces `everySeconds`.
     package var schedule: String?
     package var zone: String?
@@ -57,6 +59,8 @@ package struct DatabaseBackupRule: Hashable, Codable, Sendable {
     package var declared: Bool?
 
     package static let noTests: String = "off"
+
+    package var retention: BackupRetention { BackupRetention(keep: keep, keepOnly: keepOnly) }
 
     package init(repository: DatabaseRepository, everySeconds: Int64, keep: Int) {
         (self.repository, self.everySeconds, self.keep) = (repository, everySeconds, keep)
@@ -78,7 +82,7 @@ package struct DatabaseBackupRule: Hashable, Codable, Sendable {
         self.init(
             repository: DatabaseRepository(url: rule.directory, bucket: bucket, authority: nil),
             schedule: rule.schedule, zone: rule.zone, keep: rule.keep)
-        (testSchedule, declared) = (rule.testSchedule, true)
+        (keepOnly, testSchedule, declared) = (rule.keepOnly, rule.testSchedule, true)
     }
 
     /// The same as a declaration; nil if none can express it.
@@ -91,7 +95,7 @@ package struct DatabaseBackupRule: Hashable, Codable, Sendable {
         else { return nil }
         var rule: VolumeBackupRule = VolumeBackupRule(
             schedule: cron, zone: zone, keep: keep, directory: repository.url, bucket: repository.bucket)
-        rule.testSchedule = testSchedule
+        (rule.keepOnly, rule.testSchedule) = (keepOnly, testSchedule)
         return rule
     }
 }
@@ -121,6 +125,7 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
         }
         var rule: DatabaseBackupRule = old ?? DatabaseBackupRule(repository: chosen, everySeconds: 86_400, keep: 7)
         (rule.repository, rule.everySeconds, rule.keep) = (chosen, everySeconds ?? rule.everySeconds, keep ?? rule.keep)
+        if let keep { rule.keepOnly = BackupRetention.keepOnly(for: keep) }
         try setSchedule(of: &rule)
         rule.testSchedule = testSchedule ?? rule.testSchedule
         if let testSchedule, testSchedule != DatabaseBackupRule.noTests {

@@ -19,6 +19,8 @@ public struct ClusterPicture: Hashable, Sendable {
     private(set) var volumes: [ObjectKey: NodeID]
     /// Of those that were moved, or are on their way.
     private(set) var moved: [ObjectKey: MovedVolume]
+    /// Of the apps that have any.
+    private(set) var hostPaths: [ObjectKey: [HostPathHome]]
     /// UDP, of every node.
     private(set) var nodePorts: Set<UInt16>
     /// That can be reserved, in the order of `nodes`.
@@ -56,6 +58,7 @@ public struct ClusterPicture: Hashable, Sendable {
         running = [:]
         volumes = try state.volumeHomes()
         moved = try state.movedVolumes()
+        hostPaths = Dictionary(grouping: try state.hostPathHomes(), by: \.app)
         nodePorts = try state.settings().nodePorts
         devices = try Self.devices(of: nodes, state)
         heldDevices = Array(repeating: [:], count: nodes.count)
@@ -110,6 +113,8 @@ public struct ClusterPicture: Hashable, Sendable {
                 positions)
             if !new.isEmpty { shares[key] = new }
             for share in new { add(share, 1) }
+            let homes: [HostPathHome] = try state.hostPathHomes(of: key)
+            hostPaths[key] = homes.isEmpty ? nil : homes
         }
         staleApps = []
         for key in staleVolumes { volumes[key] = try state.volume(key)?.home }

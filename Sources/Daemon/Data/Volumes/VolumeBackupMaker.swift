@@ -176,7 +176,7 @@ package struct VolumeBackupMaker: Service {
                 permit: { try await permit(row) })
             let outcome = try await run.make(row.volume, row.rule.order, at: at)
             end.reason = outcome.reason
-            let sorted = VolumeBackupPlan.sort(row.files, new: outcome.file, keep: row.rule.keep)
+            let sorted = VolumeBackupPlan.sort(row.files, new: outcome.file, keep: row.rule.retention)
             var spared = tests.paths(of: row.volume)
             // Inconsistent backups of a database must not push out the last good one.
             if outcome.reason != nil, let good = (sorted.stay + sorted.go).first(where: { $0.isConsistent == true }) {

@@ -44,7 +44,8 @@ extension ComplianceFacts {
     private func schedule(_ row: VolumeBackupRow) -> [Finding] {
         let rule: VolumeBackupRule = row.rule
         var words: [String] = ["volume", "backup", row.volume.name, "--namespace", row.volume.namespace]
-        words += ["--schedule", rule.schedule, "--to", rule.directory, "--keep", "\(rule.keep)"]
+        words += ["--schedule", rule.schedule, "--to", rule.directory]
+        if let keep = rule.retention.chosen { words += ["--keep", "\(keep)"] }
         if let zone = rule.zone { words += ["--zone", zone] }
         if rule.isOfCluster { words = ["cluster", "backup"] }
         var fix: Fix = Fix("Remove the cause, if there is one, and run the backup now.", [command(words + ["--now"])])

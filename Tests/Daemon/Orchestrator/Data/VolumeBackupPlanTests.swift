@@ -27,13 +27,13 @@ import Testing
 
     @Test func `the newest files stay, and one that is made again counts once`() {
         let files = [Self.file(3), Self.file(2), Self.file(1)]
-        let (stay, go) = VolumeBackupPlan.sort(files, new: Self.file(4), keep: 3)
+        let (stay, go) = VolumeBackupPlan.sort(files, new: Self.file(4), keep: BackupRetention(keep: 3))
         expectEqual(stay, [Self.file(4), Self.file(3), Self.file(2)])
         expectEqual(go, [Self.file(1)])
-        let again = VolumeBackupPlan.sort(files, new: Self.file(3), keep: 3)
+        let again = VolumeBackupPlan.sort(files, new: Self.file(3), keep: BackupRetention(keep: 3))
         expectEqual(again.stay, files)
         #expect(again.go.isEmpty)
-        expectEqual(VolumeBackupPlan.sort(files, new: Self.file(4), keep: 1).go.count, 3)
+        expectEqual(VolumeBackupPlan.sort(files, new: Self.file(4), keep: BackupRetention(keep: 1)).go.count, 3)
     }
 
     @Test func `one that is asked for among regular ones has their commands, unless it names some`() {

@@ -115,8 +115,12 @@ import Testing
         #expect(try Self.expirable(ground).isEmpty)
         try Self.report(.found(id: first), &ground)
         try expectEqual(Self.expirable(ground), [made])
-        #expect(VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, "other"), keep: 1).go.isEmpty)
-        expectEqual(VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, first), keep: 1).go, [made])
+        #expect(
+            VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, "other"), keep: BackupRetention(keep: 1)).go
+                .isEmpty)
+        expectEqual(
+            VolumeBackupPlan.sort([made], new: Self.file(ground.now + 1, first), keep: BackupRetention(keep: 1)).go,
+            [made])
     }
 
     @Test func `a backup that is newer than the standby copy never expires after a failover`() throws {

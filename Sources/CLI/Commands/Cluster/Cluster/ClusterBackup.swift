@@ -15,9 +15,10 @@ package struct ClusterBackup: AsyncParsableCommand {
         commandName: "backup", abstract: "Back up the whole cluster, once or on a schedule.",
         usage: "hivemind cluster backup [<options>]\nhivemind cluster backup <subcommand>",
         discussion: """
-            Backs up the state with its secrets, every volume and database, the directories
-            of Compose projects such as ./data, and every image that no registry has. Other
-            host paths are listed as left out. Everything is encrypted before it leaves a
+            Backs up the state with its secrets, every volume and database, every path that
+            a Compose project mounts from its folder, and every image that no registry has.
+            Previews are left out. The backup fails until you include or exclude each other
+            host path that an app writes to. Everything is encrypted before it leaves a
             node. To restore, `cluster restore` needs only the target's credentials and the
             recovery code. A standalone node prints its recovery code here.
 
@@ -47,7 +48,10 @@ package struct ClusterBackup: AsyncParsableCommand {
                     + "the last one).", valueName: "place"))
         var to: String?
         @OptionGroup var period: BackupPeriod
-        @Option(help: ArgumentHelp("Number of scheduled backups to keep (default: 7).", valueName: "number"))
+        @Option(
+            help: ArgumentHelp(
+                "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).",
+                valueName: "number"))
         var keep: Int?
         @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
         var zone: String?

@@ -21,7 +21,7 @@ struct ClusterBackupReport {
         block.add("endpoint", view.rule.target.endpoint)
         block.add("when", view.rule.schedule.map { "\($0) (\(view.rule.zone ?? "UTC"))" } ?? "not scheduled")
         block.add("next", view.nextAt?.description)
-        block.add("keeps", view.rule.keep)
+        block.add("keeps", view.rule.retention.description)
         if let run = view.run, run.finishedAt == nil {
             block.add(
                 "running", Format.age(run.startedAt, now: now).map { "a \(run.isTest ? "test" : "backup"), for \($0)" })

@@ -32,7 +32,10 @@ struct DatabaseBackup: AsyncParsableCommand {
     var schedule: String?
     @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
     var zone: String?
-    @Option(help: ArgumentHelp("Number of full backups to keep (default: 7).", valueName: "count")) var keep: Int?
+    @Option(
+        help: ArgumentHelp(
+            "Number of full backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "count"))
+    var keep: Int?
     @Option(
         help: ArgumentHelp("When to run `database verify`, or `off` (default: daily at 05:00 UTC).", valueName: "cron"))
     var testSchedule: String?

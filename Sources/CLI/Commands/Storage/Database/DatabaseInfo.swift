@@ -66,7 +66,7 @@ struct DatabaseInfo: AsyncParsableCommand {
         let schedule: String? = view.backup.map {
             let times: String = $0.schedule.map { "at `\($0)`" } ?? "every \(Format.duration(seconds: $0.everySeconds))"
             return
-                "\($0.repository.url), \(times), keeping \($0.keep)\($0.declared == true ? ", declared by the app" : "")"
+                "\($0.repository.url), \(times), keeping \($0.retention)\($0.declared == true ? ", declared by the app" : "")"
         }
         let targets: [DatabaseTarget] = view.targets ?? []
         block.add("data ID", view.dataId)

@@ -17,7 +17,10 @@ struct RegularBackup: ParsableArguments {
     var to: String?
     @Flag(name: .customLong("init"), help: "Create the restic repository in --to if it does not exist.")
     var creates = false
-    @Option(help: ArgumentHelp("Number of scheduled backups to keep (default: 7).", valueName: "number"))
+    @Option(
+        help: ArgumentHelp(
+            "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "number"
+        ))
     var keep: Int?
     @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
     var zone: String?
@@ -85,6 +88,7 @@ struct RegularBackup: ParsableArguments {
             schedule: schedule, zone: zone, keep: keep ?? 7, directory: to, bucket: try bucket.access(to: to),
             creates: creates ? true : nil, before: before, after: after)
         (rule.freeze, rule.testSchedule) = (freeze, testSchedule == "off" ? nil : testSchedule)
+        rule.keepOnly = BackupRetention.keepOnly(for: keep)
         return .rule(rule, isFirstNow: now)
     }
 
@@ -202,7 +206,7 @@ struct RegularBackup: ParsableArguments {
             blocks[index].add("hint", schedule.reason?.hint)
             blocks[index].add("to", rule.directory)
             blocks[index].add("endpoint", rule.bucket?.endpoint)
-            blocks[index].add("keeps", "\(rule.keep)")
+            blocks[index].add("keeps", "\(rule.retention)")
             blocks[index].add("freeze", rule.freeze.map { $0 ? "always" : "never" })
             blocks[index].add("tests", rule.testSchedule)
             if let test = schedule.test, let age = Format.age(test.at, now: now) {

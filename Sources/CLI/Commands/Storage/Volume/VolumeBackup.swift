@@ -39,7 +39,7 @@ struct VolumeBackup: AsyncParsableCommand {
               hivemind volume backup data --stop
               hivemind volume backup data - | gzip > data.tar.gz
               hivemind volume backup data - | hivemind volume restore copy -
-              hivemind volume backup data --schedule "0 3 * * *" --keep 7 --to /mnt/backup
+              hivemind volume backup data --schedule "0 3 * * *" --to /mnt/backup
               hivemind volume backup db --schedule @daily --to /mnt/backup --before 'pg_dump -U postgres shop >/data/shop.sql'
               hivemind volume backup data --to s3://backups/shop --credentials backup-keys --endpoint https://minio.example:9000
               hivemind volume backup data --to restic:sftp:me@nas:/srv/restic --credentials restic-key --init

@@ -16,3 +16,10 @@ package enum SourceCaches {
         return names
     }
 }
+
+extension StateView {
+    /// Each preview has a namespace of its own. The cluster's backups leave these out.
+    package func previewNamespaces() throws -> Set<String> {
+        Set(try sources().flatMap { $0.deployments.dropFirst() }.map(\.app.namespace))
+    }
+}

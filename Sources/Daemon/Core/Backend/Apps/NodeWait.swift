@@ -43,7 +43,12 @@ enum NodeWait {
             return homes.contains { $0 == nil } ? nil : homes.first ?? nil
         }
         if let node = try service.spec.volumes(of: [Int]()).compactMap(downHome).first { return node }
-        let suitable: [NodeRow] = nodes.filter { Scheduler.suits(service.spec, $0) }
+        let homes: [NodeID] = try state.hostPathHomes(of: service.app).filter {
+            $0.service == service.name && !service.spec.sharesHostPaths && $0.paths == service.spec.hostDataPaths
+        }.map(\.node)
+        let suitable: [NodeRow] = nodes.filter {
+            Scheduler.suits(service.spec, $0) && (homes.isEmpty || homes.contains($0.id))
+        }
         return suitable.allSatisfy { $0.liveness == .down } ? suitable.first : nil
     }
 }

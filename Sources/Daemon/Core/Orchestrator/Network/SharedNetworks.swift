@@ -165,6 +165,10 @@ extension AppPicture {
         let cutOff = homes.subtracting(hosts.map(\.node))
         let current = hosts.filter { $0.generation == service.generation }
         creation.near = cutOff.isEmpty ? homes.subtracting(current.map(\.node)) : cutOff
+        // Only the scheduler sees these mounts, which keep the host with the files of its guests.
+        creation.service.spec.mounts += guests.filter { !$0.spec.sharesHostPaths }.flatMap(\.spec.mounts).filter {
+            $0.hostPath != nil
+        }
         let constraints: [String] = guests.flatMap { $0.spec.placement?.constraints ?? [] }
         if !constraints.isEmpty {
             var placement = service.spec.placement ?? Placement()

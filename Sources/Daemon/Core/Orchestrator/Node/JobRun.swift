@@ -106,6 +106,8 @@ enum JobRun {
         let count: Int = room - leaving.count
         guard count > 0 else { return step }
         var creation = Rollout.Creation(service: service, count: count)
+        // The copies of a job are meant to spread over the nodes.
+        if service.replicas > 1 { creation.service.spec.labels[ServiceSpec.sharedHostPathsLabel] = "true" }
         if !leaving.isEmpty {
             // The state would give the smallest number that no wanted task has, which may be that of one that leaves.
             let busy: [TaskRow] = stay + leaving

@@ -243,7 +243,8 @@ private struct Maker {
         switch spec.update?.order {
         case .stopFirst?: return "its update order is stop-first"
         case .startFirst?: return nil
-        case nil where spec.writesExport: return "it writes to an NFS export and has no update order set"
+        case nil where spec.writesExport:
+            return "it writes to an NFS export or a shared host path, and has no update order set"
         case nil:
             if let host = spec.options?.networkOf {
                 return "the old and the new task cannot listen on the same port in the network of `\(host)`"

@@ -57,7 +57,7 @@ extension Scheduler {
     /// - Parameter lenders: of several choices the one with the earlier ones is made.
     /// - Returns: none where that does not help, or is not needed.
     func fewest(of lenders: [TaskRow], for service: ServiceRow) -> [TaskRow] {
-        let want = Want(service)
+        let want = want(of: service)
         guard !nodes.indices.contains(where: { obstacle(of: $0, want) == nil }) else { return [] }
         var best: (tasks: [TaskRow], last: Int)?
         for position in Set(lenders.compactMap { positions[$0.node] }).sorted() {

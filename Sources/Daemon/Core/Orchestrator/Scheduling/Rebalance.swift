@@ -52,7 +52,7 @@ public enum Rebalance {
 extension Scheduler {
     /// Moves tasks in the counters of this value, one by one, as long as one makes things more even.
     mutating func moves(of service: ServiceRow, _ tasks: [TaskRow], max: Int) -> [Rebalance.Move] {
-        let want = Want(service)
+        let want = want(of: service)
         let levels = groups(of: want.spread)
         var crowd = Crowd(levels, running[want.key] ?? [:])
         // The youngest of a node goes first.

@@ -19,6 +19,7 @@ extension Scheduler {
         var ports: [HostPort]
         var devices: [DeviceReservation]
         var isGlobal: Bool
+        var paths: PathHomes?
 
         init(_ service: ServiceRow) {
             key = Generation(app: service.app, service: service.name, number: service.generation)
@@ -42,6 +43,12 @@ extension Scheduler {
         }
     }
 
+    func want(of service: ServiceRow) -> Want {
+        var want = Want(service)
+        want.paths = pathHomes(of: service)
+        return want
+    }
+
     /// What keeps a task away from a node. Words are made of it only where somebody reads them.
     enum Obstacle: Hashable {
         case suspect, down, cordoned, drained
@@ -52,6 +59,7 @@ extension Scheduler {
         case volume(ObjectKey, home: NodeID)
         /// It is on its way to another node.
         case movingVolume(ObjectKey)
+        case hostPath(String, home: NodeID)
         case has(Int)
         case port(HostPort, Generation)
         /// The daemon listens there.
@@ -87,6 +95,7 @@ extension Scheduler {
             if moved[volume]?.isHeld ?? false { return .movingVolume(volume) }
             if let home = volumes[volume], home != node.id { return .volume(volume, home: home) }
         }
+        if let obstacle = pathObstacle(of: position, want) { return obstacle }
         if let most = want.maxPerNode, running[want.key]?[position] ?? 0 >= most { return .has(most) }
         for port in want.ports {
             if let owner = ports[position][port] { return .port(port, owner) }
@@ -110,7 +119,7 @@ extension Scheduler {
 
     /// Whether a node takes one more task of `service`.
     func hasRoom(for service: ServiceRow) -> Bool {
-        let want = Want(service)
+        let want = want(of: service)
         return nodes.indices.contains { obstacle(of: $0, want) == nil }
     }
 

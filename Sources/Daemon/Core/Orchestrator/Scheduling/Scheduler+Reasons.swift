@@ -6,7 +6,7 @@ public import Store
 extension Scheduler {
     /// What each node says to one more task of `service`: nil where it fits. In the order of the nodes' names.
     public func verdicts(on service: ServiceRow) -> [(node: NodeRow, reason: Reason?)] {
-        let want = Want(service)
+        let want = want(of: service)
         return nodes.indices.map { (nodes[$0], refusal(of: $0, want)) }.sorted { $0.node.name < $1.node.name }
     }
 
@@ -95,6 +95,7 @@ extension Scheduler {
                 .volumeElsewhere, "volume `\(volume.name)` is being moved to another node",
                 hint: "run `hivemind volume move \(volume.name)` to see the progress", cause: .volumeUnavailable,
                 subject: volume.name)
+        case .hostPath(let path, let home): return reason(forHostPath: path, on: home)
         case .has(let most):
             if want.isGlobal { return Reason(.replicasPerNode, "already runs a task of this service") }
             return Reason(

@@ -66,6 +66,7 @@ public struct Scheduler: Sendable {
     /// Where each volume lies; a volume without a node is bound by its first task.
     private(set) var volumes: [ObjectKey: NodeID]
     let moved: [ObjectKey: MovedVolume]
+    private(set) var hostPaths: [ObjectKey: [HostPathHome]]
     /// Ports of nodes that tasks have for themselves, and of which service those are.
     private(set) var ports: [Ports]
     /// That can be reserved.
@@ -96,6 +97,7 @@ public struct Scheduler: Sendable {
         }
         self.volumes = volumes
         moved = [:]
+        hostPaths = [:]
         self.ports = nodes.map { ports[$0.id] ?? [:] }
         self.devices = nodes.map { devices[$0.id] ?? [] }
         held = nodes.map { _ in [:] }
@@ -111,6 +113,7 @@ public struct Scheduler: Sendable {
         running = picture.running
         volumes = picture.volumes
         moved = picture.moved
+        hostPaths = picture.hostPaths
         ports = picture.ports
         devices = picture.devices
         held = picture.heldDevices
@@ -135,7 +138,7 @@ public struct Scheduler: Sendable {
         _ service: ServiceRow, count: Int, only: Set<NodeID>? = nil, using random: inout some RandomNumberGenerator,
         addresses read: (NodeRow) throws -> Addresses
     ) rethrows -> Assigned {
-        let want = Want(service)
+        let want = want(of: service)
         var assigned = Assigned()
         var full: Set<Int> = []
         let levels = groups(of: want.spread)
@@ -187,6 +190,7 @@ public struct Scheduler: Sendable {
             } else {
                 candidates.remove(at: own)
             }
+            if want.paths != nil { candidates.removeAll { pathObstacle(of: $0.position, want) != nil } }
         }
         return assigned
     }
@@ -259,6 +263,11 @@ public struct Scheduler: Sendable {
         loads[position].tasks += 1
         running[want.key, default: [:]][position, default: 0] += 1
         for port in want.ports { ports[position][port] = want.key }
+        // The other services of the app follow it, also before it has started.
+        if let paths = want.paths, paths.nodes.isEmpty {
+            let home = HostPathHome(app: want.key.app, service: "", node: nodes[position].id, paths: paths.written)
+            hostPaths[want.key.app, default: []].append(home)
+        }
         var bound = false
         for volume in want.volumes where volumes[volume] == nil {
             volumes[volume] = nodes[position].id

@@ -27,7 +27,9 @@ public enum BackupTestPlan {
     /// The backups that a test of this schedule expects at its target, newest first.
     /// - Parameter node: the name of the volume's node, which cannot see the directories of other nodes.
     public static func files(of row: VolumeBackupRow, on node: String) -> [VolumeBackupFile] {
-        row.files.prefix(row.rule.keep).filter { $0.place == row.rule.directory && ($0.isRemote || $0.node == node) }
+        row.rule.retention.kept(row.files, at: \.at).filter {
+            $0.place == row.rule.directory && ($0.isRemote || $0.node == node)
+        }
     }
 
     /// The schedules whose newest backup this node tests now.

@@ -32,10 +32,12 @@ public enum VolumeBackupPlan {
     ///   - new: the one that was made, perhaps in the place of one that a crash left unsaid.
     /// - Returns: those that stay, and those whose time is over. Only backups of the same data as `new` count for `keep`.
     public static func sort(
-        _ files: [VolumeBackupFile], new: VolumeBackupFile, keep: Int
+        _ files: [VolumeBackupFile], new: VolumeBackupFile, keep: BackupRetention
     ) -> (stay: [VolumeBackupFile], go: [VolumeBackupFile]) {
         let all = ([new] + files.filter { $0.path != new.path }).sorted { ($0.at, $0.path) > ($1.at, $1.path) }
-        let go: [VolumeBackupFile] = Array(all.filter { $0.dataId == new.dataId }.dropFirst(keep))
+        let own: [VolumeBackupFile] = all.filter { $0.dataId == new.dataId }
+        let kept: [VolumeBackupFile] = keep.kept(own, at: \.at)
+        let go: [VolumeBackupFile] = own.filter { !kept.contains($0) }
         return (all.filter { !go.contains($0) }, go)
     }
 

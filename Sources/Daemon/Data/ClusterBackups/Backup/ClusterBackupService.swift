@@ -95,7 +95,7 @@ package struct ClusterBackupService: Sendable {
     private func view() async throws -> ClusterBackupView {
         let (setup, databases, volumes) = try await backend.state.read { view in
             guard let setup = try BackupSetup(view) else { throw Self.noBackups }
-            let databases: [DatabaseSummary] = try DatabaseSummary.all(view)
+            let databases: [DatabaseSummary] = try view.protectedDatabases()
             return (setup, databases, try view.protectedVolumes(setup.rule.target, databases))
         }
         let status: ClusterBackupStatus = setup.status
@@ -129,6 +129,7 @@ package struct ClusterBackupService: Sendable {
             (try view.get(ClusterBackupRule.records)?.value, try view.list(StoredTarget.records).map(\.value.target))
         }
         let rule: ClusterBackupRule = try request.rule(replacing: old, known: known)
+        if rule.keepOnly != nil { try await backend.core.require(.level9) }
         _ = try Problem.at("zone", ZoneFile.rule(named: rule.zone))
         let claim: TargetClaim.Result = try await claim(
             TargetClaim(
@@ -195,14 +196,20 @@ package struct ClusterBackupService: Sendable {
         let isListed: Bool = try await backend.state.read { try $0.version(records, id) != nil }
         guard found != nil || isListed else {
             throw Problem(
-                .notFound, "no app writes to the host path \(Validation.shown(path)), or it is inside another one",
+                .notFound, "no app has data at the host path \(Validation.shown(path)), or it is inside another one",
                 hint: "run `hivemind cluster risks` to list the host paths")
         }
-        if !isExcluded, !isListed, let reason = found?.leftOut {
+        if !isExcluded, !isListed, found?.canBeIncluded == false, let reason = found?.leftOut {
             throw Problem(.conflict, "cannot include `\(path)`: \(reason.message)", hint: reason.hint)
         }
-        let item: ChangeRecords.Item = isExcluded ? try records.put(id, path) : records.delete(id)
-        try await backend.write(.changeRecords(ChangeRecords([item])))
+        var items: [ChangeRecords.Item] = [isExcluded ? try records.put(id, path) : records.delete(id)]
+        let included: RecordType<String, String> = ClusterBackupRule.includedPaths
+        if try await backend.state.read({ try $0.meta().level >= .level9 })
+            || found?.canBeIncluded == true && !isExcluded
+        {
+            items.append(isExcluded ? included.delete(id) : try included.put(id, path))
+        }
+        try await backend.write(.changeRecords(ChangeRecords(items)))
         return APIReply(.noContent)
     }
 

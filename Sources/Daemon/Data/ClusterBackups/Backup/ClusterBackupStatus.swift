@@ -12,6 +12,9 @@ extension ClusterBackupRule {
     /// The host paths that an admin has left out, by `HostPath.id`.
     static let excludedPaths: RecordType<String, String> = RecordType(
         "cluster_backup_excluded_path", coding: .snakeCase, level: .level8)
+    /// The host paths outside of Compose projects that an admin has added, by `HostPath.id`.
+    static let includedPaths: RecordType<String, String> = RecordType(
+        "cluster_backup_included_path", coding: .snakeCase, level: .level9)
 }
 
 /// What the leader has written to the target of the rule. Volumes and databases have their own status.
@@ -56,6 +59,8 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var missingImages: [ClusterBackupPiece] = []
     /// The directories of Compose projects in the newest backup. Nil for none.
     var directories: [DirectoryBackup]?
+    /// One of the host paths that the newest backup lacks, although nobody has excluded them.
+    var missingPath: ClusterBackupPiece?
     /// Nil if version 0.4.0 made the newest backup.
     var apps: BackedUpApps?
     /// When the next scheduled backup of the state is due.

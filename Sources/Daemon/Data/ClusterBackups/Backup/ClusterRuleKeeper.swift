@@ -5,6 +5,7 @@ internal import DaemonSupport
 internal import DatabasePlan
 internal import Databases
 internal import FeatureAPI
+internal import GitSources
 internal import Model
 internal import Replication
 internal import Store
@@ -34,15 +35,17 @@ struct ClusterRuleKeeper: Controller {
         guard let setup = try await backend.state.read(BackupSetup.init) else { return .done }
         let (rule, now): (ClusterBackupRule, Timestamp) = (setup.rule, Clock.now())
         let (databases, volumes): ([DatabaseSummary], [ProtectedVolume]) = try await backend.state.read { view in
-            let databases: [DatabaseSummary] = try DatabaseSummary.all(view)
-            return (databases, try view.protectedVolumes(rule.target, databases))
+            (try DatabaseSummary.all(view), try view.protectedVolumes(rule.target, view.protectedDatabases()))
         }
         let schedule: String? = rule.schedule ?? setup.status.requestedAt.map { _ in Self.distantSchedule }
         let zone: String = try ZoneFile.rule(named: rule.zone).description
         let next: Timestamp = try setup.next(after: now) ?? now
+        let previews: Set<String> = try await backend.state.read { try $0.previewNamespaces() }
         var failures: [String: Reason] = [:]
         for database in databases {
-            do { try await keep(database, schedule: schedule, setup) } catch {
+            do {
+                try await keep(database, schedule: previews.contains(database.key.namespace) ? nil : schedule, setup)
+            } catch {
                 try Task.checkCancellation()
                 // One that was deleted meanwhile needs no rule.
                 if (error as? Problem)?.code != .notFound { failures[database.key.namespace] = VolumeCopy.fault(error) }
@@ -54,6 +57,7 @@ struct ClusterRuleKeeper: Controller {
                     schedule: $0, zone: rule.zone, keep: rule.keep, directory: rule.target.volumesPlace(namespace),
                     bucket: .ofCluster)
             }
+            wanted?.keepOnly = rule.keepOnly
             wanted?.testSchedule = rule.schedule.map { _ in VolumeBackupRule.defaultTestSchedule }
             let changes: [PutVolumeBackup] = volumes.flatMap {
                 $0.changes(
@@ -101,6 +105,7 @@ struct ClusterRuleKeeper: Controller {
             wanted = DatabaseBackupRule(
                 repository: DatabaseRepository(url: url, bucket: .ofCluster, authority: nil), schedule: schedule,
                 zone: rule.zone, keep: rule.keep)
+            wanted?.keepOnly = rule.keepOnly
             if rule.schedule == nil { wanted?.testSchedule = DatabaseBackupRule.noTests }
         }
         guard wanted != database.clusterRule else { return }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FeatureAPI
+internal import GitSources
 internal import Model
 internal import Store
 
@@ -30,11 +31,12 @@ struct BackedUpApps: Hashable, Codable, Sendable {
 }
 
 extension StateView {
-    /// The apps that a user may want back. Jobs and single containers come and go, and would push them out.
+    /// The apps that a user may want back. Jobs, previews and single containers come and go, and would push them out.
     func lastingApps() throws -> Set<ObjectKey> {
         let passing: [ServiceRow] = try services().filter { $0.spec.standalone != nil || RunOf($0.spec) != nil }
         let apps: [ObjectKey] = try apps().filter { try !$0.deleting && job($0.key) == nil }.map(\.key)
-        return Set(apps).subtracting(passing.map(\.app))
+        let previews: Set<String> = try previewNamespaces()
+        return Set(apps.filter { !previews.contains($0.namespace) }).subtracting(passing.map(\.app))
     }
 
     /// The names of the lasting apps, also those from before a rename.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Databases
 internal import FeatureAPI
+internal import GitSources
 internal import Model
 internal import Store
 
@@ -125,6 +126,12 @@ extension StateView {
         return found.values.sorted { $0.key < $1.key }
     }
 
+    /// All databases but those of previews.
+    func protectedDatabases() throws -> [DatabaseSummary] {
+        let previews: Set<String> = try previewNamespaces()
+        return try DatabaseSummary.all(self).filter { !previews.contains($0.key.namespace) }
+    }
+
     /// The volumes that the cluster's backups leave out, each with the reason. It does not list replicas of databases.
     func volumesLeftOut() throws -> [ObjectKey: String] {
         var reasons: [ObjectKey: String] = [:]
@@ -139,6 +146,9 @@ extension StateView {
             }
         }
         for key in try keys(ClusterBackupRule.exclusions) { reasons[key] = "an admin has excluded it" }
+        for namespace in try previewNamespaces() {
+            for row in try volumes(namespace: namespace) { reasons[row.key] = "it belongs to a preview" }
+        }
         for row in try weightsVolumes() { reasons[row.key] = "it holds a model, which can be downloaded again" }
         for row in try oldCopies() { reasons[row.volume] = "it is an old copy" }
         return reasons

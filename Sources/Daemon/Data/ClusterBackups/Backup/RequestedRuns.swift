@@ -45,7 +45,7 @@ struct RequestedRuns: Controller {
         else { return .done }
         if memory.startedAt != run.startedAt { memory = Memory(startedAt: run.startedAt) }
         let (databases, volumes): ([DatabaseSummary], [ProtectedVolume]) = try await backend.state.read { view in
-            let databases: [DatabaseSummary] = try DatabaseSummary.all(view)
+            let databases: [DatabaseSummary] = try view.protectedDatabases()
             return (databases, try view.protectedVolumes(setup.rule.target, databases))
         }
         var pieces: [ClusterBackupPiece] = []

@@ -6,6 +6,7 @@ internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
+internal import GitSources
 internal import Images
 internal import Model
 internal import OfflineTools
@@ -72,7 +73,7 @@ struct StateBackup: Sendable {
         do {
             try await repository.refresh()
             let expired: [RepositoryContents.File] = repository.contents.expired(
-                keep: setup.rule.keep, pinned: Set(apps.deleted.map(\.backup)))
+                keep: setup.rule.retention, pinned: Set(apps.deleted.map(\.backup)))
             try await target.connection.requireOwner(setup.clusterID)
             try await repository.restic.forget(expired.map(\.id), prunes: kind != .change, patience: .seconds(5))
             outcome.backups =
@@ -91,7 +92,9 @@ struct StateBackup: Sendable {
         let (local, contents): (LocalImages, RepositoryContents) = (try await LocalImages(backend), repository.contents)
         var (stored, missing): ([ClusterBackupImage], [ClusterBackupPiece]) = ([], [])
         var written: Set<String> = []
-        for held in local.images {
+        let previews: Set<String> = try await backend.state.read { try $0.previewNamespaces() }
+        for held in local.images where held.users.isEmpty || !held.users.allSatisfy({ previews.contains($0.namespace) })
+        {
             let image: ClusterBackupImage = held.image
             do {
                 if !written.contains(image.digest), again || !contents.has(image: image.digest) {

@@ -71,6 +71,9 @@ enum StateBackupPlan {
         for backup in status.directories ?? [] {
             if let reason = backup.failure { failures.append(("back up `\(backup.path)`", reason)) }
         }
+        if let piece = status.missingPath, let reason = piece.reason {
+            failures.append(("back up `\(piece.name)`", reason))
+        }
         failures += status.taskFailures.map { ($0.task.description, $0.reason) }
         var alerts: [Alert] = failures.prefix(1).map {
             alert(.backupFailed, "cannot \($0.what): \($0.reason.message)", $0.reason.hint)

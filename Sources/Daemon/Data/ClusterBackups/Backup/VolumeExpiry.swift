@@ -56,7 +56,7 @@ struct VolumeExpiry: Controller {
                 isBusy = isBusy || row.nextAt ?? soon < soon
                 // After a failed or inconsistent backup, an older one may be the last good one.
                 guard row.reason == nil, let own = row.files.first(where: { $0.dataId == data }) else { continue }
-                let files: [VolumeBackupFile] = VolumeBackupPlan.sort(row.files, new: own, keep: row.rule.keep).go
+                let files: [VolumeBackupFile] = VolumeBackupPlan.sort(row.files, new: own, keep: row.rule.retention).go
                 if !files.isEmpty { expired[row.volume] = files }
             }
             return (expired, isBusy)

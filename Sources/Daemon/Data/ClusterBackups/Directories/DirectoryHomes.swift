@@ -16,7 +16,7 @@ struct DirectoryHomes: Sendable {
         self.nodes = nodes
         let active = nodes.filter { $0.availability == .active && $0.liveness == .ready }
         let candidates = active.filter { $0.id == home } + active.filter { $0.id != home }
-        var rest = paths.filter { path in services.contains { $0.spec.writableHostPaths.contains(path) } }
+        var rest = paths.filter { path in services.contains { $0.spec.hostPaths.contains(path) } }
         while !rest.isEmpty {
             // The directories of one app stay together, because its services may also share volumes.
             var group = [rest.removeFirst()]
@@ -33,17 +33,21 @@ struct DirectoryHomes: Sendable {
             let node = users.contains { $0.spec.standalone != nil } ? home : suitable?.id ?? home
             for path in group {
                 let apps = Set(users.filter { $0.spec.mounts(hostDirectory: path) }.map(\.app))
-                directories.append(ImportReport.Directory(path: path, apps: apps.sorted(), node: node))
+                let isWritten = users.flatMap(\.spec.mounts).contains {
+                    !$0.readOnly && $0.hostPath?.isWithin(directory: path) == true
+                }
+                directories.append(
+                    ImportReport.Directory(path: path, apps: apps.sorted(), node: node, isReadOnly: !isWritten))
             }
         }
     }
 
-    /// A host path does not tie a service to a node, so a cluster of several nodes needs a constraint.
+    /// A restored service has not written on any node yet, so a cluster of several nodes needs a constraint.
     /// - Returns: notes about that, and about the host paths that do not come back.
     func fit(_ spec: inout ServiceSpec, of app: ObjectKey, isCopy: Bool) -> [String] {
         let subject = "service `\(spec.name)` of `\(app)`"
         var notes: [String] = []
-        for path in spec.mounts.compactMap(\.hostPath) where !HostPath.isSystem(path) {
+        for path in spec.hostPaths where !path.isSystemPath {
             guard !directories.contains(where: { path.isWithin(directory: $0.path) }) else { continue }
             let why = isCopy ? "a copy restores no host paths" : "its files are not in the backup"
             notes.append("the host path `\(path)` of \(subject) is left out: \(why)")

@@ -6,7 +6,7 @@ internal import Model
 internal import Store
 internal import VolumeData
 
-/// Brings a project's directory back at its old path. It never replaces files.
+/// Brings a project's directory or file back at its old path. It never replaces files.
 struct DirectoryRestore: Sendable {
     let backend: NodeBackend
     let part: RestorePart
@@ -17,6 +17,9 @@ struct DirectoryRestore: Sendable {
         guard let directory = part.directory else { return nil }
         (self.backend, self.part, self.directory) = (backend, part, directory)
     }
+
+    /// The user has brought such files back already, for example from git.
+    private static let kept: Reason = Reason(.completed, "it is mounted read-only and exists, so it stays as it is")
 
     private var path: String { part.item.name }
 
@@ -33,6 +36,9 @@ struct DirectoryRestore: Sendable {
             throw Problem(.notFound, "`\(repository.connection.target)` has no backup of it")
         }
         let node = try await node()
+        if directory.isReadOnly == true, try await isOccupied(on: node) {
+            return part.with(.done, Self.kept, at: Clock.now())
+        }
         let sink = try await transfers.openHostDirectory(.restore(part.key, parents: directory.parents), on: node)
         try await repository.restic.restore(snapshot, of: part.key, into: sink)
         var done = part.with(.done, nil, at: Clock.now())
@@ -45,11 +51,16 @@ struct DirectoryRestore: Sendable {
         let node = try await node()
         var item = part.item
         (item.node, item.dataAt) = (node.name, repository.newestBackup(ofDirectory: path, until: limit)?.at)
-        let call = ClusterBackupCall.inspectHostPaths([path])
-        if try await backend.calls.ask(call, ofAny: node, deadline: .seconds(5)).hostPaths?.first?.hasFiles == true {
-            item.reason = Reason(.waiting, "it already has files, and a restore does not overwrite them", hint: hint)
+        if try await isOccupied(on: node) {
+            let conflict = Reason(.waiting, "it already has files, and a restore does not overwrite them", hint: hint)
+            item.reason = directory.isReadOnly == true ? Self.kept : conflict
         }
         return item
+    }
+
+    private func isOccupied(on node: NodeRow) async throws -> Bool {
+        let call = ClusterBackupCall.inspectHostPaths([path])
+        return try await backend.calls.ask(call, ofAny: node, deadline: .seconds(5)).hostPaths?.first?.hasFiles == true
     }
 
     private func node() async throws -> NodeRow {

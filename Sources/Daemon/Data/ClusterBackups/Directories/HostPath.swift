@@ -3,7 +3,7 @@ internal import FeatureAPI
 internal import Model
 internal import VolumeData
 
-/// A path of a node that apps write to, and whether the cluster's backups include it.
+/// A path of a node that apps write to, or that a Compose project mounts from its folder, and whether the cluster's backups include it.
 struct HostPath: Hashable, Sendable {
     var path: String
     /// Not empty.
@@ -12,26 +12,15 @@ struct HostPath: Hashable, Sendable {
     var node: String?
     /// Nil if that node has not answered.
     var facts: HostPathFacts?
-    /// Why it gets no backups; nil for a directory of a Compose project that gets them.
+    /// Why it gets no backups; nil if it gets them.
     var leftOut: Reason?
     /// An admin has chosen to leave it out.
     var isExcluded: Bool = false
+    /// It gets backups as soon as an admin includes it.
+    var canBeIncluded: Bool = false
+    var isWritten: Bool = true
 
     var key: ObjectKey { ObjectKey(namespace: apps[0].namespace, name: path) }
-
-    /// Whether the path stands for a part of the machine, so that a backup would be useless.
-    static func isSystem(_ path: String) -> Bool {
-        let trees: [String] = [
-            "/dev", "/proc", "/sys", "/run", "/var/run", "/var/lock", "/lib/modules", "/usr/lib/modules",
-            "/tmp/.X11-unix", "/var/lib/docker", "/var/lib/containerd",
-        ]
-        let exact: [String] = [
-            "/", "/tmp", "/etc/localtime", "/etc/timezone", "/etc/machine-id", "/etc/hosts", "/etc/hostname",
-            "/etc/resolv.conf",
-        ]
-        return exact.contains(path) || trees.contains { path.isWithin(directory: $0) }
-            || [".sock", ".socket"].contains(where: path.hasSuffix)
-    }
 
     /// A short name for records and files.
     static func id(of path: String) -> String { String(StableHash.of(path.utf8), radix: 16) }
@@ -41,8 +30,12 @@ struct HostPath: Hashable, Sendable {
         var piece = ClusterBackupPiece(.volume, path, .pending)
         piece.hostPath = true
         if let leftOut {
-            piece.status = .skipped
-            piece.reason = Reason(leftOut.code, "left out, because \(leftOut.message)", hint: leftOut.hint)
+            let isAccepted: Bool = isExcluded || facts?.kind == .missing
+            let hints: [String?] = [leftOut.hint, "to do without it, run: hivemind cluster backup exclude \(path)"]
+            piece.status = isAccepted ? .skipped : .failed
+            piece.reason = Reason(
+                leftOut.code, "left out, because \(leftOut.message)",
+                hint: isAccepted ? leftOut.hint : hints.compactMap(\.self).joined(separator: "; "))
         } else if let backup {
             (piece.at, piece.bytes) = (backup.file?.at, backup.file?.bytes)
             (piece.status, piece.reason) = (backup.failure == nil ? .done : .failed, backup.failure)

@@ -2,9 +2,9 @@
 internal import Model
 internal import VolumeData
 
-/// Decides which writable host paths the cluster's backups include, and from which node. Pure.
+/// Decides which host paths the cluster's backups include, and from which node. Pure.
 struct HostPathPlan: Sendable {
-    /// A writable mount of a service or schedule.
+    /// A mount of a service or schedule.
     struct Use: Sendable {
         var path: String
         var app: ObjectKey
@@ -12,6 +12,9 @@ struct HostPathPlan: Sendable {
         var project: String?
         /// The nodes that have tasks of the service.
         var nodes: [String] = []
+        var isWritten: Bool = true
+        /// All nodes have the same files there.
+        var isShared: Bool = false
     }
 
     var uses: [Use] = []
@@ -20,30 +23,40 @@ struct HostPathPlan: Sendable {
     /// The paths that have been backed up before, each with its node if that is still a member.
     var earlier: [String: String?] = [:]
     var excluded: Set<String> = []
+    var included: Set<String> = []
     /// A backup of a directory that contains one of these would copy itself. By node.
     var dataDirectories: [String: String] = [:]
     var target: String?
-    /// False below feature level 8.
-    var canBackUp: Bool = true
+    var level: FeatureLevel = .newest
 
     /// Sorted by path. A path inside a directory that is backed up has no entry of its own.
     var paths: [HostPath] {
         var found: [HostPath] = []
         for (path, uses) in Dictionary(grouping: uses, by: \.path).sorted(by: { $0.key < $1.key }) {
             let isOfProject = earlier[path] != nil || uses.contains { $0.project.map(path.isWithin) == true }
-            guard isOfProject || !HostPath.isSystem(path) else { continue }
+            let isWritten = uses.contains(where: \.isWritten)
+            guard isOfProject || isWritten && !path.isSystemPath else { continue }
             let apps = Set(uses.map(\.app)).sorted()
-            let nodes = holders(of: path, uses)
+            var nodes = holders(of: path, uses)
+            // One copy stands for all.
+            if uses.allSatisfy({ $0.isShared || !$0.isWritten }) { nodes = Array(nodes.prefix(1)) }
             for node in nodes.isEmpty ? [nil] : nodes.map(Optional.some) {
                 var entry = HostPath(path: path, apps: apps, node: node, facts: facts(of: path, on: node))
                 guard entry.facts?.kind != .special else { continue }
                 let outer = found.firstIndex { $0.leftOut == nil && path.isWithin(directory: $0.path) }
                 if let outer, Self.contains(found[outer], entry) {
                     found[outer].apps += apps.filter { !found[outer].apps.contains($0) }
+                    if isWritten { found[outer].isWritten = true }
                     continue
                 }
-                entry.isExcluded = excluded.contains(path)
-                entry.leftOut = obstacle(entry, isOfProject: isOfProject, outer: outer.map { found[$0] })
+                (entry.isExcluded, entry.isWritten) = (excluded.contains(path), isWritten)
+                entry.leftOut = obstacle(entry, outer: outer.map { found[$0] })
+                if entry.leftOut == nil, !isOfProject, !included.contains(path) {
+                    entry.canBeIncluded = true
+                    entry.leftOut = Reason(
+                        .stopped, "it is not in the directory of a Compose project",
+                        hint: "hivemind cluster backup include \(path)")
+                }
                 found.append(entry)
             }
         }
@@ -70,14 +83,13 @@ struct HostPathPlan: Sendable {
         return facts.resolved.isWithin(directory: directory.resolved)
     }
 
-    private func obstacle(_ entry: HostPath, isOfProject: Bool, outer: HostPath?) -> Reason? {
+    private func obstacle(_ entry: HostPath, outer: HostPath?) -> Reason? {
         func reason(_ message: String, _ hint: String? = nil) -> Reason { Reason(.stopped, message, hint: hint) }
         let volume = "hivemind volume import NAME \(entry.path)\(entry.key.namespaceFlag)"
         if entry.isExcluded { return reason("an admin has excluded it") }
-        if entry.facts?.kind == .file {
-            return reason("it is a single file", "keep the file in a volume, or in a directory of the Compose project")
+        if entry.facts?.kind == .file || !entry.isWritten, level < .level9 {
+            return reason("not all nodes run version 0.6.0 yet", "upgrade the other nodes")
         }
-        guard isOfProject else { return reason("it is not in the directory of a Compose project", volume) }
         if let outer {
             let other = outer.node == entry.node ? nil : outer.node
             return reason(
@@ -89,6 +101,6 @@ struct HostPathPlan: Sendable {
         if let inner = own.first(where: { path in names.contains(where: path.isWithin) }) {
             return reason("it contains `\(inner)`, which the backups write to", "mount only the directories with data")
         }
-        return canBackUp ? nil : reason("not all nodes run version 0.5.0 yet", "upgrade the other nodes")
+        return nil
     }
 }

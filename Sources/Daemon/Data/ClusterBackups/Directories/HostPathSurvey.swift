@@ -13,7 +13,7 @@ struct HostPathSurvey: Sendable {
 
     init(_ backend: NodeBackend) { self.backend = backend }
 
-    /// The host paths that apps and schedules write to. It works while nodes are down, but then knows less.
+    /// The host paths that apps and schedules write to, and those of projects. It works while nodes are down, but then knows less.
     /// - Parameter namespace: nil for all.
     func hostPaths(namespace: String? = nil) async throws -> [HostPath] {
         var (plan, nodes) = try await backend.state.read {
@@ -29,7 +29,10 @@ struct HostPathSurvey: Sendable {
             }
             for index in plan.uses.indices where plan.uses[index].app == app { plan.uses[index].project = project }
         }
-        let uses = plan.uses.filter { $0.project != nil || !HostPath.isSystem($0.path) }
+        let uses = plan.uses.filter {
+            $0.project.map($0.path.isWithin) == true || $0.isWritten && !$0.path.isSystemPath
+                || plan.earlier[$0.path] != nil
+        }
         let named = Set(uses.flatMap(\.nodes) + plan.earlier.values.compactMap(\.self))
         // The directory of a stopped app may be on any node.
         let asksAll = uses.contains { $0.nodes.isEmpty }
@@ -48,39 +51,43 @@ extension HostPathPlan {
     fileprivate init(_ view: StateView, namespace: String?) throws {
         self.init()
         for service in try view.services(namespace: namespace) where !service.removed {
-            let paths = service.spec.writableHostPaths
-            guard !paths.isEmpty, try view.job(service.app) == nil else { continue }
+            guard !service.spec.hostPaths.isEmpty, try view.job(service.app) == nil else { continue }
             let tasks = try view.tasks(app: service.app).filter {
                 $0.service == service.name && !$0.status.state.isTerminal
             }
             let nodes = try tasks.compactMap { try view.node($0.node)?.name }
             // Docker Compose sets this label. `hivemind up` stores the directory with the project.
             let project = service.spec.labels["com.docker.compose.project.working_dir"]
-            uses += paths.map { Use(path: $0, app: service.app, project: project, nodes: nodes) }
+            add(service.spec, of: service.app, project: project, nodes: nodes)
         }
-        for cron in try view.crons(namespace: namespace) {
-            uses += cron.spec.service.writableHostPaths.map { Use(path: $0, app: cron.key) }
-        }
+        for cron in try view.crons(namespace: namespace) { add(cron.spec.service, of: cron.key) }
         guard !uses.isEmpty else { return }
         let members = Set(try view.nodes().map(\.name))
         for backup in try view.get(ClusterBackupStatus.records)?.value.directories ?? [] {
             earlier.updateValue(backup.node.flatMap { members.contains($0) ? $0 : nil }, forKey: backup.path)
         }
         excluded = Set(try view.list(ClusterBackupRule.excludedPaths).map(\.value))
+        included = Set(try view.list(ClusterBackupRule.includedPaths).map(\.value))
         target = try view.get(ClusterBackupRule.records)?.value.target.url
-        canBackUp = try view.meta().level >= .level8
+        level = try view.meta().level
+    }
+
+    private mutating func add(_ spec: ServiceSpec, of app: ObjectKey, project: String? = nil, nodes: [String] = []) {
+        for mount in spec.mounts {
+            guard let path = mount.hostPath, !mount.readOnly || !path.isSystemPath else { continue }
+            uses.append(
+                Use(
+                    path: path, app: app, project: project, nodes: nodes, isWritten: !mount.readOnly,
+                    isShared: spec.sharesHostPaths))
+        }
     }
 }
 
 extension ServiceSpec {
-    var writableHostPaths: [String] { mounts.filter { !$0.readOnly }.compactMap(\.hostPath) }
+    var hostPaths: [String] { mounts.compactMap(\.hostPath) }
 
     /// Also true for a read-only mount, and for a mount of a path inside the directory.
     func mounts(hostDirectory directory: String) -> Bool {
         mounts.contains { $0.hostPath?.isWithin(directory: directory) == true }
     }
-}
-
-extension MountSpec {
-    var hostPath: String? { if case .bind(let path) = source { path } else { nil } }
 }

@@ -4,6 +4,7 @@ internal import DatabasePlan
 internal import FeatureAPI
 internal import Findings
 internal import FoundationEssentials
+internal import GitSources
 internal import Model
 internal import Replication
 internal import StandbyPlan
@@ -54,6 +55,7 @@ struct ImportPlan: Sendable {
         }
         draft = try ImportDraft(of: old, at: path, scope: rows, nodes: nodes, home: home, now: now)
         if let undeletion { try draft.omit(volumes: undeletion.keptVolumes) }
+        if rows == .everything { try draft.omit(previews: try draft.state.read { try $0.previewNamespaces() }) }
         report.notes += draft.findings.notes
         // The path of a copy's directory belongs to the original.
         try place(move == nil ? directories : [], on: nodes, home: home)

@@ -55,6 +55,7 @@ struct ImportReport: Hashable, Codable, Sendable {
         /// Not empty.
         var apps: [ObjectKey]
         var node: NodeID
+        var isReadOnly: Bool?
     }
 
     var apps: [App] = []

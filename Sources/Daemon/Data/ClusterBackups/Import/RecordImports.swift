@@ -39,7 +39,7 @@ enum RecordImport: Sendable {
         ("grant", .grant),
         ("volume_origin", .volume),
         ("cluster_backup_exclusion", .volumeSetting),
-        ("cluster_backup_excluded_path", .whole),
+        ("cluster_backup_excluded_path cluster_backup_included_path", .whole),
         ("database", .database),
         ("volume_standby", .standby),
         // These belong to old nodes or tasks.

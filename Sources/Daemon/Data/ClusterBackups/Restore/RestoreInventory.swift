@@ -100,7 +100,8 @@ struct RestoreInventory: Sendable {
         var part = RestorePart(
             .volume, ObjectKey(namespace: directory.apps[0].namespace, name: directory.path), at: now)
         let parents = directories.first { $0.path == directory.path }?.parents ?? []
-        part.directory = RestorePart.Directory(apps: directory.apps, node: directory.node, parents: parents)
+        part.directory = RestorePart.Directory(
+            apps: directory.apps, node: directory.node, parents: parents, isReadOnly: directory.isReadOnly)
         part.item.hostPath = true
         return part
     }

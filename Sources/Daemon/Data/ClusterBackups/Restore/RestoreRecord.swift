@@ -70,6 +70,8 @@ struct RestorePart: Hashable, Codable, Sendable {
         var apps: [ObjectKey]
         var node: NodeID
         var parents: [HostPathFacts.Parent]
+        /// No app writes there.
+        var isReadOnly: Bool?
     }
 
     struct Database: Hashable, Codable, Sendable {

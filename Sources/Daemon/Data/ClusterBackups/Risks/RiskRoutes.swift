@@ -19,7 +19,8 @@ package enum RiskRoutes {
             Route(RiskAPI.list, reads: .local) { request in
                 let namespace: String? = try request.namespaceFilter()
                 let report: RiskReport = try await report(
-                    backend, standbys, try await HostPathSurvey(backend).hostPaths(namespace: namespace),
+                    backend, standbys,
+                    try await HostPathSurvey(backend).hostPaths(namespace: namespace).filter(\.isWritten),
                     namespace: namespace,
                     node: request.query["node"],
                     isAdmin: request.caller.role == .admin && request.caller.namespace == nil)
@@ -35,7 +36,8 @@ package enum RiskRoutes {
     {
         { request in
             let namespace: String? = try request.namespaceFilter()
-            let paths: [HostPath] = try await HostPathSurvey(backend).hostPaths(namespace: namespace)
+            let paths: [HostPath] = try await HostPathSurvey(backend).hostPaths(namespace: namespace).filter(
+                \.isWritten)
             let report: RiskReport = try await report(
                 backend, standbys, paths, namespace: namespace, node: nil,
                 isAdmin: request.caller.role == .admin && request.caller.namespace == nil

@@ -64,14 +64,15 @@ struct RepositoryContents: Sendable {
 
     /// The files that no kept backup needs, also those that an interrupted backup has left.
     /// - Parameter pinned: the IDs of backups that stay in any case.
-    func expired(keep: Int, pinned: Set<String> = []) -> [File] {
+    func expired(keep: BackupRetention, pinned: Set<String> = []) -> [File] {
         let all: [ClusterBackupEntry] = backups
         // Without a complete backup, or with a manifest of a later version, nobody knows what is needed.
         guard !all.isEmpty, files.allSatisfy({ !$0.name.hasPrefix("manifest-") || Self.entry($0) != nil }) else {
             return []
         }
         let kept: [ClusterBackupEntry] = ClusterBackupEntry.Kind.allCases.flatMap { kind in
-            all.filter { $0.kind == kind }.prefix(kind == .change ? Self.changesKept : keep)
+            let own: [ClusterBackupEntry] = all.filter { $0.kind == kind }
+            return kind == .change ? Array(own.prefix(Self.changesKept)) : keep.kept(own, at: \.at)
         }
         let names: Set<String> = Set(
             pinned.union(kept.map(\.id)).flatMap { [Self.stateName($0), Self.manifestName($0)] })

@@ -97,8 +97,3 @@ package struct HostPathFacts: Hashable, Codable, Sendable {
         return true
     }
 }
-
-extension String {
-    /// Whether this path is `directory`, or below it. Both are absolute and normalized.
-    package func isWithin(directory: String) -> Bool { "\(self)/".utf8.starts(with: "\(directory)/".utf8) }
-}

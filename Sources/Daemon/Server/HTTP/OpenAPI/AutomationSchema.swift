@@ -54,6 +54,7 @@ enum AutomationSchema {
         times + [
             Field("directory", .text(), "Directory, s3://BUCKET/PREFIX or restic:REPOSITORY.", isRequired: true),
             Field("keep", .number(1...Int64(VolumeBackupRule.keepMax)), "Number of backups to keep. Default: 7."),
+            Field("keep_only", .flag, "With a `keep` of 7, do not also keep 7 daily and 4 weekly backups."),
             Field("bucket", .object(.bucket), "Access to the bucket or repository."),
             Field("creates", .flag, "Create the restic repository if it does not exist."),
             Field("before", .text(most: 4096), "Shell command to run in the container before the backup."),

@@ -89,13 +89,12 @@ package enum ClosedNodes {
         let obstacle: String =
             open.isEmpty ? "no other node accepts tasks" : "no other node meets its constraints and tolerations"
         let volumes = task.ownSpec.volumes(of: [Int]())
-        let hasPath = task.spec.mounts.contains { mount in
-            if case .bind = mount.source { !mount.readOnly } else { false }
-        }
+        let hasPath = task.spec.mounts.contains { $0.hostPath != nil && !$0.readOnly }
         guard let first = volumes.first, !hasPath else {
             return Reason(
                 .volumeElsewhere, "cannot move because it writes to a volume or path on node `\(node)`",
-                hint: "hivemind app rm \(task.app.name), or hivemind app scale \(task.app.name) 0")
+                hint: "hivemind app rm \(task.app.name), or hivemind app scale \(task.app.name) 0; if all nodes share "
+                    + "its host paths, deploy it with the label `\(ServiceSpec.sharedHostPathsLabel)=true`")
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
         let move = "hivemind volume move \(first) --to \(refuge ?? "NODE")"

@@ -6,7 +6,7 @@ import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, can, need, one } from '../base/state.js';
 import { bytes, moment, plural, prose, span, state, when } from '../base/words.js';
-import { bucketFlags, bucketOf, createsField, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from '../data/buckets.js';
+import { bucketFlags, bucketOf, chosenKeep, createsField, keepField, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from '../data/buckets.js';
 import { copyable, facts, note, refused, save, small, why } from '../widgets/parts.js';
 import { buttons, live, loaded, section } from '../widgets/views.js';
 import { membership, nodeTabs, recoveryCode } from './membership.js';
@@ -48,9 +48,9 @@ const isOn = view => view && !view.rule.is_off;
 export const configure = action({
   ...backingUp, label: view => (isOn(view) ? 'Edit' : 'Set up backups'), title: 'Cluster backup', submit: 'Save and back up', test: 'cluster-backup-settings', edits: true, sometimes: [PUT_SECRET], example: { current: {} },
   text: 'Backs up the state, the secrets, local images, volumes and databases to one target, encrypted.',
-  values: (_, current) => ({ ...targetValues(current?.rule?.target.url, current?.rule?.target), schedule: current?.rule ? current.rule.schedule : '0 3 * * *', keep: current?.rule?.keep ?? 7, zone: current?.rule?.zone }),
+  values: (_, current) => ({ ...targetValues(current?.rule?.target.url, current?.rule?.target), schedule: current?.rule ? current.rule.schedule : '0 3 * * *', keep: chosenKeep(current?.rule), zone: current?.rule?.zone }),
   fields: { ...targetFields({ hint: '`s3://BUCKET/PREFIX`, `restic:` followed by a repository, or a directory that every node has mounted.' }), creates: { ...createsField, label: 'Create the target if it does not exist', when: undefined },
-    schedule: { label: 'Schedule', mono: true, short: true, placeholder: 'only now', hint: '`0 3 * * *` is every day at 03:00.' }, keep: { label: 'Backups to keep', hint: '', when: values => values.schedule },
+    schedule: { label: 'Schedule', mono: true, short: true, placeholder: 'only now', hint: '`0 3 * * *` is every day at 03:00.' }, keep: { ...keepField('Backups to keep'), when: values => values.schedule },
     zone: { label: 'Time zone', placeholder: 'UTC', hint: '', advanced: true, when: values => values.schedule }, take_over: { label: 'Take over a target that another cluster owns', hint: '', advanced: true } },
   async run(values, _, request) {
     const { to: url, endpoint, region, schedule, keep, zone, creates, take_over } = values, name = (await bucketOf(values, request))?.credentials;

@@ -8,7 +8,7 @@ import { can, keyOf, need, one, renew } from '../base/state.js';
 import { bytes, moment, plural, when } from '../base/words.js';
 import { note, refused, why } from '../widgets/parts.js';
 import { buttons, live, section } from '../widgets/views.js';
-import { bucketFlags, bucketOf, createsField, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
+import { bucketFlags, bucketOf, chosenKeep, createsField, keepField, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
 
 export const workKey = volume => `backups/${keyOf(volume)}`;
 /** The backups that this page has made, until the cluster lists them. */
@@ -52,12 +52,12 @@ const scheduling = {
   ...shared, title: volume => `Backup schedule of ${volume.name}`, formTest: 'backup-rule-form', endpoint: 'PUT /v1/volumes/{name}/backups', sometimes: [PUT_SECRET, END_SCHEDULE], edits: true,
   values(volume, current) {
     const rule = current?.schedules?.find(other => other.rule.directory === volume.rule?.directory)?.rule;
-    return { ...orderValues({ rule }), schedule: rule?.schedule ?? '0 3 * * *', keep: rule?.keep ?? 7, zone: rule?.zone, test_schedule: rule?.test_schedule };
+    return { ...orderValues({ rule }), schedule: rule?.schedule ?? '0 3 * * *', keep: chosenKeep(rule), zone: rule?.zone, test_schedule: rule?.test_schedule };
   },
-  fields: { ...orderFields, schedule: { label: 'Schedule', mono: true, short: true, hint: '`0 3 * * *` is every day at 03:00.' }, keep: { label: 'Backups to keep', hint: 'Older backups are deleted.' },
+  fields: { ...orderFields, schedule: { label: 'Schedule', mono: true, short: true, hint: '`0 3 * * *` is every day at 03:00.' }, keep: keepField('Backups to keep'),
     zone: { label: 'Time zone', placeholder: 'UTC', advanced: true, hint: '' }, test_schedule: { label: 'Schedule of test restores', mono: true, placeholder: 'never', advanced: true, hint: '' } },
   async run(values, { rule }, request) {
-    const { schedule, keep, zone, test_schedule } = values, saved = await request({ body: { ...await orderOf(values, request), schedule, keep, zone, test_schedule } });
+    const { schedule, keep, zone, test_schedule } = values, saved = await request({ body: { ...await orderOf(values, request), schedule, keep, keep_only: Boolean(keep), zone, test_schedule } });
     // A new destination adds a schedule, but this form changes one.
     if (rule && rule.directory !== values.to && saved.replaced?.directory !== rule.directory) await request({ endpoint: END_SCHEDULE, query: { to: rule.directory } });
   },

@@ -40,3 +40,8 @@ export async function bucketOf(values, request) {
 
 export const storeKeysCommand = (values, subject) => keysOf(values) && ['secret', 'set', values.newSecret, inNamespace(subject), raw('< keys.txt'), then];
 export const bucketFlags = values => ({ credentials: secretOf(values), endpoint: values.endpoint, region: values.region });
+
+export const DEFAULT_KEEP = '7 latest, 7 daily, 4 weekly';
+/** The number of backups that a user has chosen to keep. A rule stores the default as 7. */
+export const chosenKeep = rule => (rule?.keep !== 7 || rule.keep_only ? rule?.keep : undefined);
+export const keepField = label => ({ label, placeholder: DEFAULT_KEEP, hint: 'With a number, only that many are kept.' });

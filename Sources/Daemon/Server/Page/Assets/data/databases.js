@@ -11,7 +11,7 @@ import { nodeLink } from '../cluster/usage.js';
 import { gitNotice } from '../deploy/plan.js';
 import { copyable, facts, note, refused, why } from '../widgets/parts.js';
 import { buttons, detailPage, listPage, section } from '../widgets/views.js';
-import { bucketFlags, bucketOf, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
+import { bucketFlags, bucketOf, chosenKeep, DEFAULT_KEEP, keepField, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
 
 const PROGRAM = ['/.hivemind/bin/python3', '-m', 'replica'], PIECE_BYTES = 1 << 20, DEFAULT_REPLICAS = 3;
 const tones = { healthy: 'good', starting: 'busy', degraded: 'warn', unavailable: 'bad' };
@@ -110,10 +110,10 @@ const backupSettings = action({
   endpoint: 'POST /v1/databases/{name}/backup', sometimes: [PUT_SECRET], when: mayCopy, edits: database => at('databases', database),
   text: 'The database makes a full backup now and then repeats it. It also archives every change, so you can restore it to any later time.',
   values: (_, current) => {
-    const { repository, every_seconds = 86_400, keep = 7, test_schedule } = current?.backup ?? {};
-    return { ...targetValues(repository?.url, repository?.bucket), authority: repository?.authority, every_seconds, keep, test_schedule };
+    const { repository, every_seconds = 86_400, test_schedule } = current?.backup ?? {};
+    return { ...targetValues(repository?.url, repository?.bucket), authority: repository?.authority, every_seconds, keep: chosenKeep(current?.backup), test_schedule };
   },
-  fields: { ...bucketFields(), every_seconds: 'Time between full backups', keep: 'Full backups to keep',
+  fields: { ...bucketFields(), every_seconds: 'Time between full backups', keep: keepField('Full backups to keep'),
     test_schedule: { label: 'Schedule of the verification', mono: true, placeholder: 'daily at 05:00 UTC', hint: 'A cron expression, or `off`.', advanced: true } },
   run: async (values, _, request) => request({ body: { repository: await repositoryOf(values, request), every_seconds: values.every_seconds, keep: values.keep, test_schedule: values.test_schedule } }),
   command: (values, database) => [storeKeysCommand(values, database),
@@ -314,7 +314,7 @@ function backups(database) {
   return h('section', { 'data-test': 'backups' }, h('header.split', h('h3', 'Backups'), h('div.tools', buttons([backupSettings, backUp, verify, restore, endBackups], database))),
     jobNote(database), verificationNote(database), !hasTarget(database) && note('warn', h('p', 'This database has no backups.')),
     backup?.declared && h('p.dim', 'Its Compose file declares these settings, and its next deploy replaces a change.'),
-    backup && facts([['Full backup', backup.schedule ? h('code', backup.schedule) : `every ${span(backup.every_seconds)}`], ['Full backups kept', backup.keep]]),
+    backup && facts([['Full backup', backup.schedule ? h('code', backup.schedule) : `every ${span(backup.every_seconds)}`], ['Full backups kept', chosenKeep(backup) ?? DEFAULT_KEEP]]),
     targets.map(target => [target.fault && why({ message: target.fault }, 'bad'), warnings(target.notes), section({
       label: `Backups in ${target.url}`, none: 'No backup has finished yet.', rowActions: [restoreBackup], key: row => row.file.name,
       text: `${target.cluster ? 'With the cluster\'s backups in' : 'In'} \`${target.url}\`${target.restorable_until ? `, restorable until ${moment(target.restorable_until)}` : ''}`,
