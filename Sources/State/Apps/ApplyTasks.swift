@@ -218,7 +218,7 @@ extension Applier {
                 try recordCause(of: status.reason, inTask: report.task)
             }
             let hasStarted = task.status.startedAt == nil && status.startedAt != nil
-            if level >= .level9, hasStarted || ended && task.status.startedAt != nil,
+            if level >= .level9, hasStarted || ended,
                 let row = try StateView(db: db).task(report.task)
             {
                 try recordHostPaths(of: row, hasStarted: hasStarted)

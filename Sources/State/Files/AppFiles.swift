@@ -109,6 +109,12 @@ extension StateView {
 extension FileKey {
     /// `shop.db` is a file of the Compose project `shop`, and of no use without it.
     func isNamed(after app: ObjectKey) -> Bool { name.utf8.starts(with: "\(app.name).".utf8) }
+
+    /// The copy of a file that a project mounts has a hash at the end of its name. Digits alone may be a date.
+    var isOfMountedFile: Bool {
+        let hash: Substring = name.split(separator: "-").last ?? ""
+        return (7...8).contains(hash.count) && hash.allSatisfy(\.isHexDigit) && !hash.allSatisfy(\.isNumber)
+    }
 }
 
 extension RolloutRow {

@@ -279,7 +279,9 @@ extension Applier {
             if needs.usedOutsideApps == nil { needs.usedOutsideApps = try filesUsedOutsideApps(in: app.namespace) }
             guard needs.usedOutsideApps?.contains(file) != true else { continue }
             switch file.kind {
-            case .secret: try eraseSecret(key)
+            case .secret:
+                // It may be the only copy of the key to the app's volumes.
+                if try file.isOfMountedFile || StateMachine.level(db) < .level9 { try eraseSecret(key) }
             case .config:
                 // Its versions were deleted above.
                 try db.run("DELETE FROM configs WHERE namespace = ? AND name = ?", [key.namespace, key.name])
