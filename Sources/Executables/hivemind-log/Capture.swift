@@ -7,6 +7,7 @@ struct Capture {
 
     private var file: RotatingFile
     private var splitters: [LineSplitter]
+    private var filters: [StartErrorFilter] = [StartErrorFilter(), StartErrorFilter()]
     private let terminal: OpenTerminal?
     private var clients: AttachedClients?
 
@@ -38,7 +39,9 @@ struct Capture {
                 if count > 0 {
                     terminal?.show(buffer[..<count])
                     clients?.send(buffer[..<count], stream: index)
-                    splitters[index].take(buffer[..<count], at: LineTime.now()) { file.append($0) }
+                    splitters[index].take(filters[index].shown(buffer[..<count]), at: LineTime.now()) {
+                        file.append($0)
+                    }
                     if count == buffer.count, count < Self.readBytesMax {
                         buffer = [UInt8](repeating: 0, count: Self.readBytesMax)
                     }

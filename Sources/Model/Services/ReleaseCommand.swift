@@ -17,11 +17,8 @@ public struct ReleaseCommand: Hashable, Codable, Sendable {
 
     public var limitMilliseconds: Int64 { timeoutMilliseconds ?? Self.timeoutStandard }
 
-    /// For people.
-    public var text: String {
-        let words = command.joined(separator: " ")
-        return words.count > 80 ? "\(words.prefix(80))…" : words
-    }
+    /// For messages, which every caller reads. The arguments may hold a password.
+    public var text: String { String(HiddenValues.program(of: command.joined(separator: " ")).prefix(80)) }
 
     // MARK: - Its task
 

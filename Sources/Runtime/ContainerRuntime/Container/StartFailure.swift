@@ -13,10 +13,20 @@ enum StartFailure {
         switch error.code {
         case .unknown, .internalError, .invalidArgument, .failedPrecondition, .notFound:
             // `reason` splits the text at colons and quotes, after which a secret in it could not be found.
-            return RuntimeError(reason(text: SecretFilter(container.files).hide(in: error.message)))
+            return RuntimeError(reason(text: withoutArguments(SecretFilter(container.files).hide(in: error.message))))
         default:
             return RuntimeError.make(error, doing: "start container `\(container.id)`")
         }
+    }
+
+    /// runc quotes the program that it cannot run. That is often a whole command line, which may hold a password.
+    static func withoutArguments(_ text: String) -> String {
+        guard let mark = text.firstRange(of: "exec: \""), let line = quoted(text, after: "exec:"),
+            HiddenValues.program(of: line) != line
+        else { return text }
+        let causes: [String] = ["executable file not found", "no such file or directory", "permission denied"]
+        let cause: String = causes.first(where: text.contains) ?? "cannot be executed"
+        return "\(text[..<mark.upperBound])\(HiddenValues.program(of: line))\": \(cause)"
     }
 
     static func reason(text: String) -> Reason {

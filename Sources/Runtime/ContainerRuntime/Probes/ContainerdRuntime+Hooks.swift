@@ -18,9 +18,9 @@ extension ContainerdRuntime {
                 continue
             }
             try await stop(id, signal: "SIGKILL", timeoutMilliseconds: 0)
+            let program: String = HiddenValues.program(of: hook.command.first ?? "")
             return Reason(
-                .startFailed,
-                "post_start hook \(index + 1) (\(Validation.shown(hook.command.first ?? ""))) failed: \(detail)",
+                .startFailed, "post_start hook \(index + 1) (\(Validation.shown(program))) failed: \(detail)",
                 hint: "fix the hook; it starts together with the container, so it must wait for a server that it needs")
         }
         try files.setNextHook(nil, of: id)

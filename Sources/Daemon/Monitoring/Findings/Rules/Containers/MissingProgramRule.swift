@@ -39,7 +39,7 @@ enum MissingProgramRule {
         // With an init process the container starts, and exits with this code.
         guard task.exitCode == 127, task.program?.exists == false else { return nil }
         return task.finding(
-            "missing_program", "the container has no command `\(command[0])`",
+            "missing_program", "the container has no command `\(HiddenValues.program(of: command[0]))`",
             fix: "install it in the image, or correct the command")
     }
 }
