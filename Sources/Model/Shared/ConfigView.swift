@@ -9,6 +9,8 @@ public struct ConfigView: Hashable, Codable, Sendable {
     public var version: UInt64
     /// Only in the response to a write: whether the config is new. Nodes before 0.3.0 do not send it.
     public var created: Bool?
+    /// True for a file of a project. Only a caller with the permission `secret` reads its data.
+    public var sensitive: Bool?
 
     public init(name: String, namespace: String, data: String, version: UInt64) {
         self.name = name
@@ -30,6 +32,7 @@ extension ConfigView {
         json.put(quoted: name)
         json.put(",\"namespace\":")
         json.put(quoted: namespace)
+        if sensitive == true { json.put(",\"sensitive\":true") }
         json.put(",\"version\":")
         json.put(String(version))
         json.put("}")

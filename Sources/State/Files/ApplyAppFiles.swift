@@ -47,6 +47,7 @@ extension Applier {
 
     /// Writes the files and the release in one step: a refusal of either undoes both.
     func putAppWithFiles(_ change: PutApp) throws -> Applied.Outcome {
+        try markSensitive(change.filesOfRuns, in: change.spec.key.namespace)
         guard let files = change.files else { return try putApp(change) }
         let level = try StateMachine.level(db)
         guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
@@ -59,6 +60,7 @@ extension Applier {
             case .done: written.insert(file.key)
             }
         }
+        try markSensitive(files.filter { $0.shared != true }.map(\.key), in: app.namespace)
         var change = change
         try keepVersions(of: Set(files.map(\.key)), in: &change.spec)
         let outcome = try putApp(change)
@@ -101,8 +103,9 @@ extension Applier {
         let isNew = try configVersion(key) == nil
         try db.run(
             """
-            INSERT INTO configs VALUES (?, ?, ?, ?, ?) ON CONFLICT (namespace, name)
-            DO UPDATE SET data = excluded.data, version = excluded.version, updated_at = excluded.updated_at
+            INSERT INTO configs (namespace, name, data, version, updated_at) VALUES (?, ?, ?, ?, ?)
+            ON CONFLICT (namespace, name) DO UPDATE
+            SET data = excluded.data, version = excluded.version, updated_at = excluded.updated_at
             """, [namespace, file.name, data, version, now.milliseconds])
         note(.config, key, isNew ? .created : .updated)
         return .done(isNew ? .created : .changed)

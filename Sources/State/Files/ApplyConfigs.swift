@@ -38,7 +38,8 @@ extension Applier {
     }
 
     private func insertConfig(_ change: PutConfig) throws {
-        var statement = try HotStatement(db, "INSERT INTO configs VALUES (?, ?, ?, ?, ?)")
+        var statement = try HotStatement(
+            db, "INSERT INTO configs (namespace, name, data, version, updated_at) VALUES (?, ?, ?, ?, ?)")
         statement.bind(change.config.namespace)
         statement.bind(change.config.name)
         statement.bind(change.data)

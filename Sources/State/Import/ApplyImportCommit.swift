@@ -68,7 +68,7 @@ extension Applier {
         -> Problem?
     {
         let (namespace, isUndelete): (String?, Bool) = (commit.namespace, commit.isUndelete == true)
-        guard let table = ImportTable.byName[row.table], row.values.keys.allSatisfy(table.columns.contains),
+        guard let table = try importTable(named: row.table), row.values.keys.allSatisfy(table.columns.contains),
             Self.isReadable(row)
         else { return Self.invalidImport("a row of the table \(Validation.shown(row.table)) is not accepted") }
         if let namespace {
@@ -119,6 +119,12 @@ extension Applier {
         default: break
         }
         return nil
+    }
+
+    private func importTable(named name: String) throws -> ImportTable? {
+        var table: ImportTable? = ImportTable.byName[name]
+        if name == "configs", try StateMachine.level(db) < .level9 { table?.columns.removeAll { $0 == "sensitive" } }
+        return table
     }
 
     /// A spec that cannot be decoded would stop every node that reads it.

@@ -13,7 +13,7 @@ struct ImportTable: Sendable {
     }
 
     let name: String
-    let columns: [String]
+    var columns: [String]
     /// The columns with an index of the old log. They get one of the new log.
     let indexes: Set<String>
     /// The columns that are encrypted with the cluster key.
@@ -76,7 +76,7 @@ struct ImportTable: Sendable {
 
     private static let files: [ImportTable] = [
         Self("secret_versions", "namespace name @version *sealed_data created_at", copy: .secret),
-        Self("configs", "namespace name data @version updated_at", copy: .config),
+        Self("configs", "namespace name data @version updated_at sensitive", copy: .config),
         Self("config_versions", "namespace name @version data created_at", copy: .config),
         Self("app_files", "namespace app kind name", copy: .app("app")),
     ]

@@ -92,7 +92,8 @@ enum Schema {
             tables: level7Features.flatMap(\.tables)),
         SchemaStep(level: .level8, statements: AuditTable.addressColumn, tables: []),
         SchemaStep(
-            level: .level9, statements: unreleased.map(\.statements).joined(), tables: unreleased.flatMap(\.tables)),
+            level: .level9, statements: SensitiveConfigs.column + unreleased.map(\.statements).joined(),
+            tables: unreleased.flatMap(\.tables)),
     ]
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.

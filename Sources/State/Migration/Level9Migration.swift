@@ -8,5 +8,6 @@ enum Level9Migration {
     static func run(_ applier: Applier) throws {
         try applier.keepOpenTraffic()
         try applier.recordPresentHostPaths()
+        try applier.markProjectFiles()
     }
 }

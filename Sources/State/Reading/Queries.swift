@@ -296,9 +296,11 @@ public struct StateView {
     }
 
     private func config(_ row: Row) -> ConfigView {
-        ConfigView(
+        var view: ConfigView = ConfigView(
             name: row.text("name"), namespace: row.text("namespace"), data: row.text("data"),
             version: row.index("version"))
+        view.sensitive = row["sensitive"]
+        return view
     }
 
     /// The `home` of each volume that has one.

@@ -19,24 +19,30 @@ extension StateMachine {
     /// Runs one SELECT of a user in this process.
     ///
     /// Rows and bytes are bounded; a longer result is cut off and marked. Time is checked only between SQLite's instructions, and
-    /// memory not at all, so the daemon uses `query(_:withSecrets:at:)` in a child process.
+    /// memory not at all, so the daemon uses `query(_:withSecrets:hidesValues:at:whenOpen:)` in a child process.
     /// - Parameter withSecrets: whether tables about tokens, logins, certificates and the authority may be asked.
+    /// - Parameter hidesValues: the caller lacks the permission `secret`. This needs a state in a file.
     /// - Throws: `Problem` with SQLite's own words for a statement that is wrong, writes, or runs too long.
-    public func query(_ sql: String, withSecrets: Bool = true) async throws -> QueryView {
+    public func query(_ sql: String, withSecrets: Bool = true, hidesValues: Bool = false) async throws -> QueryView {
+        precondition(path != nil || !hidesValues, "the views that hide values need a connection of their own")
         let reader: any DatabaseReader = try path.map(Self.openForQuery) ?? database
-        return try await reader.read { try Self.checkedAnswer(sql, withSecrets: withSecrets, $0) }
+        return try await reader.read { db in
+            if hidesValues { try HidingViews.install(for: sql, db) }
+            return try Self.checkedAnswer(sql, withSecrets: withSecrets, db)
+        }
     }
 
     /// The same for the state file at `path`, within `queryMemoryBytesMax`. That limit applies to all of SQLite in this process.
     /// - Parameter whenOpen: runs when the files are open, before SQLite sees the query.
-    public static func query(_ sql: String, withSecrets: Bool, at path: String, whenOpen: () -> Void = {}) throws
-        -> QueryView
-    {
+    public static func query(
+        _ sql: String, withSecrets: Bool, hidesValues: Bool = false, at path: String, whenOpen: () -> Void = {}
+    ) throws -> QueryView {
         sqlite3_hard_heap_limit64(Int64(queryMemoryBytesMax))
         return try openForQuery(path).read { db in
             // The first read opens the write-ahead log.
             _ = try Int.fetchOne(db, sql: "PRAGMA schema_version")
             whenOpen()
+            if hidesValues { try HidingViews.install(for: sql, db) }
             return try checkedAnswer(sql, withSecrets: withSecrets, db)
         }
     }

@@ -15,18 +15,24 @@ public struct ServicePatch: Hashable, Codable, Sendable {
         self.fields = fields
     }
 
+    /// Only the fields that differ, so that the values which are hidden in both specs stay as they are.
+    public init(from old: ServiceSpec, to new: ServiceSpec) throws {
+        self.init(service: old.name, fields: try Self.tree(old).patch(to: try Self.tree(new)))
+    }
+
+    private static func tree(_ spec: ServiceSpec) throws -> JSONValue {
+        try JSON.decodeExact(JSONValue.self, from: try JSON.encode(spec))
+    }
+
     fileprivate func applied(to spec: ServiceSpec) throws -> ServiceSpec {
         func invalid(_ fault: String) -> Problem {
             Problem(
                 .invalidSpec, "invalid patch for service `\(spec.name)`: \(fault)", hint: "see `hivemind app schema`")
         }
-        func tree(_ spec: ServiceSpec) throws -> JSONValue {
-            try JSON.decodeExact(JSONValue.self, from: try JSON.encode(spec))
-        }
         guard case .object = fields else { throw invalid("`fields` is not an object") }
         var base: ServiceSpec = spec
         if fields["image"] != nil { (base.imageDigest, base.imageOwner) = (nil, nil) }
-        let wanted: JSONValue = try tree(base).patched(by: fields)
+        let wanted: JSONValue = try Self.tree(base).patched(by: fields)
         var patched: ServiceSpec
         do { patched = try JSON.decode(ServiceSpec.self, from: try JSON.encodeExact(wanted)) } catch {
             let path: [any CodingKey] =
@@ -38,7 +44,7 @@ public struct ServicePatch: Hashable, Codable, Sendable {
                 }
             throw invalid("\(Validation.shown(path.map(\.stringValue).joined(separator: "."))) is missing or invalid")
         }
-        if let unknown = wanted.firstKey(missingIn: try tree(patched)) {
+        if let unknown = wanted.firstKey(missingIn: try Self.tree(patched)) {
             throw invalid("unknown field \(Validation.shown(unknown))")
         }
         guard patched.name == spec.name else { throw invalid("a patch cannot rename a service") }

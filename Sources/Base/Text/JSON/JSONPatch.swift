@@ -11,6 +11,16 @@ extension JSONValue {
         return .object(result)
     }
 
+    /// The merge patch that turns this value into `other`.
+    public func patch(to other: JSONValue) -> JSONValue {
+        guard case .object(let old) = self, case .object(let new) = other else { return other }
+        var changes: [String: JSONValue] = [:]
+        for name in Set(old.keys).union(new.keys) where old[name] != new[name] {
+            changes[name] = (old[name] ?? .null).patch(to: new[name] ?? .null)
+        }
+        return .object(changes)
+    }
+
     /// The first key with a value that `other` lacks, at any depth.
     public func firstKey(missingIn other: JSONValue) -> String? {
         switch (self, other) {

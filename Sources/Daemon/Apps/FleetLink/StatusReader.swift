@@ -142,10 +142,12 @@ struct StatusReader: Sendable {
         (object.namespace, object.createdAt) = (app.namespace, app.createdAt)
         (object.image, object.replicas, object.readyReplicas) = (app.image, app.replicas.desired, app.replicas.ready)
         object.ready = [.running, .completed, .asleep].contains(app.status)
-        object.labels =
-            app.services.count == 1
-            ? LabelSelector.labels(app: app.name, service: app.services[0].spec) : ["app": app.name]
+        object.labels = app.services.count == 1 ? labels(of: app.services[0].spec, in: app) : ["app": app.name]
         return object
+    }
+
+    private static func labels(of service: ServiceSpec, in app: AppView) -> [String: String] {
+        HiddenValues.hide(labels: LabelSelector.labels(app: app.name, service: service), with: HiddenValues.placeholder)
     }
 
     private static func services(_ app: AppView) -> [ClusterStatus.Object] {
@@ -154,7 +156,7 @@ struct StatusReader: Sendable {
             var object = ClusterStatus.Object(name: isDefault ? app.name : "\(app.name)-\(service.name)")
             (object.namespace, object.createdAt) = (app.namespace, app.createdAt)
             object.ready = service.replicas.ready >= service.replicas.expected
-            object.labels = LabelSelector.labels(app: app.name, service: service.spec)
+            object.labels = labels(of: service.spec, in: app)
             return object
         }
     }

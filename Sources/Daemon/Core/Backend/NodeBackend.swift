@@ -130,6 +130,7 @@ package final class NodeBackend: Sendable {
     /// - Returns: the grants to store before the change.
     package func admit(_ change: Change, judgesScans: Bool = true) async throws -> [ChangeRecords.Item] {
         try await permit(change)
+        if RequestContext.current != nil { try change.refusePlaceholders() }
         try await enforcePolicies(on: change, judgesScans: judgesScans)
         if let operation = change.impact.operation {
             for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }

@@ -119,11 +119,16 @@ struct AppUpdate: AsyncParsableCommand {
             }
             // The user names this size on purpose, even if it repeats an earlier deploy.
             let isResize: Bool = services[index].resources != app.services[index].resources
+            var request: PutAppRequest = PutAppRequest(services: services, canary: canary)
+            if try HiddenValues.hasPlaceholder(app.services) {
+                request.services = []
+                request.patches = [try ServicePatch(from: app.services[index], to: services[index])]
+            }
             do {
-                return try await LoginHandover(client: client, terminal: terminal).retrying {
+                return try await LoginHandover(client: client, terminal: terminal).retrying { [request] in
                     try await client.call(
                         AppAPI.put, name, query: [("exact_size", isResize ? "true" : nil)],
-                        body: PutAppRequest(services: services, canary: canary),
+                        body: request,
                         headers: ["If-Match": "\"\(app.version)\""], timeout: timeout)
                 }
             } catch let error as CLIError

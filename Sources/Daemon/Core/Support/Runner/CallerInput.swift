@@ -10,6 +10,7 @@ package struct CallerInput: Sendable {
     private struct Query: Codable {
         var sql: String
         var withSecrets: Bool
+        var hidesValues: Bool
         var path: String
     }
 
@@ -24,7 +25,8 @@ package struct CallerInput: Sendable {
             // Another user can neither open the state nor the files beside it, but can read what is already open.
             try Self.encode(
                 try StateMachine.query(
-                    query.sql, withSecrets: query.withSecrets, at: query.path, whenOpen: FunctionHost.leaveRoot))
+                    query.sql, withSecrets: query.withSecrets, hidesValues: query.hidesValues, at: query.path,
+                    whenOpen: FunctionHost.leaveRoot))
         }
     }
 
@@ -35,17 +37,17 @@ package struct CallerInput: Sendable {
     }
 
     /// - Returns: a `QueryView` in the API's JSON.
-    package func query(_ text: String, withSecrets: Bool, of state: StateMachine, for share: String) async throws
-        -> [UInt8]
-    {
+    package func query(
+        _ text: String, withSecrets: Bool, hidesValues: Bool, of state: StateMachine, for share: String
+    ) async throws -> [UInt8] {
         guard FunctionHost.isAvailable, let path: String = state.path else {
             return try await queries.slots.withSlot(for: share, within: queries.patience) {
-                Array(try Self.encode(try await state.query(text, withSecrets: withSecrets)))
+                Array(try Self.encode(try await state.query(text, withSecrets: withSecrets, hidesValues: hidesValues)))
             }
         }
         let absolute: String = path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
         return try await sql.call(
-            Query(sql: text, withSecrets: withSecrets, path: absolute),
+            Query(sql: text, withSecrets: withSecrets, hidesValues: hidesValues, path: absolute),
             opening: [absolute, "\(absolute)-wal", "\(absolute)-shm"], on: queries, for: share)
     }
 

@@ -62,7 +62,7 @@ struct StateImporter: Sendable {
 
     private func prepare() async throws {
         if case .app(_, let namespace) = scope { try Validation.name(namespace, kind: "namespace") }
-        try await backend.core.require(.level7)
+        try await backend.core.require(.level9)
         try await backend.readBarrier(.linearizable)
     }
 

@@ -51,6 +51,9 @@ extension Caller {
     /// Whether a binding or a missing right limits the workloads that it may touch.
     package var isRestricted: Bool { namespace != nil || !without.isEmpty }
 
+    /// Whether it may read what `HiddenValues` hides.
+    package var readsValues: Bool { role != .viewer && !without.contains(.secret) }
+
     /// For people who look at what was done.
     package var label: String { kind == .token && name.isEmpty ? token ?? "" : name }
 }

@@ -95,7 +95,7 @@ private struct ConditionalRoutes: Sendable {
             query: scope.joined(separator: "&"), headers: HTTPFields())
         let view: JSONValue?
         do {
-            view = try await Authority.withhold { try await reader.handler(read) }.jsonValue
+            view = try await Authority.withhold { try await reader.handler(read) }.jsonValue(for: request)
         } catch let problem as Problem where problem.code == .notFound {
             return nil
         }
@@ -123,7 +123,7 @@ private struct ConditionalRoutes: Sendable {
     func tagged(_ reply: APIReply, for request: APIRequest) async throws -> APIReply {
         // Released programs read the ETag of these objects as their version.
         guard try !object.acceptsVersion || request.flag("etags") else { return reply }
-        guard reply.status == .ok, let view = reply.jsonValue else { return reply }
+        guard reply.status == .ok, let view = reply.jsonValue(for: request) else { return reply }
         let lastEdit: UInt64 = try await lastEdits(of: [try key(of: request, view: view)])[0]
         var reply: APIReply = reply
         reply.headers[.eTag] = "\"\(object.tag(of: view, lastEdit: lastEdit))\""
@@ -131,7 +131,8 @@ private struct ConditionalRoutes: Sendable {
     }
 
     func withTaggedItems(_ reply: APIReply, for request: APIRequest) async throws -> APIReply {
-        guard try request.flag("etags"), case .object(var list)? = reply.jsonValue, let items = list["items"]?.array
+        guard try request.flag("etags"), case .object(var list)? = reply.jsonValue(for: request),
+            let items = list["items"]?.array
         else { return reply }
         let edits: [UInt64] = try await lastEdits(of: items.map { key(ofItem: $0) })
         list["items"] = .array(
@@ -172,8 +173,10 @@ private struct ConditionalRoutes: Sendable {
 }
 
 extension APIReply {
-    fileprivate var jsonValue: JSONValue? {
+    /// A tag covers only what its caller may read, because a digest lets a short value be guessed.
+    fileprivate func jsonValue(for request: APIRequest) -> JSONValue? {
         guard case .bytes(let bytes) = body else { return nil }
-        return JSONValue(parsing: String(buffer: bytes))
+        let shown: ByteBuffer = request.caller.readsValues ? bytes : bytes.hidingValues(HiddenValues())
+        return JSONValue(parsing: String(buffer: shown))
     }
 }

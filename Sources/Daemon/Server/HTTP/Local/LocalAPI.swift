@@ -69,10 +69,13 @@ package final class LocalAPI: Sendable {
 
     private func run(_ route: Route, _ request: APIRequest) async throws -> APIReply {
         try await request.caller.serve {
-            guard let context = request.changeContext else {
-                return try await Authority.withhold { try await handle(route, request) }
-            }
-            return try await context.perform { try await handle(route, request) }
+            let reply: APIReply =
+                if let context = request.changeContext {
+                    try await context.perform { try await handle(route, request) }
+                } else {
+                    try await Authority.withhold { try await handle(route, request) }
+                }
+            return request.caller.readsValues ? reply : reply.hidingValues(of: route)
         }
     }
 

@@ -124,7 +124,8 @@ extension LocalAPI {
     ) async throws {
         let slot = try metrics.pools(limits).slot(for: source, caller)
         defer { slot?.release() }
-        let writer = BodyStreamWriter(PieceWriter(take: take), nil, stall: nil, isWebSocket: false)
+        let writer = BodyStreamWriter(
+            PieceWriter(take: take), nil, stall: nil, isWebSocket: false, hidesValues: source.hidesValues(from: caller))
         try await Authority.withhold { try await source.produce(to: writer, limits: limits) }
     }
 

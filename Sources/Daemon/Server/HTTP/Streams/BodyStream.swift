@@ -47,7 +47,7 @@ struct BodyStream: Sendable {
     func send(to writer: any ResponseBodyWriter, of request: Request, on channel: any Channel) async throws {
         let writer = BodyStreamWriter(
             writer, channel, stall: source.resumes ? limits.stall : nil, isWebSocket: isWebSocket,
-            caller: source.isEndless ? caller : nil)
+            hidesValues: source.hidesValues(from: caller), caller: source.isEndless ? caller : nil)
         if source.isEndless {
             // That the client is gone is only seen on its side of the connection.
             try await request.body.consumeWithCancellationOnInboundClose { _ in try await sendUntilShutdown(writer) }
@@ -141,13 +141,15 @@ package final class BodyStreamWriter: @unchecked Sendable {
     /// A write that takes longer ends the connection.
     private let stall: TimeAmount?
     private let isWebSocket: Bool
+    private let hidesValues: Bool
     /// A large write counts against its share until the client has read it.
     private let caller: Caller?
 
     init(
         _ writer: any ResponseBodyWriter, _ channel: (any Channel)?, stall: Duration?, isWebSocket: Bool,
-        caller: Caller? = nil
+        hidesValues: Bool, caller: Caller? = nil
     ) {
+        self.hidesValues = hidesValues
         self.caller = caller
         self.isWebSocket = isWebSocket
         self.writer = writer
@@ -155,7 +157,9 @@ package final class BodyStreamWriter: @unchecked Sendable {
         self.stall = stall.map { TimeAmount($0) }
     }
 
+    /// A line of JSON must be written in one piece.
     package func write(_ buffer: ByteBuffer) async throws {
+        let buffer: ByteBuffer = hidesValues ? buffer.hidingValues(HiddenValues()) : buffer
         await takeTurn()
         defer { endTurn() }
         try await send(isWebSocket ? WebSocket.messages(of: buffer) : [buffer])

@@ -18,7 +18,8 @@ package enum SystemRoutes {
                 let index = await backend.appliedIndex()
                 let sql = try request.json(for: SystemAPI.query).sql
                 let answer = try await backend.callerInput.query(
-                    sql, withSecrets: request.caller.role == .admin, of: backend.state, for: request.caller.share)
+                    sql, withSecrets: request.caller.role == .admin, hidesValues: !request.caller.readsValues,
+                    of: backend.state, for: request.caller.share)
                 return .encoded(answer, index: index)
             },
             .list(SystemAPI.diskUsage, isImageWork: true, reads: nil) { _ in try await disks.diskUse() },

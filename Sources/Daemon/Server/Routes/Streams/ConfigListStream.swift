@@ -25,6 +25,8 @@ struct ConfigListStream: BodySource {
             for item in items {
                 buffer.writeString(separator)
                 buffer.writeBytes(item.json)
+                // `HiddenValues` reads a stream line by line.
+                buffer.writeString("\n")
                 separator = ","
             }
             try await writer.write(buffer)

@@ -11,11 +11,17 @@ export const PLAN = 'POST /v1/apps/{name}/plan';
 export const readApp = app => get(at('apps', app), { namespace: app.namespace });
 const specOf = (app, service) => app.services.find(other => other.name === service)?.spec;
 
-/** Plans or deploys the app with one service replaced. */
+const isObject = value => value?.constructor === Object;
+
+/** A JSON merge patch. The values that the daemon has hidden from the user are not part of it, so they stay. */
+const mergePatch = (old, now) => (isObject(old) && isObject(now)
+  ? Object.fromEntries(Object.keys({ ...old, ...now }).filter(key => !isSame(old[key], now[key])).map(key => [key, mergePatch(old[key], now[key])])) : now ?? null);
+
+/** Plans or deploys the app with one service changed. */
 export function deploy(request, app, spec, { canary, isResize } = {}) {
   // The daemon does not accept a plan's ID with a canary.
   const options = { path: { name: app.name }, headers: { 'If-Match': `"${app.version}"` }, query: { exact_size: isResize || undefined, plan: canary ? undefined : request.plan?.id },
-    body: { services: app.services.map(service => (service.name === spec.name ? spec : service.spec)), canary: request.isDryRun ? undefined : canary } };
+    body: { services: [], patches: [{ service: spec.name, fields: mergePatch(specOf(app, spec.name), spec) }], canary: request.isDryRun ? undefined : canary } };
   return request(request.isDryRun ? { ...options, endpoint: PLAN } : options);
 }
 
