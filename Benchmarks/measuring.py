@@ -124,9 +124,9 @@ def single_node(is_simulated=False, flags=()):
 
 
 @contextlib.contextmanager
-def cluster(count, number):
+def cluster(count, number, binaries=BINARIES):
     """Nodes in network namespaces of their own; `number` tells clusters apart."""
-    place, words = f"{DIRECTORY}/c{number}", [f"{BINARIES}/hivemind", "dev", "cluster"]
+    place, words = f"{DIRECTORY}/c{number}", [f"{binaries}/hivemind", "dev", "cluster"]
     try:
         run(*words, "up", "--nodes", str(count), "--dir", place, "--prefix", f"bench{number}", "--network",
             f"198.18.{number}")

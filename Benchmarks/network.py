@@ -264,9 +264,9 @@ def routes():
 class Pair:
     """Sockets in two containers of a node. One thread has both ends, so what is timed is the kernel's way between them."""
 
-    def __init__(self, node):
+    def __init__(self, node, **fields):
         node.import_image()
-        put(node, "pair", [sleeper(name, 1) for name in ("client", "server", "stranger")])
+        put(node, "pair", [sleeper(name, 1) | fields for name in ("client", "server", "stranger")])
         self.tasks = {task["service"]: task for task in node.running("pair", 3)}
         self.goal = (self.tasks["server"]["address"], 9000)
         with self.inside("server"):

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRDB
-public import Model
+internal import Model
 
 // Level 9 isolates Compose projects and namespaces, and closes the ports of services on internal networks.
 extension Applier {
@@ -12,13 +12,11 @@ extension Applier {
         let guarded: [ObjectKey: [NetworkPolicyRow]] = Dictionary(grouping: policies) {
             ObjectKey(namespace: $0.key.namespace, name: $0.spec.to.app)
         }
-        var taken: Set<ObjectKey> = Set(policies.map(\.key) + (try view.egressPolicies().map(\.key)))
         var opened: Set<ObjectKey> = []
         let callers: [PolicyCaller] = try namespacesInUse()
 
         func keep(_ target: PolicyTarget, from callers: [PolicyCaller], as name: String, in namespace: String) throws {
-            let key: ObjectKey = ObjectKey(namespace: namespace, name: name).freePolicyKey(besides: taken)
-            taken.insert(key)
+            let key: ObjectKey = try view.freePolicyKey(name, in: namespace)
             try insertNetworkPolicy(key, NetworkPolicySpec(to: target, from: callers, exception: .upgrade))
             // The team of a namespace may close it.
             try markPolicy(namespace, key.name, isTenants: true)
@@ -53,18 +51,5 @@ extension Applier {
             "SELECT namespace FROM apps UNION SELECT namespace FROM crons UNION SELECT namespace FROM jobs"
         let names: [String] = try db.rows(sql).map { $0.text("namespace") }
         return names.count > NetworkPolicySpec.callersMax ? [.allNamespaces] : names.map { .namespace($0) }
-    }
-}
-
-extension ObjectKey {
-    /// This key as a valid name for a new policy, with a number if it is taken.
-    public func freePolicyKey(besides taken: Set<ObjectKey>) -> ObjectKey {
-        let stem: String = name.prefix(34).split(separator: "-").joined(separator: "-")
-        var (key, number): (ObjectKey, Int) = (ObjectKey(namespace: namespace, name: stem), 1)
-        while taken.contains(key) {
-            number += 1
-            key.name = "\(stem)-\(number)"
-        }
-        return key
     }
 }

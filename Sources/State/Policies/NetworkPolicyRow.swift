@@ -62,6 +62,21 @@ extension StateView {
         ).map(NetworkPolicyRow.init)
     }
 
+    /// A valid name for a new policy, with a number if `wish` is taken.
+    public func freePolicyKey(_ wish: String, in namespace: String) throws -> ObjectKey {
+        let stem: String = wish.prefix(34).split(separator: "-").joined(separator: "-")
+        let sql: String = """
+            SELECT 1 FROM network_policies WHERE namespace = ?1 AND name = ?2
+            UNION ALL SELECT 1 FROM egress_policies WHERE namespace = ?1 AND name = ?2
+            """
+        var (name, number): (String, Int) = (stem, 1)
+        while try db.row(sql, [namespace, name]) != nil {
+            number += 1
+            name = "\(stem)-\(number)"
+        }
+        return ObjectKey(namespace: namespace, name: name)
+    }
+
     /// What people call the jobs that run, by the apps these are: a policy names them so.
     public func runningJobs() throws -> [ObjectKey: String] {
         guard try StateMachine.level(db) >= .level5 else { return [:] }

@@ -168,7 +168,10 @@ class Calls(Apps):
     def test_a_mistyped_name_and_one_of_another_namespace(self):
         self.fix("mistyped", "name_not_found", "`inventory`")
         self.fix("qualified", "name_not_found", "has no service `inventroy`")
-        self.fix("stranger", "name_not_found", "another namespace")
+        found = explain(self.first, "stranger", code="name_not_found")
+        self.assertIn("another namespace", found["text"])
+        apply_fix(self.first, found)
+        self.fix("stranger", "call_blocked", "the isolation of namespace `team`")
 
     def test_localhost_for_another_service(self):
         self.fix("selfish", "localhost_call", "`store`")

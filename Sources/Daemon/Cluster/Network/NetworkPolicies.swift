@@ -77,8 +77,7 @@ package struct NetworkPolicies: Sendable {
         guard rule == .allow, level >= .level9, !policies.contains(where: { $0.spec == Self.allowAll }) else {
             return index
         }
-        let key: ObjectKey = ObjectKey(namespace: namespace, name: "default-allow")
-            .freePolicyKey(besides: Set(policies.map(\.key)))
+        let key: ObjectKey = try await backend.state.read { try $0.freePolicyKey("default-allow", in: namespace) }
         return try await writePolicy(
             .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: Self.allowAll)),
             asTenant: isBound ? .putIngress(policy: key, spec: Self.allowAll) : nil

@@ -48,7 +48,7 @@ package enum Callees {
                         app: target.app, calleeService: target.name))
             }
             for (variable, host, port) in addresses(in: service.spec, below: limit).prefix(hostsMax) {
-                let target: ServiceRow? = try resolve(host, from: app, services)
+                let target: ServiceRow? = try resolve(host, from: app.app.key, services)
                 add(target, host, port, variable ?? "its command", variable: variable)
             }
             for secret in service.spec.secrets ?? [] {
@@ -111,7 +111,7 @@ package enum Callees {
     }
 
     /// Follows the name server: the app's own services, then the apps of its namespace, then other namespaces.
-    private static func resolve(_ host: String, from app: AppPicture, _ services: (ObjectKey) throws -> [ServiceRow])
+    package static func resolve(_ host: String, from key: ObjectKey, _ services: (ObjectKey) throws -> [ServiceRow])
         throws -> ServiceRow?
     {
         func service(_ name: String?, of owner: String, in namespace: String) throws -> ServiceRow? {
@@ -119,7 +119,7 @@ package enum Callees {
             guard let name else { return rows.first { $0.name == owner } ?? (rows.count == 1 ? rows[0] : nil) }
             return rows.first { $0.name == name || $0.spec.aliases?.contains(name) == true }
         }
-        let (key, zone): (ObjectKey, String) = (app.app.key, ".\(NameTable.zone)")
+        let zone: String = ".\(NameTable.zone)"
         let labels: [String] = host.dropLast(host.hasSuffix(zone) ? zone.count : 0).split(separator: ".").map {
             String($0)
         }

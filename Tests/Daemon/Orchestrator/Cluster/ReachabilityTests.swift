@@ -10,11 +10,14 @@ import Testing
     private typealias Member = Reachability.Member
 
     /// `namespace/app/service`, or `app/service`.
-    private static func member(_ text: String, _ networks: [String]? = nil, host: Int = 0) -> Member {
+    private static func member(_ text: String, _ networks: [String]? = nil, host: Int = 0, isProject: Bool = false)
+        -> Member
+    {
         let parts = text.split(separator: "/").map(String.init)
         let key = ObjectKey(namespace: parts.count == 3 ? parts[0] : "default", name: parts[parts.count - 2])
         var spec = ServiceSpec(name: parts.last ?? "", image: "x")
         spec.networks = networks
+        if isProject { spec.labels[ServiceSpec.projectLabel] = key.name }
         let row = ServiceRow(app: key, name: spec.name, replicas: 1, generation: 1, spec: spec)
         return Member(row, addresses: host == 0 ? [] : [AddressRanges.standard.containers[host]])
     }
@@ -55,7 +58,7 @@ import Testing
         Reachability(all, rules).callers(of: member(text))?.map { "\($0.caller.app)/\($0.caller.service)" }.sorted()
     }
 
-    @Test func `without policies and networks everybody calls everybody, and nodes need no rules`() {
+    @Test func `below level 9 everybody calls everybody without policies and networks, and nodes need no rules`() {
         let reachability = Reachability(Self.all, Reachability.Rules())
         for callee in Self.all {
             #expect(reachability.callers(of: callee) == nil && reachability.clients(of: callee) == nil)
@@ -160,6 +163,71 @@ import Testing
             ["10.0.0.0/8 ", "10.1.0.0/16 80/tcp", "192.0.2.1/32 "])
     }
 
+    // MARK: - Private by default
+
+    /// - Parameter exceptions: of the namespace `default`.
+    private static func isolation(
+        _ exceptions: [(String, [String])] = [], by author: NetworkPolicySpec.Exception = .user,
+        _ base: Reachability.Rules = Reachability.Rules()
+    ) throws -> Reachability.Rules {
+        var rules: Reachability.Rules = base
+        rules.isPrivate = true
+        rules.exceptions = NetworkExceptions(
+            try exceptions.enumerated().map { number, exception in
+                var spec = try NetworkPolicySpec(to: exception.0, from: exception.1, isException: true)
+                spec.exception = author
+                return NetworkPolicyRow(
+                    key: ObjectKey(name: "e\(number)"), spec: spec, createdAt: Timestamp(milliseconds: 0))
+            })
+        return rules
+    }
+
+    private static let mixed: [Member] = [
+        member("shop/web", isProject: true), member("shop/db", isProject: true), member("blog/site", isProject: true),
+        member("mail/mail", ["shop_default"], isProject: true), member("tool/tool"),
+        member("ops/shop/web", isProject: true),
+    ]
+
+    /// The others that reach port 80 of a service.
+    private static func accepted(by index: Int, _ rules: Reachability.Rules) -> [String] {
+        let (reachability, callee) = (Reachability(mixed, rules), mixed[index])
+        return mixed.filter {
+            $0 != callee && reachability.passage(from: $0, to: callee).allows(HostPort(80, protocol: .tcp))
+        }.map { "\($0.app)" }
+    }
+
+    @Test func `a project accepts itself and its network, and another app its namespace`() throws {
+        try expectEqual(Self.accepted(by: 1, Self.isolation()), ["shop", "mail"])
+        try expectEqual(Self.accepted(by: 2, Self.isolation()), [])
+        try expectEqual(Self.accepted(by: 4, Self.isolation()), ["shop", "shop", "blog", "mail"])
+    }
+
+    @Test func `an exception adds callers and denies nobody`() throws {
+        let rules = try Self.isolation([("shop/db:80", ["blog"]), ("shop:81", ["tool"]), ("mail", ["tool"])])
+        expectEqual(Self.accepted(by: 1, rules), ["shop", "blog", "mail"])
+        expectEqual(Self.accepted(by: 0, rules), ["shop", "mail"])
+        expectEqual(Self.accepted(by: 3, rules), ["shop", "shop", "tool"])
+        expectEqual(Reachability(Self.mixed, rules).clients(of: Self.mixed[1]), nil)
+    }
+
+    @Test func `an exception for a namespace opens no project, and that of an upgrade no named network`() throws {
+        let rules = try Self.isolation([("*", ["namespace:ops"]), ("mail", ["tool"])], by: .upgrade)
+        expectEqual(Self.accepted(by: 4, rules).last, "ops/shop")
+        expectEqual(Self.accepted(by: 2, rules), [])
+        expectEqual(Self.accepted(by: 3, rules), ["shop", "shop"])
+    }
+
+    @Test func `a policy replaces the default of a project, and no exception widens it`() throws {
+        let rules = try Self.isolation([("shop", ["tool"])], Self.rules([("shop", ["blog"])]))
+        expectEqual(Self.accepted(by: 1, rules), ["shop", "blog"])
+    }
+
+    @Test func `projects on one shared network need rules in proportion to their number`() throws {
+        let members: [Member] = (1...2_000).map { Self.member("p\($0)/web", ["p\($0)_default", "proxy"], host: $0) }
+        let made = try #require(Reachability(members, try Self.isolation()).guards())
+        expectEqual([made.guards.count, made.zones?.doors.count, made.zones?.members.count], [0, 4_000, 8_000])
+    }
+
     // MARK: - Whom apps may call
 
     private static func goals(of text: String, _ rules: Reachability.Rules) -> [String]? {
@@ -225,13 +293,15 @@ import Testing
         expectEqual(reachability.goals(of: run)?.map(\.callee.app.name), ["night-7", "tool"])
     }
 
-    @Test(arguments: UInt64(1)...30)
+    @Test(arguments: UInt64(1)...120)
     func `rules of the node say of every two services what is decided of them`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let names = (0..<8).map { "\(["default", "ops"][$0 % 2])/a\($0 / 4)/s\($0)" }
         let members = names.enumerated().map { index, name in
-            let networks = ["x", "y"].filter { _ in Bool.random(using: &random) }
-            return Self.member(name, networks.isEmpty ? nil : networks, host: 300 + index)
+            let count: Int = [0, 0, 1, 2, 6].randomElement(using: &random) ?? 0
+            let networks = ["a0_default", "s", "t", "u", "v", "w", "x", "y"].shuffled(using: &random).prefix(count)
+            return Self.member(
+                name, networks.isEmpty ? nil : Array(networks), host: 300 + index, isProject: .random(using: &random))
         }
         var policies: [(String, [String])] = []
         for _ in 0..<Int.random(in: 0...3, using: &random) {
@@ -243,7 +313,12 @@ import Testing
             let to = ["a0", "a1:80", "namespace:ops", "a0/s0:81"].filter { _ in Bool.random(using: &random) }
             limits.append((["a0", "a1/s4"].randomElement(using: &random) ?? "a0", to + ["a1/s5"]))
         }
-        let rules = try Self.rules(policies, closed: Bool.random(using: &random) ? ["ops"] : [])
+        var rules = try Self.rules(policies, closed: Bool.random(using: &random) ? ["ops"] : [])
+        let exceptions: [(String, [String])] = [
+            ("*", ["namespace:ops"]), ("a0:80", ["a1/s4"]), ("a1/s6", ["namespace:*"]), ("a1:81", ["namespace:*"]),
+            ("a0/s2", ["a1", "namespace:ops"]), ("a1:80", ["a0"]),
+        ].filter { _ in Bool.random(using: &random) }
+        if seed % 4 > 0 { rules = try Self.isolation(exceptions, by: seed % 4 == 1 ? .upgrade : .user, rules) }
         let reachability = Reachability(
             members.shuffled(using: &random),
             try Self.limits(limits, closed: Bool.random(using: &random) ? ["default"] : [], rules))
@@ -259,7 +334,16 @@ import Testing
             let found = guards.first { $0.addresses == callee.addresses }
             for caller in members {
                 let limit = made?.limits.first { $0.addresses == caller.addresses }
+                var zoned: Set<HostPort>?
+                if found == nil, let zones = made?.zones {
+                    let open: [HostPort] = [80, 81, 82].map { HostPort($0, protocol: .tcp) }.filter {
+                        zones.admits(caller.addresses[0], to: callee.addresses[0], port: $0)
+                    }
+                    zoned = open.count == 3 ? nil : Set(open)
+                    #expect(zones.doors.allSatisfy { $0.slot < NetworkZones.slots })
+                }
                 let ends = [
+                    zoned,
                     opening(caller.addresses[0], found?.callers, found?.portCallers ?? []),
                     opening(callee.addresses[0], limit?.goals, limit?.portGoals ?? []),
                 ].compactMap { $0 }
@@ -285,7 +369,7 @@ import Testing
         func guards() throws -> NetworkGuards? {
             try ground.state.read { try Tables.make($0, index: 1, node: "n1") }.balancing.guards
         }
-        try expectEqual(guards(), nil)
+        try expectEqual(guards()?.guards, [])
         let policy = ObjectKey(name: "db")
         try ground.apply(
             .putNetworkPolicy(PutNetworkPolicy(policy: policy, spec: try NetworkPolicySpec(to: "db", from: ["web"]))))
@@ -295,7 +379,8 @@ import Testing
         expectEqual(found.callers, addresses)
         #expect(found.clients.isEmpty)
         try ground.apply(.removeNetworkPolicy(NetworkPolicyChange(policy: policy)))
-        try expectEqual(guards(), nil)
+        try expectEqual(guards()?.guards, [])
+        try expectEqual(guards()?.zones?.doors.map(\.address), addresses)
 
         let calls = try EgressPolicySpec(from: "web", to: ["pay:443"])
         try ground.apply(.changeEgress(.put(policy: ObjectKey(name: "out"), spec: calls)))

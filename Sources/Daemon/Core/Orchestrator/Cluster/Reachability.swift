@@ -107,6 +107,11 @@ public struct Reachability: Sendable {
         case ports([HostPort])
         case refused
 
+        public func allows(_ port: HostPort) -> Bool {
+            if case .ports(let ports) = self { return ports.contains(port) }
+            return self == .open
+        }
+
         /// What both let through.
         func and(_ other: Self) -> Self {
             switch (self, other) {

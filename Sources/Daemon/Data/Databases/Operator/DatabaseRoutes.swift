@@ -38,7 +38,7 @@ package enum DatabaseRoutes {
                 body.repository = try await completed(body.repository, request, backend)
                 let grant: StoredGrant? = try await backend.currentGrant()
                 return try .json(
-                    try await change(request, backend, choosesBucket: body.repository != nil) {
+                    try await change(request, backend, choosesBucket: body.repository != nil, bucket: body.repository) {
                         try $0.request(body, $1, by: grant)
                     }, .accepted)
             },
@@ -103,7 +103,7 @@ package enum DatabaseRoutes {
             try await backend.permit(request.caller, toUseContentOf: other.volume(of: 1))
             source = try other.stored?.state.repository(ofCluster: true, other.view)
         }
-        return try await change(request, backend) { state, view in
+        return try await change(request, backend, bucket: body.repository) { state, view in
             guard let source else { return try state.request(body, view, now: Clock.now()) }
             try state.restore(from: source, microseconds: try body.microseconds(), view, now: Clock.now())
         }
@@ -145,6 +145,7 @@ package enum DatabaseRoutes {
     /// Changes the state with compare-and-set, because the keeper writes it too.
     private static func change(
         _ request: APIRequest, _ backend: NodeBackend, usesData: Bool = true, choosesBucket: Bool = false,
+        bucket: DatabaseRepository? = nil,
         _ body: (inout DatabaseState, DatabaseView) throws -> Void
     ) async throws -> DatabaseView {
         var changed: [DryRunView.Item] = []
@@ -167,6 +168,13 @@ package enum DatabaseRoutes {
             }
             for name in state.bucketSecrets.subtracting(stored.state.bucketSecrets) {
                 _ = try await SecretStore(backend).secret(database.key(name))
+            }
+            if let bucket, DryRun.current == nil,
+                let exception = try await backend.state.read({
+                    try BucketException.change(for: database.service, to: bucket, $0)
+                })
+            {
+                try await backend.writePrerequisite(exception)
             }
             view.take(state)
             changed = [DryRunView.Item(kind: "database", namespace: view.namespace, name: view.name, change: "updated")]

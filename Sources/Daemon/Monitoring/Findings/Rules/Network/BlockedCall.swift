@@ -117,7 +117,8 @@ struct BlockedCall {
         let namespace: String = callee.app.namespace
         let isNeighbour: Bool = caller.app.namespace == namespace
         let source: String = isNeighbour ? name(of: caller) : "namespace:\(caller.app.namespace)"
-        let key: ObjectKey = try freeKey("allow-\(caller.app.name)-to-\(callee.app.name)", in: namespace)
+        let key: ObjectKey = try facts.state.freePolicyKey(
+            "allow-\(caller.app.name)-to-\(callee.app.name)", in: namespace)
         let target: String = "\(callee.app.name)/\(callee.service):\(port.shown)"
         let scope: String = isNeighbour ? key.namespaceFlag : " --namespace \(namespace)"
         let command: String =
@@ -181,20 +182,7 @@ struct BlockedCall {
         let isAdministrators: Bool = policies.contains(where: rules.administratorPolicies.policies.contains)
         if facts.visibleNamespace != nil, isAdministrators || isProtected { return nil }
         if facts.visibleNamespace == nil, !policies.isEmpty, !isAdministrators { return nil }
-        let key: ObjectKey = try freeKey(wish, in: namespace)
+        let key: ObjectKey = try facts.state.freePolicyKey(wish, in: namespace)
         return "hivemind network policy create \(key.name) \(flags)\(key.namespaceFlag)"
-    }
-
-    private func freeKey(_ wish: String, in namespace: String) throws -> ObjectKey {
-        let taken: [ObjectKey] =
-            try facts.state.networkPolicies(namespace: namespace).map(\.key) + rules.egressPolicies.map(\.key)
-        return ObjectKey(namespace: namespace, name: wish).freePolicyKey(besides: Set(taken))
-    }
-}
-
-extension Reachability.Passage {
-    fileprivate func allows(_ port: HostPort) -> Bool {
-        if case .ports(let ports) = self { return ports.contains(port) }
-        return self == .open
     }
 }

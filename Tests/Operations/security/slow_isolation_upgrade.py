@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What was open in 0.5.0 stays open after an upgrade or a restore, until the commands of `doctor` close it."""
+
+from nodes import PROGRAMS, NodeTest, eventually, released
+from projects import Project
+from why.support import apply_fix
+
+SERVER = "httpd -f -p 80 -h /etc"
+
+
+class OpenTraffic(NodeTest):
+    def setUp(self):
+        self.real = self.real_cluster(1, "--min-healthy", "0s", programs=released("0.5.0"))
+        self.first, image = self.real[0], self.real.import_image("sleeper")
+        web = {"command": SERVER, "stop_signal": "SIGKILL", "restart": "always"}
+        self.projects = [Project(self.first, name, image, **web) for name in ("shop", "blog")]
+        self.projects.append(Project(self.first, "vault", image, networks=["back"], ports=["8200:80"], **web))
+        self.projects[-1].file["networks"] = {"back": {"internal": True}}
+        for project in self.projects:
+            project.up()
+        for name, namespace in {"tool": "default", "agent": "ops"}.items():
+            self.first.cli("deploy", name, "--namespace", namespace, "--image", image, "--", "sh", "-c", SERVER)
+
+    @staticmethod
+    def traffic(node):
+        def reaches(caller, namespace, host):
+            words = ["timeout", "5", "wget", "-qO", "/dev/null", f"http://{host}.hive.internal/hosts"]
+            return node.cli("exec", caller, "--namespace", namespace, "--", *words, code=None).returncode == 0
+
+        port = node.run("curl", "-sf", "--noproxy", "*", f"{node.address}:8200/hosts", code=None)
+        calls = [("blog", "default", "shop.default"), ("agent", "ops", "tool.default"), ("shop", "default", "agent.ops")]
+        return [port.returncode == 0, *(reaches(*call) for call in calls)]
+
+    def close_all(self, node):
+        findings = node.json("doctor", code=None)["findings"]
+        found = [finding for finding in findings if finding["code"] == "open_since_upgrade"]
+        self.assertEqual(len(found), 5, findings)
+        for finding in found:
+            apply_fix(node, finding)
+        eventually(lambda: not any(self.traffic(node)), "closed traffic")
+
+    def test_an_upgrade_and_an_unchanged_up(self):
+        tasks = [project.tasks() for project in self.projects]
+        self.first.programs = PROGRAMS
+        self.first.restart().settled()
+        self.assertEqual(self.traffic(self.first), [True] * 4)
+        for project in self.projects:
+            project.up()
+        self.assertEqual([project.tasks() for project in self.projects], tasks)
+        self.assertEqual(self.traffic(self.first), [True] * 4)
+        self.close_all(self.first)
+
+    def test_a_restored_backup(self):
+        (target := self.first.directory / "backups").mkdir()
+        code = self.first.json("cluster", "backup", "--to", target)["recovery_code"]
+        new = self.real.new_node(programs=PROGRAMS).start()
+        new.cli("cluster", "restore", "--from", target, "--yes", env={"HIVEMIND_RECOVERY_CODE": code})
+        eventually(lambda: all(self.traffic(new)), "open traffic")
+        self.close_all(new)
