@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What was open in 0.5.0 stays open after an upgrade or a restore, until the commands of `doctor` close it."""
 
+from disasters import recovery_code, restore_command, successor
 from nodes import PROGRAMS, NodeTest, eventually, released
 from projects import Project
 from why.support import apply_fix
@@ -52,8 +53,9 @@ class OpenTraffic(NodeTest):
 
     def test_a_restored_backup(self):
         (target := self.first.directory / "backups").mkdir()
-        code = self.first.json("cluster", "backup", "--to", target)["recovery_code"]
-        new = self.real.new_node(programs=PROGRAMS).start()
-        new.cli("cluster", "restore", "--from", target, "--yes", env={"HIVEMIND_RECOVERY_CODE": code})
+        self.first.cli("cluster", "backup", "--to", target)
+        self.real.options["programs"] = PROGRAMS
+        new = successor(self.real, "new")[0]
+        new.cli(*restore_command(new, target, recovery_code(self.real)))
         eventually(lambda: all(self.traffic(new)), "open traffic")
         self.close_all(new)

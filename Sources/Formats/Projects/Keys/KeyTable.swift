@@ -56,7 +56,7 @@ enum KeyTable {
         "environment": (.honoured, ""),
         "expose": (.ignored, "does not open or publish any port; only Traefik and nginx-proxy read it"),
         "extends": (.honoured, ""),
-        "external_links": (.changed, "apps in the same namespace reach each other by names such as SERVICE.APP"),
+        "external_links": (.changed, "to reach another project, join one of its networks with `external: true`"),
         "extra_hosts": (.honoured, ""),
         "gpus": (.changed, devices),
         "group_add": (.honoured, ""),
