@@ -68,6 +68,10 @@ if pgrep -a 'hivemind|containerd'; then fail "apps go on after a purge"; fi
 apt-get install -qy --no-install-recommends ./hivemind.deb
 eventually 300 "apps answer again" page 8080
 eventually 300 "apps are back" runs web 2
+[[ $(apt-get purge -qy hivemind </dev/null 2>&1) == *'volumes are kept in /var/lib/hivemind/volumes'* ]]
+[[ -d /var/lib/hivemind/volumes/default/data/data ]]
+apt-get install -qy --no-install-recommends ./hivemind.deb
+echo 'hivemind hivemind/purge-data boolean true' | debconf-set-selections
 apt-get purge -qy hivemind
 nothing_left
 

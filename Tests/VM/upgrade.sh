@@ -59,6 +59,7 @@ upgrade_with_installer() {
 }
 
 remove_node() {
+    echo 'hivemind hivemind/purge-data boolean true' | debconf-set-selections
     apt-get purge -qy hivemind </dev/null
     rm -f /etc/apt/sources.list.d/hivemind.list /etc/apt/keyrings/hivemind.gpg /etc/hivemind/release-url
     [[ ! -e /var/lib/hivemind ]]

@@ -34,10 +34,20 @@ import VolumeData
         ])
         let expected = [
             "/opt/shop-old on a: it is not in the directory of a Compose project",
-            "/opt/shop/app.db on a: it is a single file", "/opt/shop/db/data on a: included",
+            "/opt/shop/app.db on a: included", "/opt/shop/db/data on a: included",
             "/tmp/uploads on a: it is not in the directory of a Compose project",
         ]
         expectEqual(Self.verdicts(plan), expected)
+    }
+
+    @Test func `a read-only path counts only inside its project, and another path once it is included`() {
+        var plan = Self.plan(["/opt/shop/site.conf": .file, "/etc/ssl": .directory])
+        for index in plan.uses.indices { plan.uses[index].isWritten = false }
+        expectEqual(Self.verdicts(plan), ["/opt/shop/site.conf on a: included"])
+        plan = Self.plan(["/srv/media": .directory])
+        expectEqual(plan.paths.pieces([]).map(\.status), [.failed])
+        plan.included = ["/srv/media"]
+        expectEqual(Self.verdicts(plan), ["/srv/media on a: included"])
     }
 
     @Test func `a path inside an included directory is part of it, unless it is a link that leads out`() {
@@ -61,15 +71,14 @@ import VolumeData
         expectEqual(Self.verdicts(plan), ["/opt/shop/data on b: included"])
     }
 
-    @Test func `a directory is left out if it is excluded, contains the target, or the cluster is not upgraded`() {
+    @Test func `a directory that is left out fails the backup, unless it is excluded`() {
         let plan = Self.plan(["/opt/shop/data": .directory])
-        var (excluded, recursive, old) = (plan, plan, plan)
+        var (excluded, recursive) = (plan, plan)
         excluded.excluded = ["/opt/shop/data"]
         recursive.target = "/opt/shop/data/backups"
-        old.level = .level8
-        for changed in [excluded, recursive, old] {
+        for (changed, status) in [(excluded, ClusterBackupPiece.Status.skipped), (recursive, .failed)] {
             let pieces = changed.paths.pieces([])
-            #expect(pieces.map(\.status) == [.skipped] && pieces[0].reason?.message.hasPrefix("left out") == true)
+            #expect(pieces.map(\.status) == [status] && pieces[0].reason?.message.hasPrefix("left out") == true)
         }
         expectEqual(plan.paths.pieces([]).map(\.status), [.pending])
     }

@@ -99,7 +99,7 @@ class Builds(NodeTest):
         eventually(lambda: all(stored(node) == {digests[0], digests[2]} for node in nodes), "the deletion", within=300)
         nodes[0].cli("app", "rollback", "site")
         nodes[0].cli("app", "delete", "site", "--yes")
-        unused = nodes[0].api("GET", "/v1/system/prune")["items"]
+        unused = nodes[0].api("GET", "/v1/system/prune?all=true")["items"]
         marks = {(item.get("is_built"), item.get("is_imported")) for item in unused if "/site" in item["name"]}
         self.assertEqual(marks, {(True, None)})
 

@@ -50,6 +50,22 @@ def backup(stanza, stop, **fields):
     return {"stanza": stanza, "label": f"{stop}F", "timestamp": {"stop": stop}} | fields
 
 
+class Retention(unittest.TestCase):
+    def ages(self, rule):
+        """The hours of the backups that are left of an hourly schedule after ten weeks from a Monday."""
+        found, hours = [], range(96, 96 + 70 * 24)
+        for hour in hours:
+            keep, thinned = target.retention(rule, found, hour * 3600)
+            found = [*found, backup("mine-5", hour * 3600, type="full")][-keep:]
+            found = [one for one in found if one["label"] not in thinned]
+        return [hours[-1] - one["timestamp"]["stop"] // 3600 for one in reversed(found)]
+
+    def test_days_and_weeks_stay_unless_the_user_has_chosen_a_number(self):
+        self.assertEqual(self.ages({"keep": 7}), [*range(7), *(day * 24 for day in (*range(1, 8), 14, 21))])
+        self.assertEqual(self.ages({"keep": 7, "keep_only": True}), [*range(7)])
+        self.assertEqual(self.ages({"keep": 2}), [0, 1])
+
+
 class Choice(unittest.TestCase):
     # The database `mine` was created at second 50, after `old` was lost.
     state = {"id": "mine", "system_id": str(50 << 32)}

@@ -71,15 +71,15 @@ class ProjectDirectories(NodeTest):
         before, first = tree(data), (rows / "files/1").read_text()
 
         report = old.cli("doctor").stdout
-        for path in (data, rows, media):
+        for path in (data, rows, media, single):
             self.assertIn(f"directory `{path}`", report)
-        for path in (outside, single):
-            self.assertRegex(report, f"`{path}` .* left out")
+        self.assertRegex(report, f"`{outside}` .* left out")
         self.assertNotIn("control", report)
         old.cli("cluster", "backup", "exclude", media)
         old.cli("cluster", "backup", "exclude", old.directory / "unknown", code=6)
+        old.cli("cluster", "backup", "exclude", outside)
         view = old.json("cluster", "backup", "--to", target)
-        expected = {data: "done", rows: "done", media: "skipped", outside: "skipped", single: "skipped"}
+        expected = {data: "done", rows: "done", media: "skipped", outside: "skipped", single: "done"}
         expected = {str(path): status for path, status in expected.items()}
         self.assertEqual(host_paths(view["run"]), expected)
         self.assertEqual(host_paths(old.json("cluster", "backup", "ls")), expected)
@@ -95,13 +95,14 @@ class ProjectDirectories(NodeTest):
         delete_data([old])
 
         shutil.rmtree(rows.parent)
+        single.unlink()
         (data / "note").write_text("newer")
         command = [*restore_command(new, target, view["recovery_code"]), "--force"]
         plan = new.json(*command, "--dry-run")
         self.assertIn("already has files", items(plan)["volume", str(data)]["reason"]["message"])
         self.assertIn("data_at", items(plan)["volume", str(rows)])
         left_out = {note.split("`")[1] for note in plan["notes"] if "is left out" in note}
-        self.assertEqual(left_out - {str(old.directory / "control")}, {str(outside), str(single), str(media)})
+        self.assertEqual(left_out - {str(old.directory / "control")}, {str(outside), str(media)})
         self.assertIn(f"`{data}` already has files", new.cli(*command, code=1).stderr)
         self.assertEqual((data / "note").read_text(), "newer")
         self.assertEqual([task for task in new.json("ps", "shop")["items"] if task["state"] == "running"], [])
@@ -110,6 +111,7 @@ class ProjectDirectories(NodeTest):
         self.assertEqual(new.json(*command)["state"], "done")
         self.assertEqual((tree(data), (rows / "files/1").read_text()), (before, first))
         self.assertEqual(tree(rows.parent)[rows.parent][:3], (1234, 4321, 0o40710))
+        self.assertEqual(single.read_text(), "one file")
         self.assertEqual(list(project.rglob(".hivemind-*")), [])
         self.assertEqual(eventually(lambda: new.get(f"http://{new.address}:8080/note")), "the only copy")
 

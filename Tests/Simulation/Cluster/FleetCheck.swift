@@ -19,6 +19,10 @@ struct FleetCheck {
     private var volumes: [String: [TaskID: NodeID]] = [:]
     /// What each task ever placed writes: its containers may outlive what the state knows of it.
     private var written: [TaskID: [String]] = [:]
+    /// For each host path, the task that has written to it last.
+    private var pathWriters: [String: (task: TaskID, node: NodeID)] = [:]
+    /// Those of these tasks that the state still has. Without one, their app may have been deleted.
+    private var knownWriters: Set<TaskID> = []
     private var shortSince: [ObjectKey: UInt64] = [:]
     private(set) var placed = 0
     /// The tenant's tasks that count against its quota. One whose node was down does not: it has been replaced.
@@ -52,7 +56,16 @@ struct FleetCheck {
     mutating func follow(_ id: TaskID, _ row: TaskRow?) -> Violation? {
         let old = living[id]
         if let old { leave(old) }
-        if let row { places[id] = row.node }
+        if let row { places[id] = row.node } else { knownWriters.remove(id) }
+        if let row, !row.status.state.isTerminal, let path = row.spec.hostDataPaths.first {
+            if let last = pathWriters[path], last.node != row.node, knownWriters.contains(last.task), old == nil {
+                return Violation(.pathsStay, "task \(id) is on \(row.node), but \(path) was written on \(last.node)")
+            }
+            if row.status.startedAt != nil, old?.status.startedAt == nil {
+                pathWriters[path] = (id, row.node)
+                knownWriters.insert(id)
+            }
+        }
         guard let row, !row.status.state.isTerminal else {
             living[id] = nil
             counted.remove(id)
@@ -286,6 +299,9 @@ struct FleetCheck {
             if (memory[node.id] ?? 0) + (resources.reservedMemoryBytes ?? 0) > node.memoryBytes { return true }
             let addressed: Int = living.values.count { $0.node == node.id }
             if addressed >= AddressPool.containerOffsets(of: node.subnet).count { return true }
+            if service.spec.hostDataPaths.contains(where: { pathWriters[$0]?.node ?? node.id != node.id }) {
+                return true
+            }
             return volumes.contains { name in
                 homes[ObjectKey(namespace: service.app.namespace, name: name)].map { $0 != node.id } ?? false
             }

@@ -36,6 +36,7 @@ extension Fleet {
         switch number % 8 {
         case 7: 1
         case 5: 8
+        case 6 where number % 16 == 6: 2
         default: 1_000
         }
     }
@@ -58,6 +59,7 @@ extension Fleet {
         var mounts: [MountSpec] = []
         if number % 8 == 7 { mounts = [MountSpec(source: .volume("data-\(number)"), target: "/data")] }
         if number % 8 == 5 { mounts = [MountSpec(source: .volume("own-\(number)-{replica}"), target: "/data")] }
+        if number % 16 == 6 { mounts = [MountSpec(source: .bind("/srv/\(number)"), target: "/data")] }
         let isGlobal = number % 40 == 10
         let name = "app-\(number)"
         var spec = ServiceSpec(

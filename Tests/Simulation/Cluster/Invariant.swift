@@ -34,6 +34,7 @@ enum Invariant: String, CaseIterable {
     case routesFollow = "an app has the routes of its release"
     case addressesOnce = "no address is used twice"
     case volumesOnce = "no exclusive volume is used twice"
+    case pathsStay = "a service stays on the node where it wrote to a host path"
     case oneWriter = "a volume fails over only after the lease of its old node has expired"
     case rightData = "no task runs on data with another ID"
     case backupsKept = "no backup of other data expires"

@@ -10,7 +10,7 @@ package struct UninstallCommand: DaemonVerb {
             Also removes Hivemind's network configuration. Works even if the daemon is
             broken or missing. If the node is in a cluster, run `hivemind cluster leave`
             first. If you installed the Debian package, use apt instead: `apt-get remove`
-            keeps apps and data, and `apt-get purge` deletes them.
+            keeps apps and data, and `apt-get purge` offers to delete them.
 
             Examples:
               sudo hivemind uninstall

@@ -6,6 +6,19 @@ import Store
 import Testing
 
 @Suite struct VolumeBackupPlanTests {
+    @Test func `an hourly schedule keeps days and weeks, unless the user has chosen a number`() {
+        // Ten weeks from Monday, 5 January 1970.
+        func hours(_ retention: BackupRetention) -> [Int64] {
+            (96..<(96 + 70 * 24)).reduce([]) { (kept: [Int64], hour: Int64) in
+                retention.kept([hour] + kept) { Timestamp(milliseconds: $0 * 3_600_000) }
+            }.map { 96 + 70 * 24 - 1 - $0 }
+        }
+        let days: [Int64] = [1, 2, 3, 4, 5, 6, 7, 14, 21]
+        expectEqual(hours(BackupRetention(keep: 7)), Array(0..<7) + days.map { $0 * 24 })
+        expectEqual(hours(BackupRetention(keep: 7, keepOnly: true)), Array(0..<7))
+        expectEqual(hours(BackupRetention(keep: 2)), [0, 1])
+    }
+
     private static let volume = ObjectKey(namespace: "team", name: "data")
     private static let day: Int64 = 86_400_000
 

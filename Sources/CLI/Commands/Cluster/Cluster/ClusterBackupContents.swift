@@ -33,8 +33,8 @@ struct ClusterBackupExclude: AsyncParsableCommand {
 
 struct ClusterBackupInclude: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "include", abstract: "Back up an excluded volume or directory again.",
-        discussion: "Example:\n  hivemind cluster backup include cache")
+        commandName: "include", abstract: "Add a host path, or an excluded volume, to the cluster's backups.",
+        discussion: "Example:\n  hivemind cluster backup include /srv/uploads")
 
     @OptionGroup var volume: BackupExclusion
 

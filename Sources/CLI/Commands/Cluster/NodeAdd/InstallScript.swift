@@ -30,8 +30,10 @@ enum InstallScript {
             [ -z "$pid" ] || { kill "$pid" && wait "$pid"; }
             [ -z "$named" ] || { sed -i '$d' $defaults; [ -s $defaults ] || rm -f $defaults; }
             case $installed in
-            # Purging deletes the data directory.
-            deb) if [ -n "$fresh" ]; then dpkg --purge hivemind; else dpkg --remove hivemind; fi ;;
+            deb)
+                # This answer lets the purge delete the data directory, which is new.
+                [ -z "$fresh" ] || echo 'hivemind hivemind/purge-data boolean true' | debconf-set-selections
+                if [ -n "$fresh" ]; then dpkg --purge hivemind; else dpkg --remove hivemind; fi ;;
             files)
                 if [ -n "$pid$started" ] && [ -f $prefix/lib/hivemind/uninstall ]; then
                     sh $prefix/lib/hivemind/uninstall --data-dir "$data" --keep-data
