@@ -134,13 +134,16 @@ class PgBackRest:
     def push(self, file: Path) -> None:
         self.execute(f"--stanza={self.stanza}", "archive-push", str(file))
 
-    def back_up(self, kind: str, keep: int) -> None:
+    def back_up(self, kind: str, keep: int, thinned: list[str]) -> None:
+        """Keeps the last `keep` full backups, except those with a label in `thinned`."""
         # A resumed backup would trust the files of an attempt that a full bucket has cut short.
         flags = [f"--type={kind}", f"--repo1-retention-full={keep}", processes(2), "--no-resume"]
         with CREATING[self.file.stem]:
             BACKING_UP.add(self.file.stem)
         try:
             self.execute(f"--stanza={self.stanza}", "backup", *flags, seconds_max=None)
+            for label in thinned:
+                self.execute(f"--stanza={self.stanza}", "expire", f"--set={label}", seconds_max=None)
         finally:
             BACKING_UP.remove(self.file.stem)
 

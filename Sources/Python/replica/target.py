@@ -208,7 +208,7 @@ class Target:
         with ONE_BACKUP:
             self.is_bridging, self.queue.has_hole = self.queue.has_hole, False
             try:
-                repository.back_up(kind, keep)
+                repository.back_up(kind, keep, thinned if kind == "full" else [])
             except Exception:
                 self.queue.has_hole |= self.is_bridging
                 raise
@@ -220,8 +220,6 @@ class Target:
         newest = [one for one in found if one["stanza"] == repository.stanza][-1:]
         if not newest or repository.incomplete(newest):
             raise Fault("files of the new backup are missing in the bucket")
-        for label in thinned if kind == "full" else []:
-            repository.execute(f"--stanza={repository.stanza}", "expire", f"--set={label}", seconds_max=None)
         if kind == "full" and is_expiring:
             self.expire_earlier(repository, found)
         self.check(repository)
