@@ -210,7 +210,7 @@ struct VolumeBackupRun: Sendable {
             SessionSpec(
                 container: container, pid: pid, address: task.address,
                 purpose: .run(ProgramSpec(command: ["/bin/sh", "-c", command]))))
-        let shown = command.count > 60 ? "\(command.prefix(60))…" : command
+        let shown: Substring = HiddenValues.program(of: command).prefix(60)
         let result: Result<VolumeStream.Outcome?, any Error>
         do {
             result = .success(

@@ -159,7 +159,7 @@ extension ComplianceFacts {
             }
             let secret: String = String(words.joined(separator: "-").suffix(63).drop { $0 == "-" })
             var finding: Finding = item.finding(
-                .medium, "its environment variable `\(name)` is stored unencrypted, and every viewer can read it",
+                .medium, "its environment variable `\(name)` is stored unencrypted",
                 "with a secret", ["--env-rm=\(name)", "--secret", "\(secret):env:\(name)"])
             guard item.oldRelease == nil else { return finding }
             finding.fix.summary = "Store a new value as a secret, from standard input. " + finding.fix.summary

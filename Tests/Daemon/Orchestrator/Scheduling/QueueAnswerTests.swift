@@ -34,7 +34,7 @@ import Testing
     func `what is no number is a fault that names it`(text: String) {
         let reason = Self.fault(.output(Array(text.utf8)), .ended(code: 0))
         #expect(
-            reason?.code == .exited && reason?.message.contains("`count jobs`") == true, "\(String(describing: reason))"
+            reason?.code == .exited && reason?.message.contains("`count…`") == true, "\(String(describing: reason))"
         )
         expectEqual(reason?.hint?.contains("hivemind shell shop/redis"), true)
     }

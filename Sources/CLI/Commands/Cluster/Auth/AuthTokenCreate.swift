@@ -12,12 +12,14 @@ struct AuthTokenCreate: AsyncParsableCommand {
         discussion: """
             The token is shown only once, with the command that sets up remote access.
 
-            A viewer can read all objects and logs. An operator can also run apps and move
-            tasks between nodes. An admin can do everything. A token created with
-            --namespace is valid only in that namespace.
+            A viewer can read objects and logs, but not the values of variables and project
+            files. An operator can read those, run apps and move tasks between nodes. An
+            admin can do everything. A token created with --namespace is valid only in that
+            namespace.
 
             --without removes permissions from an operator: exec (includes cp and attach),
-            secret (includes deploying apps that use secrets) and forward.
+            secret (includes reading those values, and deploying apps that use secrets) and
+            forward.
 
             With --rotate, the context that has the token replaces its secret
             automatically until the token expires. Use such a token on one machine only.

@@ -25,11 +25,11 @@ public struct QueueAnswer: Sendable {
         self.place = place
     }
 
-    /// As people typed it, cut off where it is long.
+    /// Only the program, because the arguments may hold a password.
     static func shown(_ command: [String]) -> String {
         // A line for a shell is known by what stands in it.
         let words = command.count == 3 && command[1] == "-c" ? [command[2]] : command
-        return String(words.joined(separator: " ").map { $0.isNewline ? " " : $0 }.prefix(60))
+        return String(HiddenValues.program(of: words.joined(separator: " ")).prefix(60))
     }
 
     /// - Returns: nil while more may follow.

@@ -107,7 +107,7 @@ function serviceVariables(app, hasProject, isFromGit) {
   const subject = { name: app.name, namespace: app.namespace }, isMany = app.services.length > 1;
   const own = app.services.filter(service => !service.spec.labels?.['hivemind.operator']).sort((a, b) => isDatabase(a) - isDatabase(b));
   const items = own.flatMap(({ name: service, spec }) => [
-    ...Object.entries(spec.environment ?? {}).sort().map(([variable, value]) => ({ variable, value })),
+    ...Object.entries(spec.environment ?? {}).sort().map(([variable, value]) => (value === '<redacted>' ? { variable, isHidden: true } : { variable, value })),
     ...(spec.secrets ?? []).filter(secret => secret.variable).map(({ variable, name }) => ({ variable, secret: name }))]
     .map(row => ({ ...subject, ...row, id: `${service}/${row.variable}`, service, isSet: true })));
   const onPlain = one => ({ allowed: row => !row.secret && one.allowed(row), button: (row, props) => !row.secret && one.button(row, props) });
