@@ -174,7 +174,7 @@ class Locks(unittest.TestCase):
         return self.target.push(DATA / segment(1))
 
     def back_up(self):
-        self.target.repository.back_up("full", 1)
+        self.target.repository.back_up("full", 1, [])
 
     def run_during_creation(self, step):
         started = []
