@@ -123,7 +123,7 @@ private struct RouteEntry {
     private static let keys = [
         "domain", "match_headers", "weights", "port", "https", "certificate", "strip_path", "redirect", "maintenance",
         "timeout", "max_body",
-        "rate", "users", "allow", "sticky", "balance", "headers", "http2", "proxy_protocol", "log_queries",
+        "rate", "users", "allow", "public", "sticky", "balance", "headers", "http2", "proxy_protocol", "log_queries",
         "tracing", "trace_sample_rate", "circuit_breaker",
     ]
 
@@ -230,6 +230,7 @@ private struct RouteEntry {
                 subnets.append(subnet)
             }
             route.spec.allow = subnets
+        case "public": route.spec.public = try flag() == true
         case "sticky": route.spec.sticky = try flag()
         case "balance":
             let text = try word()
@@ -291,6 +292,7 @@ extension ProjectRoute {
             "circuit_breaker": spec.circuitBreaker.map { JSONValue.integer(Int64($0)) },
             "users": spec.users.map { .text($0) },
             "allow": spec.allow.map { .array($0.map { .text($0.description) }) },
+            "public": spec.public.map { JSONValue.bool($0) },
             "sticky": yes(spec.sticky),
             "balance": spec.balance.map { .text($0.rawValue) },
             "headers": spec.headers.map { .object($0.mapValues { .text($0) }) },

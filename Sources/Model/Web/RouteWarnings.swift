@@ -9,8 +9,12 @@ public enum RouteWarnings {
         for route in others + routes { domains[route.webAddress.domain, default: [:]][route.webAddress] = route.spec }
         var warnings: [String] = []
         for route in routes {
-            let found: [String] = about(route.webAddress, route.spec, specs: domains[route.webAddress.domain] ?? [:])
-            for warning in found where !warnings.contains(warning) { warnings.append(warning) }
+            let (address, spec): (WebAddress, WebRouteSpec) = (route.webAddress, route.spec)
+            if let redirect = spec.redirect,
+                leadsBack(redirect, to: address, spec, among: Array((domains[address.domain] ?? [:]).keys))
+            {
+                warnings.append("`\(address)` redirects to itself, which may cause a redirect loop")
+            }
             if let other: WebAddress = redirectingBack(to: route.webAddress, domains) {
                 warnings.append("`\(other)` redirects back to `\(route.webAddress)`, which causes a redirect loop")
             }
@@ -31,31 +35,6 @@ public enum RouteWarnings {
             current = next
         }
         return nil
-    }
-
-    /// - Parameter specs: of all routes of its domain, itself too.
-    private static func about(_ address: WebAddress, _ spec: WebRouteSpec, specs: [WebAddress: WebRouteSpec])
-        -> [String]
-    {
-        let addresses: [WebAddress] = specs.keys.sorted()
-        var warnings: [String] = []
-        // One that redirects lets nobody come to an app.
-        for route in addresses where specs[route]?.redirect == nil {
-            // The one that would take its requests without it.
-            let above: WebAddress? = taker(of: route.path, among: addresses.filter { $0 != route })
-            guard let plain = above, route == address || plain == address else { continue }
-            var missing: [String] = []
-            if specs[plain]?.allow != nil, specs[route]?.allow == nil { missing.append("--allow") }
-            if specs[plain]?.users != nil, specs[route]?.users == nil { missing.append("--users") }
-            if missing.isEmpty { continue }
-            let flags: String = missing.joined(separator: " and ")
-            let who: String = route.match == nil ? "any client" : "any client that sends the header"
-            warnings.append("`\(route)` lacks the \(flags) of `\(plain)`, so \(who) can access it")
-        }
-        if let redirect = spec.redirect, leadsBack(redirect, to: address, spec, among: addresses) {
-            warnings.append("`\(address)` redirects to itself, which may cause a redirect loop")
-        }
-        return warnings
     }
 
     /// The route that takes requests for a path, whatever their headers.

@@ -45,6 +45,8 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var users: String?
     /// Only clients from there; nil for all.
     public var allow: [IPSubnet]?
+    /// True: it inherits neither `users` nor `allow`. False: it does, even if an upgrade left it open.
+    public var `public`: Bool?
     /// A browser stays with the replica that answered it first.
     public var sticky: Bool?
     /// Nil: `service`.
@@ -84,7 +86,8 @@ extension WebRouteSpec {
 
     /// The lowest feature level that stores all of its fields.
     public var level: FeatureLevel {
-        circuitBreaker != nil ? .level7 : tracing == nil && traceSampleRate == nil ? .level5 : .level6
+        if self.public != nil { return .level9 }
+        return circuitBreaker != nil ? .level7 : tracing == nil && traceSampleRate == nil ? .level5 : .level6
     }
 
     /// The secrets that the proxy reads for the route.

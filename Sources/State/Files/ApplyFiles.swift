@@ -56,7 +56,7 @@ extension Applier {
         guard try newestVersion(.secret, key) != nil else { return .refused(try unknownFile(.secret, key)) }
         if let problem = try refusal(ofDeleting: .secret, key) { return .refused(problem) }
         let routes = try StateView(db: db).webRoutes(namespace: key.namespace)
-        if let route = routes.first(where: { $0.spec.certificate == key.name || $0.spec.users == key.name }) {
+        if let route = routes.first(where: { $0.spec.secretNames.contains(key.name) || $0.keptAccess?.users == key }) {
             return .refused(
                 Problem(
                     .conflict, "secret `\(key)` is used by the route `\(route.address)`",
@@ -98,7 +98,9 @@ extension Applier {
     func filesUsedOutsideApps(in namespace: String) throws -> Set<FileKey> {
         let view = StateView(db: db)
         var secrets: [String?] = []
-        for route in try view.webRoutes(namespace: namespace) { secrets += [route.spec.certificate, route.spec.users] }
+        for route in try view.webRoutes(namespace: namespace) {
+            secrets += [route.spec.certificate, route.spec.users, route.keptAccess?.users?.name]
+        }
         for row in try view.volumeBackups() where row.volume.namespace == namespace {
             if try !isSuspended(row) { secrets.append(row.rule.bucket?.credentials) }
         }

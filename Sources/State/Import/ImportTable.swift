@@ -98,7 +98,7 @@ struct ImportTable: Sendable {
     private static let network: [ImportTable] = [
         Self("published_ports", port),
         Self("host_ports", port),
-        Self("web_routes", "domain path namespace app spec @version created_at"),
+        Self("web_routes", "domain path namespace app spec @version created_at kept_access"),
         Self("declared_routes", "namespace app domain path pending"),
         // Clients trust the old CA of local domains, and the public CA knows the old account.
         Self("web_certificates", "name source *sealed open ends_at fault faults tried_at", replaces: true),

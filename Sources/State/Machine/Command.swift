@@ -365,6 +365,7 @@ public struct PutApp: Hashable, Codable, Sendable {
 
     /// The highest level that the command's own fields or one of its services need.
     fileprivate var level: FeatureLevel {
+        if spec.services.contains(where: { $0.level >= .level9 }) { return .level9 }
         // Older nodes would also store an empty list differently.
         if spec.services.contains(where: { $0.routes != nil }) { return .level7 }
         if recreate != nil || project != nil || files?.contains(where: { $0.detached != nil }) == true {

@@ -92,7 +92,8 @@ enum Schema {
             tables: level7Features.flatMap(\.tables)),
         SchemaStep(level: .level8, statements: AuditTable.addressColumn, tables: []),
         SchemaStep(
-            level: .level9, statements: SensitiveConfigs.column + unreleased.map(\.statements).joined(),
+            level: .level9,
+            statements: SensitiveConfigs.column + WebTables.keptAccessColumn + unreleased.map(\.statements).joined(),
             tables: unreleased.flatMap(\.tables)),
     ]
 

@@ -9,5 +9,6 @@ enum Level9Migration {
         try applier.keepOpenTraffic()
         try applier.recordPresentHostPaths()
         try applier.markProjectFiles()
+        try applier.keepRoutesPublic()
     }
 }

@@ -7,6 +7,7 @@ extension Applier {
     /// Rejects a release whose routes cannot all be written, and marks those that have to change.
     /// The services must be written already.
     func claimRoutes(of key: ObjectKey) throws -> Problem? {
+        try closePreview(key)
         let pending: [WebAddress] = try markRoutes(of: key)
         guard !pending.isEmpty else { return nil }
         var problem: Problem?

@@ -28,7 +28,7 @@ extension Applier {
         }
         let known = try view.webRoute(address)
         if let problem = try view.refusal(ofDomain: address, in: change.namespace) { return .refused(problem) }
-        if let known, known.spec == change.spec { return .done(.unchanged) }
+        if let known, known.spec == change.spec { return .done(try endKeptAccess(change) ? .changed : .unchanged) }
         if known == nil {
             let count = try db.row("SELECT count(*) AS n FROM web_routes")?.integer("n") ?? 0
             guard try allowsAnother(.routes, used: count, in: change.namespace, rows: "web_routes WHERE 1") else {
@@ -43,13 +43,14 @@ extension Applier {
         }
         try db.run(
             """
-            INSERT INTO web_routes VALUES (?, ?, ?, ?, ?, ?, ?)
+            INSERT INTO web_routes (domain, path, namespace, app, spec, version, created_at) VALUES (?, ?, ?, ?, ?, ?, ?)
             ON CONFLICT (domain, path) DO UPDATE SET app = excluded.app, spec = excluded.spec, version = excluded.version
             """,
             [
                 address.domain, address.storedPath, change.namespace, change.spec.app,
                 String(decoding: try JSON.encodeExact(change.spec), as: UTF8.self), version, now.milliseconds,
             ])
+        _ = try endKeptAccess(change)
         // Whoever changes a route has mended what kept its domain from a certificate, and need not wait for the next try.
         try db.run(
             """
@@ -88,10 +89,8 @@ extension Applier {
     func removeWebRoute(_ change: WebRouteChange) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
-        try db.run(
-            "DELETE FROM web_routes WHERE domain = ? AND path = ? AND namespace = ?",
-            [change.address.domain, change.address.storedPath, change.namespace])
-        guard db.changesCount > 0 else {
+        let arguments: StatementArguments = [change.address.domain, change.address.storedPath, change.namespace]
+        guard try deleteRoutes(where: "domain = ? AND path = ? AND namespace = ?", arguments) else {
             return .refused(
                 Problem(
                     .notFound, "no route `\(change.address)`",
@@ -118,8 +117,7 @@ extension Applier {
             try db.run("DELETE FROM declared_routes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
             try editDeclaredRoutes(naming: app) { $0.app == app.name ? $0 : $0.without(app.name) ?? $0 }
         }
-        try db.run("DELETE FROM web_routes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
-        if db.changesCount > 0 { try forgetCertificates() }
+        if try deleteRoutes(where: "namespace = ? AND app = ?", [app.namespace, app.name]) { try forgetCertificates() }
     }
 
     /// Those of domains without a route. What an authority gave stays until it ends, since the route may come back and authorities

@@ -10,7 +10,15 @@ public struct WebRouteRow: Hashable, Sendable {
     /// Index of the last change.
     public var version: UInt64
     public var createdAt: Timestamp
+    /// What it inherited from a route that was deleted, or empty for `staysPublic`.
+    public var keptAccess: RouteAccess?
 
+    /// An SQL condition for a row that has a login or an address list. From feature level 9 on.
+    static let isProtected: String =
+        "coalesce(json_extract(spec, '$.users'), json_extract(spec, '$.allow'), kept_access) IS NOT NULL"
+
+    /// It was open before routes inherited their access, and inherits nothing until its spec sets `public`.
+    public var staysPublic: Bool { keptAccess?.isOpen == true }
     public var app: ObjectKey { ObjectKey(namespace: namespace, name: spec.app) }
     /// True for the row that `servedRoutes` adds for the web UI. It has no namespace and no app.
     public var isUI: Bool { namespace.isEmpty }
@@ -30,6 +38,8 @@ public struct WebRouteRow: Hashable, Sendable {
         spec = try JSON.decodeExact(WebRouteSpec.self, from: Data(row.text("spec").utf8))
         version = row.index("version")
         createdAt = row.time("created_at")
+        guard row.hasColumn("kept_access"), let kept = row.optionalText("kept_access") else { return }
+        keptAccess = try JSON.decodeExact(RouteAccess.self, from: Data(kept.utf8))
     }
 }
 
@@ -180,6 +190,7 @@ enum WebTables {
         """
 
     static let tables = [("web_routes", "domain, path"), ("web_certificates", "name")]
+    static let keptAccessColumn: String = "ALTER TABLE web_routes ADD COLUMN kept_access TEXT;"
     static let acme = "acme"
     static let fronts = "web_fronts"
 }

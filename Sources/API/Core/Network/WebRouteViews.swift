@@ -39,6 +39,8 @@ public struct WebRouteView: Hashable, Sendable {
     public var traceState: TraceState?
     /// True if the route is part of its app's release; nil for a route that was created manually.
     public var declared: Bool?
+    /// The login and the address list that it gets from other routes.
+    public var inherited: RouteAccess?
     /// Settings that are allowed but rarely intended. Only a response about one route has them.
     public var warnings: [String]?
     public var createdAt: Timestamp
@@ -69,7 +71,7 @@ public struct WebRouteView: Hashable, Sendable {
 extension WebRouteView: Codable {
     private enum Key: String, CodingKey {
         case domain, path, match, namespace, url, state, reason, certificateSource, certificateEndsAt
-        case certificateReason, certificateWarning, traceState, declared, warnings, createdAt, version
+        case certificateReason, certificateWarning, traceState, declared, inherited, warnings, createdAt, version
     }
 
     public init(from decoder: any Decoder) throws {
@@ -88,6 +90,7 @@ extension WebRouteView: Codable {
         certificateWarning = try values.decodeIfPresent(Reason.self, forKey: .certificateWarning)
         traceState = try values.decodeIfPresent(TraceState.self, forKey: .traceState)
         declared = try values.decodeIfPresent(Bool.self, forKey: .declared)
+        inherited = try values.decodeIfPresent(RouteAccess.self, forKey: .inherited)
         warnings = try values.decodeIfPresent([String].self, forKey: .warnings)
         createdAt = try values.decode(Timestamp.self, forKey: .createdAt)
         version = try values.decode(UInt64.self, forKey: .version)
@@ -109,6 +112,7 @@ extension WebRouteView: Codable {
         try values.encodeIfPresent(certificateWarning, forKey: .certificateWarning)
         try values.encodeIfPresent(traceState, forKey: .traceState)
         try values.encodeIfPresent(declared, forKey: .declared)
+        try values.encodeIfPresent(inherited, forKey: .inherited)
         try values.encodeIfPresent(warnings, forKey: .warnings)
         try values.encode(createdAt, forKey: .createdAt)
         try values.encode(version, forKey: .version)

@@ -27,6 +27,8 @@ struct KubeRouting: Sendable {
                 if route.spec.certificate == nil, let own = old?.certificate, !leaving.contains(own) {
                     route.spec.certificate = own
                 }
+                // An Ingress cannot say this.
+                route.spec.public = old?.public
                 if let old, old.app != route.spec.app {
                     try await release(route, from: old, client(namespace))
                     late.append(route)

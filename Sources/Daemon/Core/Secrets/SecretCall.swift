@@ -40,9 +40,12 @@ package struct SecretResponder: Sendable {
                     && task.spec[.secret].contains { $0.name == call.secret.name && $0.version == call.version }
             }
             // Every node may be the one that a browser asks.
-            let isOfRoute = try view.webRoutes(namespace: call.secret.namespace).contains { route in
-                [route.spec.certificate, route.spec.users].contains(call.secret.name)
-            }
+            let isOfRoute =
+                try !isNeeded
+                && view.webRoutes().contains { route in
+                    route.keptAccess?.users == call.secret
+                        || route.namespace == call.secret.namespace && route.spec.secretNames.contains(call.secret.name)
+                }
             let isOfBackup = try view.isBackupCredential(call.secret, on: node.id)
             return isNeeded || isOfRoute || isOfBackup ? try view.secret(call.secret, version: call.version) : nil
         }

@@ -155,7 +155,8 @@ struct NetworkExposure: AsyncParsableCommand {
                 domains.append(
                     Domain(
                         namespace: route.namespace, app: name, url: route.url, leadsTo: RouteText.goal(route),
-                        clients: route.spec.allow?.map(\.description), users: route.spec.users))
+                        clients: (route.spec.allow ?? route.inherited?.allow)?.map(\.description),
+                        users: route.spec.users ?? route.inherited?.users?.name))
             }
         }
         return domains

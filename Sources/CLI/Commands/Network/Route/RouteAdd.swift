@@ -85,6 +85,10 @@ package struct RouteAdd: AsyncParsableCommand {
     var users: String?
     @Option(help: ArgumentHelp("Allow only clients from this address range. Repeatable.", valueName: "cidr"))
     var allow: [String] = []
+    @Flag(
+        name: .customLong("public"), inversion: .prefixedNo,
+        help: "Skip or inherit the --users and --allow of the routes above this one (default: inherit).")
+    var isPublic: Bool?
     @Flag(help: "Enable sticky sessions: send each browser to the same replica.")
     var sticky = false
     @Option(help: ArgumentHelp("Load balancing method (default: the service's setting).", valueName: "mode"))
@@ -145,7 +149,10 @@ package struct RouteAdd: AsyncParsableCommand {
             output.note("note: \(reason.message)")
             if reason != answer.value.reason, let hint = reason.hint { output.note("hint: \(hint)") }
         }
-        if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
+        if let text = answer.value.inherited?.text { output.note("note: the route inherits \(text)") }
+        if wanted.public != answer.value.spec.public {
+            output.note("warning: the daemon ignored --public; upgrade it to 0.6.0 or later")
+        } else if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
             output.note("warning: the daemon ignored --circuit-breaker; upgrade it to 0.4.0 or later")
         } else if wanted.level > answer.value.spec.level {
             output.note("warning: the daemon ignored the tracing options; upgrade it to 0.3.0 or later")
@@ -184,6 +191,7 @@ package struct RouteAdd: AsyncParsableCommand {
         spec.redirect = redirect ?? spec.redirect
         spec.requestsPerSecond = rate ?? spec.requestsPerSecond
         spec.users = users ?? spec.users
+        spec.public = isPublic ?? spec.public
         if let maintenance { spec.maintenance = maintenance ? true : nil }
         if let logQueries { spec.logQueries = logQueries ? true : nil }
         if let rate = traceSampleRate, !(rate >= 0 && rate <= 1) {
@@ -231,6 +239,14 @@ package struct RouteAdd: AsyncParsableCommand {
 extension WebRouteView {
     /// Its state's reason, and why browsers reject its certificate. A daemon before 0.5.0 reports only some causes of that.
     var notes: [Reason] { [reason, certificateWarning ?? certificateReason].compactMap(\.self) }
+}
+
+extension RouteAccess {
+    /// As in `the login of shop.example.com`.
+    var text: String {
+        [usersFrom.map { "the login of \($0)" }, allowFrom.map { "the address list of \($0)" }].compactMap(\.self)
+            .joined(separator: " and ")
+    }
 }
 
 /// Words for routes that several verbs share.

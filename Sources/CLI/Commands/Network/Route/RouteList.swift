@@ -29,8 +29,10 @@ struct RouteList: WatchableVerb {
         let items = routes.value.items
         let now = output.terminal.now()
         let traffic = output.format == .wide && !items.isEmpty ? try await traffic(client, output) : [:]
+        let inherits: Bool = items.contains { $0.inherited != nil }
         var table = Table([
-            "ADDRESS", .namespace(items.map(\.namespace)), "LEADS TO", "STATE", .wide("LIMITS"), .wide("REQUESTS"),
+            "ADDRESS", .namespace(items.map(\.namespace)), "LEADS TO", "STATE",
+            inherits ? "INHERITS" : .wide("INHERITS"), .wide("LIMITS"), .wide("REQUESTS"),
             .wide("ERRORS"), .wide("ANSWERS IN"), "CERTIFICATE", "AGE",
         ])
         table.rows = items.map { route in
@@ -39,7 +41,7 @@ struct RouteList: WatchableVerb {
                 Cell(route.url), Cell(route.namespace), Cell(RouteText.goal(route)),
                 Cell(
                     route.spec.maintenance == true ? "maintenance" : route.state.rawValue,
-                    route.state == .ready ? .plain : .bad), Cell(Self.limits(route.spec)),
+                    route.state == .ready ? .plain : .bad), Cell(route.inherited?.text), Cell(Self.limits(route.spec)),
                 Cell(traffic.map { "\(UsageText.percent($0.requestsPerSecond))/s" }),
                 Cell(traffic.map { "\(UsageText.percent($0.errorsPerSecond))/s" }),
                 Cell(traffic?.responseMilliseconds.map(Format.milliseconds)),
@@ -81,7 +83,8 @@ struct RouteList: WatchableVerb {
     private static func limits(_ spec: WebRouteSpec) -> String? {
         let all = [
             spec.users.map { "users \($0)" }, spec.allow.map { "from \($0.map(\.description).joined(separator: " "))" },
-            spec.requestsPerSecond.map { "\($0)/s" }, spec.bodyBytesMax.map { "\($0) bytes" },
+            spec.public == true ? "public" : nil, spec.requestsPerSecond.map { "\($0)/s" },
+            spec.bodyBytesMax.map { "\($0) bytes" },
         ].compactMap { $0 }
         return all.isEmpty ? nil : all.joined(separator: ", ")
     }

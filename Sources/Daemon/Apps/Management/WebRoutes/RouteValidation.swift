@@ -38,6 +38,11 @@ struct RouteValidation: Sendable {
             }
         }
         if let name = spec.users {
+            let secret: ObjectKey = try await backend.state.read {
+                try RouteInheritance($0).secret(named: name, in: namespace)
+            }
+            // A preview may use the login of production, which was checked there.
+            if secret.namespace != namespace { return }
             let file = PasswordFile(SecretBytes(Array(try await text(name).utf8)))
             if let fault = file.fault {
                 throw Problem(.invalidSpec, "in secret `\(name)`, \(fault.message)", hint: fault.hint).at("users")

@@ -179,6 +179,7 @@ struct RouteLook {
     private let certificates: [String: WebCertificateRow]
     private let acme: ACMESettings?
     private let zone: String?
+    private let inheritance: RouteInheritance
     private let exportsTraces: Bool
     /// A task that cannot be rescheduled keeps the last status that its node reported.
     private let downNodes: Set<NodeID>
@@ -191,6 +192,7 @@ struct RouteLook {
         certificates = Dictionary(try view.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         acme = try view.acme()
         zone = try view.servedZone()
+        inheritance = try RouteInheritance(view)
         exportsTraces = try WebPlan.exportsTraces(view)
         downNodes = Set(try view.nodes().filter { $0.liveness == .down }.map(\.id))
     }
@@ -229,6 +231,8 @@ struct RouteLook {
             certificateSource: isGiven ? "given" : shown?.source.rawValue, certificateEndsAt: shown?.endsAt,
             createdAt: row.createdAt, version: row.version)
         if try view.routeOwners(row.address).contains(row.app) { answer.declared = true }
+        let inherited: RouteAccess = try inheritance.inherited(by: row)
+        if !inherited.isOpen, !row.staysPublic { answer.inherited = inherited }
         if let acme, spec.https != .off, !isGiven, shown?.source != .acme {
             answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme, zone: zone)
         }

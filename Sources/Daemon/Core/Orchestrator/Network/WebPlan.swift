@@ -44,12 +44,13 @@ public struct WebPlan: Hashable, Sendable {
         var services: [ObjectKey: [ServiceRow]] = [:]
         let sleepers = try state.autoscalers().filter { $0.rule.min == 0 }
         let hasTraceTarget: Bool = try exportsTraces(state)
+        let inheritance: RouteInheritance = try RouteInheritance(state)
         for row in rows {
             let domain = row.address.domain
             var isBelieved = false
             if row.spec.https != .off {
                 if let name = row.spec.certificate {
-                    let source = try newest(name, of: row, state)
+                    let source = try newest(ObjectKey(namespace: row.namespace, name: name), state)
                     if let source { plan.certificates[domain] = source }
                     isBelieved = source != nil
                 } else if let certificate = made[domain], certificate.sealed != nil {
@@ -82,8 +83,16 @@ public struct WebPlan: Hashable, Sendable {
             if row.spec.shares != nil { target.shares = shares(places) } else { target.isOnNodes = places[0].isOnNodes }
             target.isSecured =
                 row.spec.https == .only || (row.spec.https ?? .auto == .auto && isBelieved)
-            plan.routes.append(
-                Route(target: target, users: try row.spec.users.flatMap { try newest($0, of: row, state) }))
+            let access: RouteAccess = try inheritance.access(of: row)
+            let users: Source? = try access.users.flatMap { try newest($0, state) }
+            (target.spec.users, target.spec.allow) = (access.users?.name, access.allow)
+            // Without its password file, the route would admit every client.
+            if access.users != nil, users == nil { target.spec.maintenance = true }
+            // The code of a preview must not see the passwords of production.
+            if let secret = access.users, secret.namespace != row.namespace {
+                target.spec.headers = (row.spec.headers ?? [:]).merging(["Authorization": ""]) { own, _ in own }
+            }
+            plan.routes.append(Route(target: target, users: users))
         }
         return plan
     }
@@ -204,10 +213,8 @@ public struct WebPlan: Hashable, Sendable {
 
     private static let account = WebCertificateRow.Source.account.rawValue
 
-    private static func newest(_ name: String, of row: WebRouteRow, _ state: StateView) throws -> Source? {
-        try state.secrets(namespace: row.namespace, name: name).first.map {
-            .secret(ObjectKey(namespace: row.namespace, name: name), $0.version)
-        }
+    private static func newest(_ key: ObjectKey, _ state: StateView) throws -> Source? {
+        try state.secrets(namespace: key.namespace, name: key.name).first.map { .secret(key, $0.version) }
     }
 
     /// Whether requests of some domain come to it.

@@ -33,6 +33,7 @@ enum RouteSchema {
             Field("requests_per_second", .number(1...1_000_000), "Rate limit for each client."),
             Field("users", .text(), "Secret with a password file."),
             Field("allow", .list(.text(), most: 200), "Client networks that have access."),
+            Field("public", .flag, "Do not inherit `users` and `allow` from other routes."),
             Field("sticky", .flag, "Keep a browser on one replica."),
             Field("balance", .words(WebRouteSpec.Balance.allCases.map(\.rawValue)), "How a replica is chosen."),
             Field("headers", .map(.text(), most: 50), "Headers that are set on requests."),

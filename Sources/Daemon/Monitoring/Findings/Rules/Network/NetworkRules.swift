@@ -5,5 +5,6 @@ extension FindingRules {
     static let network: [FindingRule] = [
         UnreachablePort.find, BrokenOverlay.find, UnknownName.find, RefusedCall.find, UnansweredCall.find,
         LocalhostCall.find, StalledServer.find, FailingRequests.find, ProxyRedirectLoop.find, OpenSinceUpgrade.find,
+        PublicRoute.find,
     ]
 }

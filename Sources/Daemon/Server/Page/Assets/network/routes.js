@@ -78,7 +78,7 @@ export const issuers = { local: 'the cluster\'s CA (browsers warn until they tru
 
 const PUT_SECRET = 'PUT /v1/secrets/{name}', DELETE_SECRET = 'DELETE /v1/secrets/{name}';
 const FLAGS = ['strip_path', 'maintenance', 'sticky', 'http2', 'proxy_protocol', 'log_queries'];
-const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'balance', 'tracing', 'trace_sample_rate', 'circuit_breaker'];
+const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'public', 'balance', 'tracing', 'trace_sample_rate', 'circuit_breaker'];
 
 const servicesOf = (values, subject) => all('app').find(app => app.name === values.app && app.namespace === namespaceOf(values, subject))?.services.map(service => service.name) ?? [];
 const withNew = (options, label) => () => [...options, ...can(PUT_SECRET) ? [['new', label]] : []];
@@ -94,7 +94,7 @@ const settingFields = ownHints({
   tls: { label: 'Certificate', value: 'auto', short: true, when: values => values.https !== 'off', options: withNew([['auto', 'Automatic'], ['secret', 'From a secret']], 'Upload my own') },
   certificate: { label: 'Secret with the certificate and its key', pick: 'secret', required: true, when: values => values.tls === 'secret' },
   chain: pem('Certificate chain (PEM)'), key: pem('Private key (PEM)', { secret: true }),
-  access: { label: 'Password', value: 'open', short: true, options: withNew([['open', 'None'], ['secret', 'Users from a secret']], 'Enter users') },
+  access: { label: 'Password', value: 'open', short: true, options: withNew([['open', 'None of its own'], ['secret', 'Users from a secret']], 'Enter users') },
   requests_per_second: { label: 'Rate limit for each client', placeholder: 'requests per second' },
   users: { label: 'Secret with lines of NAME:HASH', pick: 'secret', required: true, when: values => values.access === 'secret' },
   logins: { label: 'Users', add: 'Add user', required: true, errorOf: ['users', 'data'], value: [{}], when: values => values.access === 'new', hint: 'Only hashes of the passwords are stored.',
@@ -103,6 +103,7 @@ const settingFields = ownHints({
   maintenance: 'Maintenance mode: answer every request with status 503',
   ...advanced({
     allow: { label: 'Allowed client addresses', add: 'Add address range', item: { placeholder: '10.0.0.0/8', mono: true } },
+    public: { label: 'Password and addresses of the domain', short: true, placeholder: 'Default', options: [[false, 'Inherit'], [true, 'Do not inherit (public)']] },
     headers: { label: 'Headers to set on requests', add: 'Add header' },
     shares: { label: 'Other apps that share the requests', add: 'Add app', item: { fields: ownHints({
       app: { label: 'App', pick: 'app', short: true }, service: { label: 'Service', short: true }, port: 'Port', weight: 'Weight' }) } },
@@ -147,7 +148,7 @@ const routeFlags = spec => flags({
   redirect: spec.redirect, allow: spec.allow, header: Object.entries(spec.headers ?? {}).map(([name, value]) => `${name}: ${value}`),
   weight: spec.shares && [{ app: spec.app, weight: spec.weight }, ...spec.shares].map(({ app, service, port, weight }) => `${app}${service ? `/${service}` : ''}${port ? `:${port}` : ''}=${weight}`),
   timeout: millisecondsText(spec.timeout_milliseconds), 'max-body': sizeText(spec.body_bytes_max), balance: spec.balance, ...Object.fromEntries(FLAGS.map(key => [key.replace('_', '-'), spec[key]])),
-  tracing: spec.tracing, 'no-tracing': spec.tracing === false, 'trace-sample-rate': spec.trace_sample_rate, 'circuit-breaker': spec.circuit_breaker });
+  public: spec.public, 'no-public': spec.public === false, tracing: spec.tracing, 'no-tracing': spec.tracing === false, 'trace-sample-rate': spec.trace_sample_rate, 'circuit-breaker': spec.circuit_breaker });
 
 const routeForm = {
   endpoint: 'PUT /v1/routes/{name}', sometimes: [PUT_SECRET, DELETE_SECRET], formTest: 'route-form', wide: true, renew: ['routes', 'secrets'],
@@ -246,7 +247,7 @@ const check = route => attempt(`check/${idOf(route)}`, async () => {
 function overview(route) {
   const { namespace } = route, rates = traffic()?.get(nameOf(route)), secret = name => h('a', { href: link('secrets', { namespace, name }) }, name);
   const warnings = need(`routes/${idOf(route)}`, () => get(at('routes', nameOf(route)), { namespace }), { stamp: route.version, every: 30_000 }).value?.warnings ?? [];
-  const options = [[route.strip_path, 'path removed'], [route.sticky, 'sticky sessions'], [route.balance === 'least-connections', 'least connections'], [route.http2, 'HTTP/2 to the app'],
+  const options = [[route.public, 'public'], [route.strip_path, 'path removed'], [route.sticky, 'sticky sessions'], [route.balance === 'least-connections', 'least connections'], [route.http2, 'HTTP/2 to the app'],
     [route.proxy_protocol, 'PROXY protocol'], [route.log_queries, 'query strings logged'], [route.circuit_breaker, 'circuit breaker']].filter(([isOn]) => isOn).map(([, text]) => text);
   return h('div.pad', why(route.reason, route.state === 'ready' ? 'warn' : routeState(route).tone), warnings.map(message => why({ message })),
     route.maintenance ? note('warn', h('p', 'The route is in maintenance mode. Clients get status 503.'))
@@ -260,6 +261,8 @@ function overview(route) {
         route.certificate_source === 'local' && h('div', h('a', { href: '#/https' }, 'Get a trusted certificate'))],
       route.certificate_reason && ['Why not from ACME', prose(route.certificate_reason.message)],
       route.redirect && ['Redirects to', h('code', route.redirect)], route.users && ['Password', 'users in secret ', secret(route.users)],
+      route.inherited?.users && ['Password', `inherited from ${route.inherited.users_from}`],
+      route.inherited?.allow && ['Allowed addresses', `${route.inherited.allow.join(', ')}, inherited from ${route.inherited.allow_from}`],
       route.allow && ['Allowed addresses', route.allow.join(', ')], route.requests_per_second && ['Rate limit', `${plural(route.requests_per_second, 'request')} per second per client`],
       route.timeout_milliseconds && ['Response timeout', span(route.timeout_milliseconds / 1000)], route.body_bytes_max && ['Maximum request size', bytes(route.body_bytes_max)],
       route.headers && ['Headers set', Object.keys(route.headers).join(', ')], options.length > 0 && ['Options', options.join(', ')],

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import GRDB
+internal import Model
+
+// Maintains `WebRouteRow.keptAccess`. From feature level 9 on.
+extension Applier {
+    /// Deletes routes without opening those that inherit from them.
+    /// - Returns: whether any route matched the SQL condition.
+    func deleteRoutes(where condition: String, _ arguments: StatementArguments) throws -> Bool {
+        let view: StateView = StateView(db: db)
+        let sql: String = "SELECT 1 FROM web_routes WHERE \(condition) AND \(WebRouteRow.isProtected)"
+        let protects: Bool = try StateMachine.level(db) >= .level9 && db.row(sql, arguments) != nil
+        let before: RouteInheritance? = protects ? try RouteInheritance(view) : nil
+        try db.run("DELETE FROM web_routes WHERE \(condition)", arguments)
+        guard let before else { return db.changesCount > 0 }
+        let after: RouteInheritance = try RouteInheritance(view)
+        for row in try view.webRoutes() where !row.staysPublic {
+            let (old, new): (RouteAccess, RouteAccess) = (try before.inherited(by: row), try after.inherited(by: row))
+            if new.filled(from: old) != new { try keep(old, for: row.address) }
+        }
+        return true
+    }
+
+    /// Ends the kept access that a written route replaces: its own if `public` overrides it, and what it had left behind.
+    /// - Returns: whether any ended.
+    func endKeptAccess(_ change: PutWebRoute) throws -> Bool {
+        guard try StateMachine.level(db) >= .level9 else { return false }
+        try db.run(
+            """
+            UPDATE web_routes SET kept_access = NULL WHERE kept_access IS NOT NULL AND namespace = ?1 AND (
+                domain = ?3 AND path = ?4 AND (?2 OR NOT ?2 AND kept_access = '{}')
+                OR kept_access != '{}'
+                AND coalesce(json_extract(kept_access, '$.usersFrom'), ?5) = ?5
+                AND coalesce(json_extract(kept_access, '$.allowFrom'), ?5) = ?5)
+            """,
+            [
+                change.namespace, change.spec.public, change.address.domain, change.address.storedPath,
+                change.address.description,
+            ])
+        return db.changesCount > 0
+    }
+
+    /// A preview that stayed public through an upgrade gets production's login with its next release.
+    func closePreview(_ app: ObjectKey) throws {
+        guard try StateMachine.level(db) >= .level9, app.namespace.hasPrefix("preview-"),
+            try StateView(db: db).productionApps()[app.namespace] != nil
+        else { return }
+        try db.run(
+            "UPDATE web_routes SET kept_access = NULL WHERE namespace = ? AND kept_access = '{}'", [app.namespace])
+    }
+
+    func keep(_ access: RouteAccess, for address: WebAddress) throws {
+        try db.run(
+            "UPDATE web_routes SET kept_access = ? WHERE domain = ? AND path = ?",
+            [String(decoding: try JSON.encodeExact(access), as: UTF8.self), address.domain, address.storedPath])
+    }
+}
