@@ -25,6 +25,9 @@ extension Applier {
         if let problem = try insertStagedRows(commit, &arrivals) { return problem }
         try keepOwnSecrets(arrivals)
         for app in arrivals.apps { if let problem = try finishImport(of: app) { return problem } }
+        if commit.namespace != nil, commit.isUndelete != true {
+            for app in arrivals.apps { if let problem = try confine(copy: app) { return problem } }
+        }
         for model in arrivals.models { try settleWeights(model) }
         if commit.namespace == nil || commit.isUndelete == true {
             for namespace in arrivals.namespaces.sorted() {

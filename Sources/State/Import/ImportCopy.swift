@@ -85,7 +85,8 @@ extension ImportEditor {
         }
         for (text, app) in notes { note(text, about: app) }
         findings.notes.append(
-            "the copy has no routes, schedules, backups, standbys, git source, network policies or external services")
+            "the copy has no routes, schedules, backups, standbys, git source or external services, nor the original's network policies"
+        )
         findings.notes.append(
             "names that end in `\(ImportDraft.domain(of: old))` now end in `\(ImportDraft.domain(of: new))`; "
                 + "all other addresses and credentials are those of the original")
@@ -136,7 +137,23 @@ extension ImportEditor {
     }
 }
 
+extension Applier {
+    /// Limits a copy to its namespace, because it has the credentials of the original. From feature level 9 on.
+    func confine(copy app: ObjectKey) throws -> Problem? {
+        guard try StateMachine.level(db) >= .level9 else { return nil }
+        let key: ObjectKey = ObjectKey(namespace: app.namespace, name: ImportDraft.policyName("copy", app.name))
+        let spec = EgressPolicySpec(from: PolicyTarget(app: app.name), to: [PolicyGoal(.namespace(app.namespace))])
+        guard case .refused(let problem) = try changeEgress(.put(policy: key, spec: spec)) else { return nil }
+        return problem
+    }
+}
+
 extension ImportDraft {
+    /// The name of an egress policy that a restore creates, as in `copy-shop`. It has at most 40 characters.
+    public static func policyName(_ purpose: String, _ name: String) -> String {
+        "\(purpose)-\(name.count <= 35 ? name : String(StableHash.of(name.utf8), radix: 36))"
+    }
+
     /// The end of the full DNS names in a namespace. A copy that kept it would connect to the original's database.
     public static func domain(of namespace: String) -> String { ".\(namespace).hive.internal" }
 }

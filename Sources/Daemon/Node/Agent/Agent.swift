@@ -344,6 +344,7 @@ package final class Agent: Service {
         try await pulled
         let network = try await attachment
         await published
+        try await publisher.awaitLimits(of: request.address)
         try Task.checkCancellation()
         let asking = RunOf(request.service).map { ObjectKey(namespace: request.app.namespace, name: $0.app) }
         let domains = SearchDomains.list(

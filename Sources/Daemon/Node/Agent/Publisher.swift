@@ -24,6 +24,7 @@ package final class Publisher: Service {
     private let changed: AsyncStream<Void>.Continuation
     /// The index of the newest tables that were applied, or that failed to apply.
     private let attempted: Mutex<UInt64> = Mutex(0)
+    private let applied: Atomic<UInt64> = Atomic(0)
     private let refused = Mutex<[PublishedPort]>([])
     private let inForce = Atomic<UInt64>(0)
 
@@ -66,6 +67,20 @@ package final class Publisher: Service {
         let end: ContinuousClock.Instant = .now + .seconds(2)
         while attempted.withLock({ $0 < wanted }), ContinuousClock.now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(2))
+        }
+    }
+
+    /// Waits until the egress rules for a container's address are in force, so that they apply to its first packet.
+    func awaitLimits(of address: IPv4Address) async throws {
+        guard let table = latest.withLock({ $0?.balancing }), let guards = table.guards,
+            guards.confined.contains(address) || guards.limits.contains(where: { $0.addresses.contains(address) })
+        else { return }
+        let end: ContinuousClock.Instant = .now + .seconds(30)
+        while applied.load(ordering: .relaxed) < table.index {
+            guard ContinuousClock.now < end else {
+                throw Problem(.timeout, "the node has not applied the egress rules", hint: "see the node's log")
+            }
+            try await Task.sleep(for: .milliseconds(10))
         }
     }
 
@@ -125,6 +140,7 @@ package final class Publisher: Service {
             do {
                 defer { attempted.withLock { $0 = index } }
                 let refused = try await networking.program(tables.balancing)
+                applied.store(index, ordering: .relaxed)
                 previous = tables.balancing.services
                 let before = self.refused.withLock { old in
                     defer { old = refused }

@@ -7,15 +7,10 @@ struct CopyReach: Sendable {
     struct Text: Sendable {
         var title: String
         var content: String
-        /// Its whole content is a host, as that of `DB_HOST`.
-        var isHost: Bool = false
     }
 
     /// The names `APP.NAMESPACE` of the apps that run in the original's namespace. The import rewrites only full names.
     var originals: Set<String> = []
-    /// The new namespace, and the apps in it.
-    var namespace: String
-    var apps: Set<String>
 
     /// The first text that leads to one of `originals`.
     func leadToOriginal(in texts: [Text]) -> String? {
@@ -27,26 +22,6 @@ struct CopyReach: Sendable {
             }
         }
         return nil
-    }
-
-    /// The titles of the texts with a host outside the copy. A host itself may be a secret.
-    func outside(in texts: [Text]) -> [String] {
-        let found: [Text] = texts.filter { text in
-            let places: [Substring] =
-                text.content.split(separator: "://").dropFirst() + (text.isHost ? [text.content[...]] : [])
-            return places.contains { place in
-                let authority: Substring = place.prefix { !"/?\"'".contains($0) && !$0.isWhitespace }
-                let host = authority.split(separator: "@").last?.utf8.prefix(while: Self.isOfName)
-                return isOutside(host.map { String(decoding: $0, as: UTF8.self) } ?? "")
-            }
-        }
-        return Set(found.map(\.title)).sorted()
-    }
-
-    private func isOutside(_ host: String) -> Bool {
-        let labels: [Substring] = host.split(separator: ".")
-        guard labels.count > 1, let last = labels.last, labels[0] != "127", host != "0.0.0.0" else { return false }
-        return !apps.contains(String(last)) && !host.hasSuffix(".\(namespace).hive.internal")
     }
 
     private static func isOfName(_ byte: UInt8) -> Bool {

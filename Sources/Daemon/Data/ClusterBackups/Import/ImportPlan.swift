@@ -41,8 +41,13 @@ struct ImportPlan: Sendable {
             (move, apps) = ((app.namespace, namespace), needs.apps)
             let originals: [String] = try live.read { try $0.apps() }.filter { $0.key.namespace == app.namespace }
                 .map { "\($0.key.name).\(app.namespace)" }
-            reach = CopyReach(originals: Set(originals), namespace: namespace, apps: apps)
-            report.notes = needs.apps.subtracting([app.name]).sorted().map {
+            reach = CopyReach(originals: Set(originals))
+            let policies: String = apps.sorted().map { ImportDraft.policyName("copy", $0) }.joined(separator: " ")
+            report.notes = [
+                "the copy can call only apps of its namespace; to let it call the outside, run "
+                    + "`hivemind network policy rm \(policies) --namespace \(namespace) --yes`"
+            ]
+            report.notes += needs.apps.subtracting([app.name]).sorted().map {
                 "app `\($0)` is copied too, because `\(app.name)` uses its database"
             }
         } else {
@@ -99,21 +104,19 @@ struct ImportPlan: Sendable {
         return (commit, report)
     }
 
-    /// An app that would connect to the original stays stopped, because it has the original's passwords.
+    /// An app that could connect to the original stays stopped, because it has the original's passwords.
     private func warn(of reach: CopyReach, _ oldKey: ClusterKey?, in report: inout ImportReport) throws {
         for (index, app) in report.apps.enumerated() {
             let texts: [CopyReach.Text] = try draft.state.read { try self.texts(of: app.key, oldKey, $0) }
-            if let lead = reach.leadToOriginal(in: texts) {
-                report.apps[index].staysStopped = true
-                report.notes.append(
-                    "the copy of app `\(app.key.name)` stays stopped, because its \(lead): change that, then run "
-                        + "`hivemind start \(app.key.name) --namespace \(app.key.namespace)`")
+            let usesHost: Bool = try draft.state.read { view in
+                try view.services(of: app.key).contains { !$0.removed && $0.spec.options?.network == .host }
             }
-            let titles: [String] = reach.outside(in: texts)
-            guard !titles.isEmpty else { continue }
-            report.notes.append(
-                "the copy of app `\(app.key.name)` can reach the same outside addresses as the original, through its "
-                    + titles.prefix(10).joined(separator: ", ") + (titles.count > 10 ? " and more" : ""))
+            guard let cause = usesHost ? "host network escapes egress policies" : reach.leadToOriginal(in: texts)
+            else { continue }
+            report.apps[index].staysStopped = true
+            report.notes.insert(
+                "the copy of app `\(app.key.name)` stays stopped, because its \(cause): change that, then run "
+                    + "`hivemind start \(app.key.name) --namespace \(app.key.namespace)`", at: 1)
         }
     }
 
@@ -123,8 +126,7 @@ struct ImportPlan: Sendable {
             let words: [String] = (spec.entrypoint ?? []) + (spec.command ?? []) + (spec.beforeRelease?.command ?? [])
             texts.append(CopyReach.Text(title: "command", content: words.joined(separator: " ")))
             for (name, value) in spec.environment.sorted(by: <) {
-                texts.append(
-                    CopyReach.Text(title: "variable `\(name)`", content: value, isHost: name.hasSuffix("HOST")))
+                texts.append(CopyReach.Text(title: "variable `\(name)`", content: value))
             }
             for file in spec.fileKeys {
                 let key: ObjectKey = ObjectKey(namespace: app.namespace, name: file.name)

@@ -50,6 +50,8 @@ package struct RestoreController: Controller {
         plan.nodes = try await backend.state.read { view in
             try view.nodes().filter { $0.liveness == .ready && $0.availability == .active }.map(\.id)
         }
+        let policies: Set<ObjectKey> = try await backend.state.read { Set(try $0.egressPolicies().map(\.key)) }
+        for change in plan.databaseEgress(among: policies) { try await backend.write(change) }
         // The facts have used a user's request for another attempt.
         for index in plan.parts.indices where plan.parts[index].database?.retries == true {
             if case .restoring = plan.facts[plan.parts[index].id] { plan.parts[index].database?.retries = false }
