@@ -8,6 +8,7 @@ struct KubeApp: Sendable {
     struct Port: Sendable {
         var name: String?
         var number: UInt16
+        var kind: String = "TCP"
     }
 
     var namespace: String?

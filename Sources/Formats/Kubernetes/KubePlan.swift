@@ -254,7 +254,8 @@ package struct KubePlan: Codable, Sendable {
         for object in all("Job", "CronJob").filter({ $0.hook == nil || $0.kind == "CronJob" }) + hooks {
             add(object, space: space(object.namespace), &draft)
         }
-        let rules = KubePolicies(all("NetworkPolicy"), subjects(besides: found), space: space, &draft)
+        let rules = KubePolicies(
+            all("NetworkPolicy"), subjects(besides: found), documents: documents, space: space, &draft)
         (policies, closed, opened) = (rules.ingress, rules.ingressDefaults.closed, rules.ingressDefaults.opened)
         (limits, egressClosed, egressOpened) = (rules.egress, rules.egressDefaults.closed, rules.egressDefaults.opened)
         draft.giveMade()

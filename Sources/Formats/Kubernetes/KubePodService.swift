@@ -20,7 +20,7 @@ extension KubePod {
     var ports: [KubeApp.Port] {
         containers.filter { $0.role != .initial }.flatMap { $0.node["ports"]?.items ?? [] }.compactMap { port in
             guard let number = port["containerPort"]?.integer.flatMap({ UInt16(exactly: $0) }) else { return nil }
-            return KubeApp.Port(name: port["name"]?.text, number: number)
+            return KubeApp.Port(name: port["name"]?.text, number: number, kind: port["protocol"]?.text ?? "TCP")
         }
     }
 

@@ -32,14 +32,21 @@ struct KubePolicies: Sendable {
     private(set) var ingressDefaults = Defaults()
     private(set) var egressDefaults = Defaults()
     private let subjects: [Subject]
+    /// The labels of the Namespace objects, by name.
+    private var namespaces: [String: [String: String]] = [:]
     private let space: @Sendable (String?) -> String
 
     init(
-        _ objects: [KubeObject], _ subjects: [Subject], space: @escaping @Sendable (String?) -> String,
+        _ objects: [KubeObject], _ subjects: [Subject], documents: [Value],
+        space: @escaping @Sendable (String?) -> String,
         _ draft: inout KubeDraft
     ) {
         self.subjects = subjects
         self.space = space
+        for document in documents.flatMap({ $0["items"]?.list ?? [$0] }) where document["kind"]?.text == "Namespace" {
+            let metadata: KubeNode? = KubeNode(object: "", number: 0, path: "", value: document)["metadata"]
+            if let name = metadata?["name"]?.text { namespaces[name] = metadata?["labels"]?.pairs ?? [:] }
+        }
         for object in objects {
             guard let spec = object.node["spec"] else {
                 draft.say(.refused, object.node, "`spec` is required")
@@ -57,28 +64,33 @@ struct KubePolicies: Sendable {
     }
 
     private mutating func add(_ object: KubeObject, _ spec: KubeNode, isEgress: Bool, _ draft: inout KubeDraft) {
-        let reader = KubePolicyRules(object: object, isEgress: isEgress, subjects: subjects, space: space)
+        let reader = KubePolicyRules(
+            object: object, isEgress: isEgress, subjects: subjects, namespaces: namespaces, space: space)
         let rules = reader.withoutDNS(spec[isEgress ? "egress" : "ingress"]?.items ?? [], &draft)
         let selector = KubeSelector(spec["podSelector"]), place = spec["podSelector"] ?? spec
+        if let fault = selector.fault { return draft.say(.refused, place, fault) }
         let isOpen = rules.contains(where: reader.allowsAll)
-        if selector.isEmpty, isOpen || rules.isEmpty {
+        // The namespace's other apps cannot be given these rules, so they get none. They already accept only its apps.
+        if selector.isEmpty, isOpen || isEgress || !rules.contains(where: reader.allowsOwnNamespace) {
             if isEgress {
                 egressDefaults.set(object.namespace, isOpen: isOpen)
             } else {
                 ingressDefaults.set(object.namespace, isOpen: isOpen)
             }
             if rules.isEmpty { return }
+            if !isOpen { draft.warn(place, "allows no traffic for apps of the namespace that are not in these files") }
         } else if selector.isEmpty {
             draft.say(.changed, place, "applies only to the apps in these files, not to other apps in the namespace")
         }
         let selected = subjects.filter { $0.namespace == object.namespace && selector.selects($0.labels) }
         if selected.isEmpty, !(selector.isEmpty && isOpen) {
             let command = isEgress ? "--egress --from APP --to DESTINATION" : "--to APP --from CALLER"
-            draft.warn(
-                spec,
-                "the policy selects no app in these files; import it with its app, or run hivemind security "
-                    + "network policy create NAME \(command)"
-            )
+            let message: String =
+                "the policy selects no app in these files; import it with its app, or run hivemind "
+                + "network policy create NAME \(command)"
+            // Charts often keep the policy of a component that is turned off.
+            let isHarmless: Bool = isOpen || draft.isRelease && !subjects.isEmpty
+            if isHarmless { draft.warn(spec, message) } else { draft.say(.refused, spec, message) }
         }
         for subject in selected where isEgress || subject.app != nil {
             guard subject.app?.service.options?.network == nil else {

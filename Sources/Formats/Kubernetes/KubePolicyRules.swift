@@ -3,7 +3,7 @@ internal import Compose
 internal import Model
 internal import Projects
 
-/// Reads the ingress or egress rules of one NetworkPolicy. Every rule that allows more or less here gets a finding.
+/// Reads the ingress or egress rules of one NetworkPolicy. No rule allows more here; one that allows less gets a finding.
 struct KubePolicyRules: Sendable {
     static let everyone: [PolicyCaller] = [.allNamespaces] + IPSubnet.everywhere.map { .clients($0) }
     /// A range of ports becomes one entry for each port.
@@ -14,11 +14,19 @@ struct KubePolicyRules: Sendable {
     let object: KubeObject
     let isEgress: Bool
     let subjects: [KubePolicies.Subject]
+    let namespaces: [String: [String: String]]
     let space: @Sendable (String?) -> String
 
     private func peers(_ rule: KubeNode) -> [KubeNode] { rule[isEgress ? "to" : "from"]?.items ?? [] }
 
     func allowsAll(_ rule: KubeNode) -> Bool { peers(rule).isEmpty && (rule["ports"]?.items ?? []).isEmpty }
+
+    func allowsOwnNamespace(_ rule: KubeNode) -> Bool {
+        (rule["ports"]?.items ?? []).isEmpty
+            && peers(rule).contains {
+                $0.entries.map(\.key) == ["podSelector"] && KubeSelector($0["podSelector"]).isEmpty
+            }
+    }
 
     /// Leaves out the rules for the cluster's DNS, which containers always reach.
     func withoutDNS(_ rules: [KubeNode], _ draft: inout KubeDraft) -> [KubeNode] {
@@ -45,14 +53,13 @@ struct KubePolicyRules: Sendable {
             )
             return []
         }
-        return places.flatMap { place -> [PolicyGoal] in
-            guard !entries.isEmpty else { return [PolicyGoal(place)] }
-            // Named ports are those of the pod that is called.
-            let called = isEgress ? subjects.filter { names(place, $0) } : [subject]
-            return entries.flatMap { ports($0, of: called.compactMap(\.app), &draft) }.map {
-                PolicyGoal(place, port: $0)
-            }
-        }
+        let whole: Set<String> = Set(entries.filter(Self.hasAllPorts).map { $0["protocol"]?.text ?? "TCP" })
+        if entries.isEmpty || whole.isSuperset(of: ["TCP", "UDP"]) { return places.map { PolicyGoal($0) } }
+        return places.flatMap { place in entries.flatMap { goals(at: place, $0, for: subject, &draft) } }
+    }
+
+    private static func hasAllPorts(_ entry: KubeNode) -> Bool {
+        entry["port"] == nil || entry["port"]?.integer == 1 && entry["endPort"]?.integer == 65535
     }
 
     private func names(_ place: PolicyCaller, _ subject: KubePolicies.Subject) -> Bool {
@@ -63,74 +70,83 @@ struct KubePolicyRules: Sendable {
         }
     }
 
-    /// Nil stands for all ports.
-    private func ports(_ entry: KubeNode, of apps: [KubeApp], _ draft: inout KubeDraft) -> [HostPort?] {
-        guard let kind = PortProtocol(rawValue: (entry["protocol"]?.text ?? "TCP").lowercased()) else {
+    private func goals(
+        at place: PolicyCaller, _ entry: KubeNode, for subject: KubePolicies.Subject, _ draft: inout KubeDraft
+    ) -> [PolicyGoal] {
+        let transport: String = entry["protocol"]?.text ?? "TCP"
+        guard let kind = PortProtocol(rawValue: transport.lowercased()) else {
             draft.warn(entry, "allows no traffic, because policies support only TCP and UDP")
             return []
         }
-        guard let port = entry["port"] else {
-            draft.say(.changed, entry, "allows all TCP and UDP ports")
-            return [nil]
-        }
-        guard let first = port.integer ?? port.text.flatMap({ Int($0) }) else {
-            let numbers = apps.flatMap(\.ports).filter { $0.name == port.text }.map(\.number)
-            if numbers.isEmpty {
-                draft.say(
-                    .changed, port, "allows no traffic, because no matching container in these files has this port")
-            }
-            return numbers.map { HostPort($0, protocol: kind) }
-        }
-        let last = entry["endPort"]?.integer ?? first
+        let port: KubeNode? = entry["port"]
+        let number: Int? = port?.integer ?? port?.text.flatMap { Int($0) }
+        let (first, last): (Int, Int) = (number ?? 1, entry["endPort"]?.integer ?? number ?? 65535)
         guard first > 0, first <= last, last <= 65535 else {
             draft.say(.refused, entry, "ports must be from 1 to 65535, and endPort must not be less than port")
             return []
         }
-        guard last - first < Self.rangeMax else {
-            draft.say(.changed, entry, "allows all ports, because a range can have at most \(Self.rangeMax) ports")
-            return [nil]
+        if number != nil, last - first < Self.rangeMax {
+            return (first...last).map { PolicyGoal(place, port: HostPort(UInt16($0), protocol: kind)) }
         }
-        return (first...last).map { HostPort(UInt16($0), protocol: kind) }
+        // A name or a long range means the ports that the called pods declare.
+        let name: String? = number == nil ? port?.text : nil
+        let called = isEgress ? subjects.filter { $0.namespace == object.namespace && names(place, $0) } : [subject]
+        let goals: [PolicyGoal] = called.flatMap { callee in
+            (callee.app?.ports ?? []).filter {
+                $0.kind == transport && (name == nil || $0.name == name) && (first...last).contains(Int($0.number))
+            }.map {
+                PolicyGoal(
+                    isEgress ? .app(callee.name, service: nil) : place, port: HostPort($0.number, protocol: kind))
+            }
+        }
+        if name == nil {
+            let limit: String = "a policy lists at most \(Self.rangeMax) ports of a range"
+            draft.warn(entry, "allows only the ports that containers in these files declare, because \(limit)")
+        } else if goals.isEmpty {
+            draft.say(
+                .changed, port ?? entry, "allows no traffic, because no matching container in these files has this port"
+            )
+        }
+        return goals
     }
 
     private func places(_ peer: KubeNode, _ draft: inout KubeDraft) -> [PolicyCaller] {
         if let block = peer["ipBlock"] { return ranges(block, &draft) }
-        let own = space(object.namespace), pods = KubeSelector(peer["podSelector"])
+        let (pods, spaces) = (KubeSelector(peer["podSelector"]), KubeSelector(peer["namespaceSelector"]))
+        let isEmpty: Bool = peer["podSelector"] == nil && peer["namespaceSelector"] == nil
+        if let fault = isEmpty ? "a peer needs a selector or an ipBlock" : pods.fault ?? spaces.fault {
+            draft.say(.refused, peer, fault)
+            return []
+        }
+        let own: String = space(object.namespace)
         let command =
             "hivemind network policy create NAME "
             + (isEgress ? "--egress --from APP --to" : "--to APP --from")
-        var namespaces = [own]
+        var selected: [String] = [own]
         if let place = peer["namespaceSelector"] {
-            let selector = KubeSelector(place)
-            if selector.isEmpty, pods.isEmpty { return [.allNamespaces] }
-            guard
-                let names = selector.isEmpty ? Set(subjects.map { space($0.namespace) }).sorted() : selector.namespaces
-            else {
+            if spaces.isEmpty, pods.isEmpty { return [.allNamespaces] }
+            selected = spaces.isEmpty ? [own] : spaces.namespaces(among: namespaces).map { ObjectName.make($0) }
+            if !spaces.isNamed {
+                let allowed: String = selected.isEmpty ? "no traffic" : "only " + selected.joined(separator: ", ")
                 draft.warn(
                     place,
-                    "allows no traffic, because Hivemind namespaces have no labels; use \(command) "
-                        + "namespace:NAME")
-                return []
+                    "allows \(allowed), because only the labels of namespaces in these files are known; use "
+                        + "\(command) namespace:NAME")
             }
-            namespaces = names.map { ObjectName.make($0) }
         }
-        guard !pods.isEmpty else { return namespaces.map { .namespace($0) } }
-        let found = subjects.filter { namespaces.contains(space($0.namespace)) && pods.selects($0.labels) }
-        var places: [PolicyCaller] = found.filter { $0.namespace == object.namespace }.map {
-            .app($0.name, service: nil)
+        guard !pods.isEmpty else { return selected.map { .namespace($0) } }
+        if selected.contains(where: { $0 != own }) {
+            draft.warn(
+                peer,
+                "allows no app of another namespace, because a policy cannot select single apps there; to allow "
+                    + "all of them, use \(command) namespace:NAME")
         }
-        let isAnywhere = peer["namespaceSelector"].map { KubeSelector($0).isEmpty } ?? false
-        for name in namespaces where name != own && (!isAnywhere || found.contains { space($0.namespace) == name }) {
-            draft.say(
-                .changed, peer,
-                "allows every app in namespace `\(name)`, because individual apps in other namespaces cannot be "
-                    + "selected")
-            places.append(.namespace(name))
-        }
-        if places.isEmpty {
+        guard selected.contains(own) else { return [] }
+        let found = subjects.filter { $0.namespace == object.namespace && pods.selects($0.labels) }
+        if found.isEmpty {
             draft.warn(peer, "allows no traffic, because no app in these files matches \(pods); use \(command) OTHER")
         }
-        return places
+        return found.map { .app($0.name, service: nil) }
     }
 
     private func ranges(_ block: KubeNode, _ draft: inout KubeDraft) -> [PolicyCaller] {
@@ -144,7 +160,7 @@ struct KubePolicyRules: Sendable {
                     + "`except`")
             return []
         }
-        if !isEgress, range.prefix == 0, holes.isEmpty { return [.allNamespaces, .clients(range)] }
+        if !isEgress, range == IPSubnet("0.0.0.0/0"), holes.isEmpty { return [.allNamespaces, .clients(range)] }
         return Self.subtract(holes, from: range).map { .clients($0) }
     }
 

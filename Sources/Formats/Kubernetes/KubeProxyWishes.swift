@@ -9,9 +9,17 @@ struct KubeProxyWishes: Sendable {
     private typealias Word = (verdict: KeyFinding.Verdict, message: String)
 
     private static let nginx = "nginx.ingress.kubernetes.io/"
-    private static let proxies = ["ingress.kubernetes.io/", "haproxy", "konghq.com/", "nginx.org/", "traefik"]
+    private static let proxies = [
+        "ingress.", "haproxy", "konghq.com/", "nginx.org/", "nginx.com/", "traefik", "apisix", "contour", "cilium",
+    ]
     /// In names of those that keep somebody out.
-    private static let locks = ["auth", "whitelist", "allowlist", "denylist", "source-range", "cidr", "middleware"]
+    private static let locks = [
+        "auth", "white", "black", "allowlist", "allow-list", "deny", "block", "source-range", "cidr", "middleware",
+        "jwt",
+        "oidc", "plugin", "polic", "security-groups", "private",
+    ]
+    /// In configuration snippets that do.
+    private static let lockingDirectives = ["allow ", "deny", "auth", "return 4", "internal", "access_by"]
     /// With which nginx is told of all below a path, and what the app is then to see.
     private static let endings = [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")]
 
@@ -34,7 +42,9 @@ struct KubeProxyWishes: Sendable {
                 word = known
             } else if !Self.proxies.contains(where: { key.contains($0) }) {
                 word = (.ignored, "the annotation has no effect")
-            } else if Self.locks.contains(where: { key.contains($0) }) {
+            } else if Self.locks.contains(where: { key.contains($0) }) && !key.contains("ssl-")
+                || key.contains("snippet") && Self.lockingDirectives.contains(where: { text.contains($0) })
+            {
                 word = (
                     .refused,
                     "this access control annotation is not supported; remove it and restrict the route instead: "
@@ -48,6 +58,10 @@ struct KubeProxyWishes: Sendable {
             }
             draft.say(word.verdict, node, word.message)
             if word.verdict == .refused { isGood = false }
+        }
+        if spec.users == nil, isGood, let type = object.node["metadata"]?["annotations"]?["\(Self.nginx)auth-type"] {
+            draft.say(.refused, type, "add the annotation auth-secret with the users")
+            return nil
         }
         guard isGood else { return nil }
     }

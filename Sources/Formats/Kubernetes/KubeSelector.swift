@@ -8,6 +8,7 @@ struct KubeSelector: Sendable, CustomStringConvertible {
         var values: [String]
     }
 
+    private static let nameKey: String = "kubernetes.io/metadata.name"
     private let rules: [Rule]
 
     /// It means everything there is.
@@ -39,11 +40,30 @@ struct KubeSelector: Sendable, CustomStringConvertible {
         }
     }
 
-    /// The namespaces that it selects by name; nil when it uses other labels.
-    var namespaces: [String]? {
-        guard rules.count == 1, ["kubernetes.io/metadata.name", "name"].contains(rules[0].key), rules[0].sign == "In"
-        else { return nil }
-        return rules[0].values
+    /// Whether it lists namespaces by their names.
+    var isNamed: Bool { rules.allSatisfy { $0.key == Self.nameKey } && rules.contains { $0.sign == "In" } }
+
+    /// The namespaces that it selects for certain.
+    /// - Parameter known: the labels of the Namespace objects in the files, by name.
+    func namespaces(among known: [String: [String: String]]) -> [String] {
+        let named: [String] = isNamed ? rules.flatMap(\.values) : []
+        return Set(known.keys).union(named).sorted().filter {
+            selects((known[$0] ?? [:]).merging([Self.nameKey: $0]) { $1 })
+        }
+    }
+
+    /// Why a policy cannot use it.
+    var fault: String? {
+        let ofOnePod: [String] = ["pod-name", "pod-index", "pod-template-hash", "controller-revision-hash"]
+        for rule in rules {
+            if ofOnePod.contains(where: rule.key.hasSuffix) {
+                return "a policy covers all replicas of an app; select them by a label of the pod template"
+            }
+            guard (rule.values.isEmpty ? ["Exists", "DoesNotExist"] : ["In", "NotIn"]).contains(rule.sign) else {
+                return "use the operator In or NotIn with values, or Exists or DoesNotExist without"
+            }
+        }
+        return nil
     }
 
     var description: String {

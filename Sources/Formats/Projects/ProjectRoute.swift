@@ -93,6 +93,17 @@ package struct RouteMapping: Sendable {
             let isOwn = service.labels[rule.label] != nil
             let key = "\(isOwn ? "labels" : "deploy.labels")[\(rule.label)]"
             let place = service.place(of: isOwn ? "labels" : "deploy")
+            let open: ProjectRoute? = routes.first { route in
+                rule.addresses.contains(route.address.description) && route.spec.public == nil
+                    && (rule.hasLogin && route.spec.users == nil || rule.hasAddressList && route.spec.allow == nil)
+            }
+            if let open {
+                let message: String =
+                    "the route `\(open.address)` lacks the access control of this router's middlewares; give it "
+                    + "`users` or `allow`, or `public: true`"
+                say(.refused, key, message, at: place)
+                continue
+            }
             guard !rule.addresses.isEmpty else {
                 say(
                     .changed, key,
@@ -106,7 +117,8 @@ package struct RouteMapping: Sendable {
                 continue
             }
             let port = rule.port.map { ", port: \($0)" } ?? ""
-            let entries = missing.map { "{domain: \($0)\(port)}" }.joined(separator: ", ")
+            let access: String = (rule.hasLogin ? ", users: SECRET" : "") + (rule.hasAddressList ? ", allow: CIDR" : "")
+            let entries = missing.map { "{domain: \($0)\(port)\(access)}" }.joined(separator: ", ")
             say(
                 .changed, key,
                 "this label needs a Traefik that mounts the Docker socket; without Traefik, use \(Self.key): {routes: [\(entries)]}",

@@ -8,6 +8,9 @@ enum TraefikLabels {
         /// `shop.example.com/api`; empty where the rule asks for more than domains and the beginning of a path.
         var addresses: [String]
         var port: UInt16?
+        /// Its middlewares ask for a login, or check the client's address.
+        var hasLogin: Bool = false
+        var hasAddressList: Bool = false
     }
 
     private static let routers = "traefik.http.routers."
@@ -23,9 +26,25 @@ enum TraefikLabels {
             let router = label.dropLast(rule.count)
             let named = labels["\(router).service"].flatMap { ports[services + $0 + port] }
             let text = named ?? (ports.count == 1 ? ports.first?.value : nil)
+            let kinds: String = middlewares(labels["\(router).middlewares"] ?? "", labels).lowercased()
             return Rule(
-                label: label, addresses: addresses(labels[label] ?? "") ?? [], port: text.flatMap { UInt16($0) })
+                label: label, addresses: addresses(labels[label] ?? "") ?? [], port: text.flatMap { UInt16($0) },
+                hasLogin: ["auth", "login", "sso", "oidc"].contains { kinds.contains($0) },
+                hasAddressList: ["whitelist", "allowlist"].contains { kinds.contains($0) })
         }
+    }
+
+    /// The types of a list of middlewares, such as `basicauth`. One that is defined elsewhere has only its name.
+    private static func middlewares(_ list: String, _ labels: [String: String], depth: Int = 2) -> String {
+        list.split(separator: ",").prefix(20).map { entry -> String in
+            let name: Substring = trimmed(entry).prefix { $0 != "@" }
+            let prefix: String = "traefik.http.middlewares.\(name)."
+            if depth > 0, let chain = labels["\(prefix)chain.middlewares"] {
+                return middlewares(chain, labels, depth: depth - 1)
+            }
+            let key: String? = labels.keys.filter { $0.hasPrefix(prefix) }.min()
+            return String(key?.dropFirst(prefix.count).prefix { $0 != "." } ?? name)
+        }.joined(separator: " ")
     }
 
     /// ``Host(`a.example`) && PathPrefix(`/api`) || Host(`b.example`)``; nil for what says anything else.
