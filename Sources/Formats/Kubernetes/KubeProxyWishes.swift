@@ -10,7 +10,8 @@ struct KubeProxyWishes: Sendable {
 
     private static let nginx = "nginx.ingress.kubernetes.io/"
     private static let proxies = [
-        "ingress.", "haproxy", "konghq.com/", "nginx.org/", "nginx.com/", "traefik", "apisix", "contour", "cilium",
+        "ingress.kubernetes.io/", "pomerium", "haproxy", "konghq.com/", "nginx.org/", "nginx.com/", "traefik", "apisix",
+        "contour", "cilium",
     ]
     /// In names of those that keep somebody out.
     private static let locks = [
@@ -43,6 +44,7 @@ struct KubeProxyWishes: Sendable {
             } else if !Self.proxies.contains(where: { key.contains($0) }) {
                 word = (.ignored, "the annotation has no effect")
             } else if Self.locks.contains(where: { key.contains($0) }) && !key.contains("ssl-")
+                || key.hasSuffix("/scheme") && text == "internal"
                 || key.contains("snippet") && Self.lockingDirectives.contains(where: { text.contains($0) })
             {
                 word = (

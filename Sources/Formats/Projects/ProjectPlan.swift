@@ -122,6 +122,7 @@ package struct ProjectPlan: Sendable {
             project.services.compactMap { service in
                 service.containerName.flatMap { own in names[service.name].map { (own, $0) } }
             }, uniquingKeysWith: { first, _ in first })
+        let middlewares: [String: String] = TraefikLabels.middlewares(of: project)
         var borrowed: [String: BorrowedMounts] = [:]
         for service in project.services {
             var mapping = ServiceMapping(
@@ -130,7 +131,10 @@ package struct ProjectPlan: Sendable {
             take(&mapping, of: service, networks)
             let name = names[service.name] ?? ObjectName.make(service.name)
             let publishes: Bool = services.last?.confined != true || services.last?.ports.isEmpty == false
-            takeRoutes(RouteMapping(service, app: app, name: name, others: names, publishes: publishes), of: service)
+            takeRoutes(
+                RouteMapping(
+                    service, app: app, name: name, others: names, publishes: publishes, middlewares: middlewares),
+                of: service)
         }
         if ground.absent == nil {
             let images: BuildMapping = BuildMapping(project, files: ground.files)

@@ -32,7 +32,11 @@ package struct RouteMapping: Sendable {
     ///   - name: of the service in the app.
     ///   - others: names in the app by those in the file, of all services.
     ///   - publishes: false if the spec leaves out the service's `ports`.
-    init(_ service: Project.Service, app: String, name: String, others: [String: String], publishes: Bool = true) {
+    ///   - middlewares: the labels of all services that define Traefik's middlewares.
+    init(
+        _ service: Project.Service, app: String, name: String, others: [String: String], publishes: Bool = true,
+        middlewares: [String: String]
+    ) {
         self.service = service
         names = others
         var standard = WebRouteSpec(app: app, service: name)
@@ -45,7 +49,7 @@ package struct RouteMapping: Sendable {
         }
         self.standard = standard
         if let extra = service.extensions[Self.key] { read(extra) }
-        readLabels()
+        readLabels(middlewares)
     }
 
     private mutating func say(_ verdict: KeyFinding.Verdict, _ key: String, _ message: String, at place: Place) {
@@ -86,10 +90,10 @@ package struct RouteMapping: Sendable {
     }
 
     /// Labels lead nowhere by themselves: who moves may still have that proxy in front, and ports 80 and 443 are every node's.
-    private mutating func readLabels() {
+    private mutating func readLabels(_ middlewares: [String: String]) {
         // In a swarm it reads those of the service.
         let all = service.labels.merging(service.deploy?.labels ?? [:]) { own, _ in own }
-        for rule in TraefikLabels.rules(all) {
+        for rule in TraefikLabels.rules(all, middlewares: middlewares) {
             let isOwn = service.labels[rule.label] != nil
             let key = "\(isOwn ? "labels" : "deploy.labels")[\(rule.label)]"
             let place = service.place(of: isOwn ? "labels" : "deploy")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Compose
 
 /// What labels of a service tell Traefik, as far as it is simple: domains, paths and a port.
 enum TraefikLabels {
@@ -18,15 +19,23 @@ enum TraefikLabels {
     private static let rule = ".rule"
     private static let port = ".loadbalancer.server.port"
 
+    /// The labels that define middlewares. A router may use those of any service.
+    static func middlewares(of project: Project) -> [String: String] {
+        let all = project.services.flatMap { $0.labels.merging($0.deploy?.labels ?? [:]) { own, _ in own } }
+        return Dictionary(all.filter { $0.key.hasPrefix("traefik.http.middlewares.") }.map { ($0.key, $0.value) }) {
+            $1
+        }
+    }
+
     /// Sorted by label.
-    static func rules(_ labels: [String: String]) -> [Rule] {
+    static func rules(_ labels: [String: String], middlewares: [String: String] = [:]) -> [Rule] {
         guard labels["traefik.enable"]?.lowercased() != "false" else { return [] }
         let ports = labels.filter { $0.key.hasPrefix(services) && $0.key.hasSuffix(port) }
         return labels.keys.filter { $0.hasPrefix(routers) && $0.hasSuffix(rule) }.sorted().map { label in
             let router = label.dropLast(rule.count)
             let named = labels["\(router).service"].flatMap { ports[services + $0 + port] }
             let text = named ?? (ports.count == 1 ? ports.first?.value : nil)
-            let kinds: String = middlewares(labels["\(router).middlewares"] ?? "", labels).lowercased()
+            let kinds: String = types(labels["\(router).middlewares"] ?? "", middlewares).lowercased()
             return Rule(
                 label: label, addresses: addresses(labels[label] ?? "") ?? [], port: text.flatMap { UInt16($0) },
                 hasLogin: ["auth", "login", "sso", "oidc"].contains { kinds.contains($0) },
@@ -35,12 +44,12 @@ enum TraefikLabels {
     }
 
     /// The types of a list of middlewares, such as `basicauth`. One that is defined elsewhere has only its name.
-    private static func middlewares(_ list: String, _ labels: [String: String], depth: Int = 2) -> String {
+    private static func types(_ list: String, _ labels: [String: String], depth: Int = 2) -> String {
         list.split(separator: ",").prefix(20).map { entry -> String in
             let name: Substring = trimmed(entry).prefix { $0 != "@" }
             let prefix: String = "traefik.http.middlewares.\(name)."
             if depth > 0, let chain = labels["\(prefix)chain.middlewares"] {
-                return middlewares(chain, labels, depth: depth - 1)
+                return types(chain, labels, depth: depth - 1)
             }
             let key: String? = labels.keys.filter { $0.hasPrefix(prefix) }.min()
             return String(key?.dropFirst(prefix.count).prefix { $0 != "." } ?? name)

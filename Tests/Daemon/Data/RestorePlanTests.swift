@@ -198,18 +198,16 @@ import VolumeData
         expectEqual(TargetConnection.age(from: written, to: nil), nil)
     }
 
-    @Test func `a copy reports the addresses that lead out of it`() {
-        let reach = CopyReach(originals: ["db.default"], namespace: "drill", apps: ["shop", "db"])
+    @Test func `a copy reports the addresses that lead to its original`() {
+        let reach = CopyReach(originals: ["db.default"])
         func texts(_ contents: String...) -> [CopyReach.Text] {
-            contents.map { CopyReach.Text(title: $0, content: $0, isHost: !$0.contains("/")) }
+            contents.map { CopyReach.Text(title: $0, content: $0) }
         }
         let inside = texts(
             "db", "redis://cache.shop:6379", "pg://u:p.w@db.drill.hive.internal/x.y", "http://127.0.0.1", "/db.defaults"
         )
-        #expect(reach.outside(in: inside).isEmpty)
         expectEqual(reach.leadToOriginal(in: inside), nil)
         let outside = texts("10.0.0.7", "a://api.team.hive.internal", "mysql://u:p@rds.example.com:3306/shop")
-        expectEqual(reach.outside(in: outside), outside.map(\.title))
         expectEqual(reach.leadToOriginal(in: outside), nil)
         expectEqual(reach.leadToOriginal(in: texts("host=tasks.db.default port=1"))?.hasSuffix("`db.default`"), true)
     }

@@ -114,7 +114,7 @@ class Directory(RestoreTest):
         self.net = self.network()
         first = self.first_machine(has_database=False)
         first.cli("node", "label", "first", "disk=fast")
-        flags = ["--constraint", "node.labels.disk==fast", "--env", "WEB=web.default", "--env", "API=https://api.test"]
+        flags = ["--constraint", "node.labels.disk==fast", "--env", "WEB=web.default"]
         first.cli("deploy", "picky", "--image", FILES_IMAGE, "--volume", "picky:/data", *flags)
         note(first, volume="picky").write_text("first")
         code = back_up(first, "--to", target := first.directory / "target")["recovery_code"]
@@ -122,7 +122,7 @@ class Directory(RestoreTest):
         copy = ["--app", "picky", "--into-namespace", "drill"]
         notes = " ".join(first.json(*restore_command(first, target, code), *copy, timeout=LONG)["notes"])
         self.assertIn("variable `WEB` names the original `web.default`", notes)
-        self.assertIn("through its variable `API`", notes)
+        self.assertIn("hivemind network policy rm copy-picky --namespace drill --yes", notes)
         self.assertEqual(first.json("ps", "picky", "--namespace", "drill")["items"], [])
 
         second = self.replace([first], "second")

@@ -23,8 +23,8 @@ struct ClusterRestore: AsyncParsableCommand {
             other option. `hivemind cluster backup ls` lists the deleted apps.
 
             With --app and --into-namespace it restores a copy of one app, without its
-            schedules and routes. This also works on the cluster that made the backup, and
-            never writes to the target.
+            schedules and routes. The copy cannot call the outside until you allow it. This
+            also works on the cluster that made the backup, and never writes to the target.
 
             Volumes return to their last backup, and databases to their last commit. The
             plan names that gap for each app, and the --to-time that closes it. -o wide
