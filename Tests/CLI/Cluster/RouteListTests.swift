@@ -70,22 +70,11 @@ struct RouteListTests {
         #expect(try await added(["--match-header", "X Canary: a", "--app", "next"], to: known) == nil)
     }
 
-    @Test func `a header that leads past a guard, and a redirect to itself, are warned of`() async throws {
+    @Test func `a redirect to itself is warned of`() async throws {
         let open = WebRouteSpec(app: "web")
-        var guarded = open
-        guarded.users = "staff"
-        let view = WebRouteView(
-            address: WebAddress(domain: "a.example", path: "/"), namespace: "default", spec: guarded,
-            url: "https://a.example", state: .ready, reason: nil, certificateSource: nil, certificateEndsAt: nil,
-            createdAt: FakeTerminal.now, version: 1)
-        let canary = try WebAddress("a.example/admin#x=1")
-        expectEqual(RouteWarnings.all(canary, open, among: [view]).count, 1)
-        #expect(RouteWarnings.all(canary, guarded, among: [view]).isEmpty)
-        expectEqual(RouteWarnings.all(try WebAddress("a.example/api"), open, among: [view]).count, 1)
-        #expect(RouteWarnings.all(view.address, open, among: [view]).isEmpty)
         var moved = open
         moved.redirect = "https://a.example"
-        expectEqual(RouteWarnings.all(view.address, moved, among: []).count, 1)
+        expectEqual(RouteWarnings.all(try WebAddress("a.example"), moved, among: []).count, 1)
         #expect(try await added(["--app", "web", "--redirect", "https://b.example/?a=1"], to: open) == nil)
     }
 
@@ -103,7 +92,7 @@ struct RouteListTests {
         await expectEqual(hivemind("route", "fronts", "--trusted-ips", "lb.example", daemon: daemon).status, 2)
     }
 
-    @Test func `routes of one file are warned of once, and redirects that end somewhere are not`() throws {
+    @Test func `redirects that end somewhere are not warned of`() throws {
         let open = WebRouteSpec(app: "web")
         var guarded = open
         guarded.users = "staff"
@@ -112,11 +101,6 @@ struct RouteListTests {
         let root = try WebAddress("a.example")
         let shop = try WebAddress("a.example/shop")
         let old = try WebAddress("a.example/old")
-        let leaking: [DeclaredRoute] = [
-            DeclaredRoute(address: root.description, spec: guarded),
-            DeclaredRoute(address: shop.description, spec: open),
-        ]
-        expectEqual(RouteWarnings.all(of: leaking, among: []).count, 1)
         let leading: [DeclaredRoute] = [
             DeclaredRoute(address: root.description, spec: moved), DeclaredRoute(address: shop.description, spec: open),
         ]

@@ -135,10 +135,15 @@ import Testing
         #expect(plan.findings.contains { $0.key.hasSuffix("enable-cors") && $0.verdict == .changed })
     }
 
-    @Test(arguments: ["nginx.ingress.kubernetes.io/auth-url", "traefik.ingress.kubernetes.io/router.middlewares"])
-    func `who is kept out does not come in by a route that knows nothing of it`(note: String) throws {
+    @Test(arguments: [
+        ("nginx.ingress.kubernetes.io/auth-url", "x"), ("traefik.ingress.kubernetes.io/router.middlewares", "x"),
+        ("nginx.ingress.kubernetes.io/auth-type", "basic"), ("haproxy.org/allow-list", "10.0.0.0/8"),
+        ("nginx.ingress.kubernetes.io/server-snippet", "deny all;"), ("konghq.com/plugins", "keys"),
+        ("alb.ingress.kubernetes.io/scheme", "internal"),
+    ])
+    func `who is kept out does not come in by a route that knows nothing of it`(note: String, value: String) throws {
         let plan = try Self.plan(
-            Self.ingress("rules: [{host: a.example, http: {paths: [\(Self.path("/"))]}}]", notes: "\(note): x"))
+            Self.ingress("rules: [{host: a.example, http: {paths: [\(Self.path("/"))]}}]", notes: "\(note): \(value)"))
         expectEqual(plan.refused.map(\.key), ["metadata.annotations.\(note)"])
         #expect(plan.routes.isEmpty)
     }
@@ -222,6 +227,43 @@ import Testing
         expectEqual(Set(plan.policies.map(\.name)).count, policies.count)
     }
 
+    private static let ops = "namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ops}}"
+
+    @Test(arguments: [
+        ("from: [{\(ops), podSelector: {matchLabels: {app: web}}}]", ["api api"]),
+        ("from: [{namespaceSelector: {}, podSelector: {matchLabels: {app: web}}}]", ["api web"]),
+        ("from: [{namespaceSelector: {matchLabels: {name: ops}}}]", ["api api"]),
+        ("from: [{namespaceSelector: {matchLabels: {team: a}}}]", ["api namespace:one"]),
+        ("from: [{\(ops)}], ports: [{port: 8000, endPort: 9000}]", ["api:8080 namespace:ops"]),
+        ("from: [{\(ops)}], ports: [{protocol: UDP}]", ["api api"]),
+        ("from: [{\(ops)}], ports: [{protocol: UDP}, {protocol: TCP}]", ["api namespace:ops"]),
+        ("from: [{\(ops)}], ports: [{port: http, protocol: UDP}]", ["api api"]),
+        ("from: [{ipBlock: {cidr: '::/0'}}]", ["api ::/0"]),
+    ])
+    func `an ingress rule never allows more than it says`(rule: String, policies: [String]) throws {
+        let namespace = "kind: Namespace\nmetadata: {name: one, labels: {team: a}}\n---\n"
+        let plan = try Self.plan(namespace + Self.policy("guard", "\(Self.api), ingress: [{\(rule)}]"))
+        let found = plan.policies.map { "\($0.spec.to) \($0.spec.from.map(\.description).joined(separator: " "))" }
+        expectEqual(found, policies, "\(plan.refused)")
+    }
+
+    @Test(arguments: [
+        "podSelector: {matchLabels: {app: other}}",
+        "podSelector: {matchExpressions: [{key: app, operator: Like, values: [api]}]}",
+        "\(api), ingress: [{from: [{}]}]",
+        "\(api), ingress: [{from: [{podSelector: {matchExpressions: [{key: pod-template-hash, operator: DoesNotExist}]}}]}]",
+    ])
+    func `a policy that cannot be enforced is rejected`(spec: String) throws {
+        try expectEqual(Self.plan(Self.policy("guard", spec)).refused.count, 1)
+    }
+
+    @Test func `a policy for all pods also closes the namespace for later apps`() throws {
+        let plan = try Self.plan(
+            Self.policy("all", "podSelector: {}, ingress: [{from: [{\(Self.ops)}]}], egress: [{to: [{\(Self.ops)}]}]"))
+        expectEqual([plan.closed, plan.egressClosed], [[nil], [nil]])
+        expectEqual(plan.policies.map(\.spec.to.app), ["web", "api"])
+    }
+
     @Test func `nobody is called by default, and an app that nobody may call hears itself`() throws {
         let plan = try Self.plan(
             Self.policy("deny", "podSelector: {}, policyTypes: [Ingress]") + Self.policy("alone", Self.api))
@@ -278,6 +320,8 @@ import Testing
         ("to: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 8080}]", ["api web:8080"]),
         ("to: [{podSelector: {}}, {ipBlock: {cidr: 0.0.0.0/0}}]", ["api 0.0.0.0/0 namespace:default"]),
         ("ports: [{port: 53, protocol: UDP}]", ["api api"]), ("{}", ["api \(everyone)"]),
+        ("to: [{podSelector: {}}], ports: [{port: http}]", ["api api:8080 web:8080"]),
+        ("to: [{ipBlock: {cidr: 0.0.0.0/0}}], ports: [{port: 1000, endPort: 2000}]", ["api api"]),
         ("ports: [{port: 443}]", ["api 0.0.0.0/0:443 [::/0]:443 namespace:*:443"]),
     ])
     func `what a policy says of calls is the same here, and names are always found`(

@@ -208,7 +208,7 @@ import Testing
         (spec.https, spec.certificate, spec.stripPath, spec.maintenance) = (.only, "tls", true, true)
         (spec.timeoutMilliseconds, spec.bodyBytesMax, spec.requestsPerSecond, spec.users) = (90_500, 1001, 7, "people")
         (spec.allow, spec.sticky, spec.http2) = ([IPSubnet("2001:db8::/32")].compactMap(\.self), true, true)
-        (spec.logQueries, spec.balance) = (true, .leastConnections)
+        (spec.logQueries, spec.balance, spec.public) = (true, .leastConnections, true)
         (spec.tracing, spec.traceSampleRate, spec.circuitBreaker) = (false, 0.25, 5)
         (spec.proxyProtocol, spec.headers) = (true, ["X-Price": "$5 & more: #1"])
         let routes = [ProjectRoute(address: try WebAddress("shop.example.com/api"), spec: spec)]
@@ -233,6 +233,23 @@ import Testing
         expectEqual(finding.verdict, .changed)
         #expect(finding.message.contains("x-hivemind: {routes: [{domain: a.example.com, port: 8080}]}"))
         #expect(plan.routes.isEmpty, "whoever moves may have that proxy still")
+    }
+
+    @Test(arguments: [("", 1), (", allow: 10.0.0.0/8", 1), (", users: staff", 0), (", public: true", 0)])
+    func `a route must not drop the login of its Traefik router`(keys: String, rejections: Int) throws {
+        let plan = try Self.plan(
+            """
+            name: a
+            services:
+              proxy: {image: b, labels: {traefik.http.middlewares.staff.basicauth.usersfile: /users}}
+              a:
+                image: a
+                x-hivemind: {routes: [{domain: a.example.com\(keys)}]}
+                labels:
+                  - traefik.http.routers.a.rule=Host(`a.example.com`)
+                  - traefik.http.routers.a.middlewares=gzip@file, staff@docker
+            """)
+        expectEqual(plan.refused.count, rejections, "\(plan.refused)")
     }
 
     @Test(arguments: [

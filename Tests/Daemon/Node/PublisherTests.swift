@@ -9,6 +9,26 @@ import Testing
 @testable import WebRouting
 
 @Suite struct PublisherTests {
+    @Test func `a container that may not call the outside waits for its rules`() async throws {
+        let network = SimulatedNetworking()
+        let publisher = Publisher(
+            networking: network, names: SimulatedNames(), log: Logger(label: "test"), hasSharedIPv6: { false },
+            done: { _ in })
+        var table = BalancingTable(index: 3, services: [])
+        table.guards = NetworkGuards(guards: [], confined: [IPv4Address(value: 1)], limits: [])
+        publisher.publish(.empty, table)
+        try await publisher.awaitLimits(of: IPv4Address(value: 2))
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask {
+                try? await Task.sleep(for: .milliseconds(50))
+                try? await publisher.run()
+            }
+            defer { group.cancelAll() }
+            try await publisher.awaitLimits(of: IPv4Address(value: 1))
+            expectEqual(network.table.index, 3)
+        }
+    }
+
     @Test func `a removed service keeps its address until the web proxy has left it`() async throws {
         let network = SimulatedNetworking()
         let web = WebObstacles(ports: WebPorts(http: 80, https: 443))

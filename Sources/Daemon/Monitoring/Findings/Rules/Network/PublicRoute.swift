@@ -2,6 +2,7 @@
 internal import APIModel
 internal import BaseText
 internal import Model
+internal import Orchestrator
 internal import Store
 
 /// Reports the routes that an upgrade left without the login or the address list of their domain.
