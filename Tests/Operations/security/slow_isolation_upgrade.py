@@ -7,6 +7,7 @@ from projects import Project
 from why.support import apply_fix
 
 SERVER = "httpd -f -p 80 -h /etc"
+TEAM = {"name": "team", "role": "viewer", "namespace": "default"}
 
 
 class OpenTraffic(NodeTest):
@@ -49,6 +50,11 @@ class OpenTraffic(NodeTest):
             project.up()
         self.assertEqual([project.tasks() for project in self.projects], tasks)
         self.assertEqual(self.traffic(self.first), [True] * 4)
+        token = self.first.api("POST", "/v1/tokens", TEAM)["token"]
+        curl = ["curl", "-skf", "--noproxy", "*", "-H", f"Authorization: Bearer {token}"]
+        for path in ("/v1/network-policies", "/v1/network-matrix"):
+            self.assertIn("ops", str(self.first.api("GET", path)))
+            self.assertNotIn("ops", self.first.run(*curl, f"https://{self.first.address}:4483{path}").stdout)
         self.close_all(self.first)
 
     def test_a_restored_backup(self):

@@ -14,10 +14,15 @@ package struct NetworkPolicies: Sendable {
 
     package init(_ backend: NodeBackend) { self.backend = backend }
 
-    package func networkPolicies(namespace: String?) async throws -> ItemList<NetworkPolicyView> {
+    package func networkPolicies(namespace: String?, isBound: Bool = false) async throws -> ItemList<NetworkPolicyView>
+    {
         try await backend.list { view in
             let reachability = try Reachability(view)
-            return try view.networkPolicies(namespace: namespace).map { try Self.view($0, reachability, view) }
+            return try view.networkPolicies(namespace: namespace).map { row in
+                var policy: NetworkPolicyView = try Self.view(row, reachability, view)
+                policy.from = Self.callers(of: row, isBound: isBound).map(\.description)
+                return policy
+            }
         }
     }
 
@@ -42,6 +47,7 @@ package struct NetworkPolicies: Sendable {
             }
             let after = try Reachability(view)
             var policy = try Self.view(row, after, view)
+            guard spec.exception == nil else { return policy }
             let lost: [String] = PolicyEffect.shutOut(
                 by: row, before: before, after: after, jobs: Set(try view.jobKeys()))
             policy.shutOut = lost.isEmpty ? nil : lost
@@ -84,7 +90,7 @@ package struct NetworkPolicies: Sendable {
         ).index
     }
 
-    package func networkMatrix(namespace: String?) async throws -> NetworkMatrixView {
+    package func networkMatrix(namespace: String?, isBound: Bool = false) async throws -> NetworkMatrixView {
         try await backend.state.read { view in
             let reachability = try Reachability(view)
             // Nobody calls a job, and there are many that ended.
@@ -95,7 +101,7 @@ package struct NetworkPolicies: Sendable {
                 egressClosedNamespaces: egressClosed.isEmpty ? nil : egressClosed,
                 items: reachability.members.filter {
                     (namespace == nil || $0.app.namespace == namespace) && !jobs.contains($0.app)
-                }.map { Self.item($0, reachability) })
+                }.map { Self.item($0, reachability, isBound: isBound) })
             let open: [String] = try view.networkPolicies(namespace: namespace)
                 .filter { $0.spec == Self.allowAll }.map(\.key.namespace)
             matrix.openNamespaces = open.isEmpty ? nil : Set(open).subtracting(matrix.closedNamespaces).sorted()
@@ -141,11 +147,37 @@ package struct NetworkPolicies: Sendable {
         return view
     }
 
-    private static func item(_ callee: Reachability.Member, _ reachability: Reachability) -> NetworkMatrixView.Item {
-        let limits = reachability.egressRefusals(of: callee)
-        let namespaces: [NetworkMatrixView.Caller] = reachability.namespaces(calling: callee).map { name, port in
-            NetworkMatrixView.Caller(namespace: name, app: "*", service: "*", ports: port.map { [$0.description] })
+    /// An upgrade's exception lists other namespaces, whose names a token of one namespace must not learn.
+    private static func callers(of row: NetworkPolicyRow, isBound: Bool) -> [PolicyCaller] {
+        let isHidden: Bool =
+            isBound && row.spec.exception == .upgrade
+            && row.spec.from.contains { !$0.isOutside && !$0.isWithin(row.key.namespace) }
+        return isHidden ? [.allNamespaces] : row.spec.from
+    }
+
+    /// The namespaces that a service without policies accepts as a whole.
+    private static func namespaces(calling callee: Reachability.Member, _ reachability: Reachability, isBound: Bool)
+        -> [NetworkMatrixView.Caller]
+    {
+        if reachability.isRestricted(callee) { return [] }
+        func whole(_ namespace: String, _ port: HostPort?) -> NetworkMatrixView.Caller {
+            NetworkMatrixView.Caller(namespace: namespace, app: "*", service: "*", ports: port.map { [$0.description] })
         }
+        let isPlain: Bool = callee.networks == nil && callee.projectNetwork == nil
+        var found: [NetworkMatrixView.Caller] = isPlain ? [whole(callee.app.namespace, nil)] : []
+        for row in reachability.exceptions(for: callee) {
+            for case .namespace(let name) in callers(of: row, isBound: isBound) {
+                found.append(whole(name, row.spec.to.port))
+            }
+        }
+        return found
+    }
+
+    private static func item(_ callee: Reachability.Member, _ reachability: Reachability, isBound: Bool)
+        -> NetworkMatrixView.Item
+    {
+        let limits = reachability.egressRefusals(of: callee)
+        let namespaces: [NetworkMatrixView.Caller] = namespaces(calling: callee, reachability, isBound: isBound)
         return NetworkMatrixView.Item(
             namespace: callee.app.namespace, app: callee.app.name, service: callee.service,
             callers: reachability.callers(of: callee).map { callers in

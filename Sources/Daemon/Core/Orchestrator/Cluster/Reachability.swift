@@ -261,18 +261,8 @@ public struct Reachability: Sendable {
         return ports.isEmpty ? .refused : .ports(ports.sorted())
     }
 
-    /// The namespaces that a service without policies accepts as a whole, each with the only port, if any. `*` stands for all.
-    public func namespaces(calling callee: Member) -> [(name: String, port: HostPort?)] {
-        if isRestricted(callee) { return [] }
-        let isPlain: Bool = callee.networks == nil && callee.projectNetwork == nil
-        var found: [(name: String, port: HostPort?)] = isPlain ? [(callee.app.namespace, nil)] : []
-        for row in exceptions(for: callee) {
-            for case .namespace(let name) in row.spec.from { found.append((name, row.spec.to.port)) }
-        }
-        return found
-    }
-
-    /// Itself and the others that get through, besides those of `namespaces(calling:)`; nil if it accepts everybody.
+    /// Itself and the others that get through; nil if it accepts everybody.
+    /// Without policies, the namespaces that it accepts as a whole are left out.
     public func callers(of callee: Member) -> [(caller: Member, passage: Passage)]? {
         let policies: [NetworkPolicyRow] = policies(for: callee)
         let isRestricted: Bool = isRestricted(callee, policies)

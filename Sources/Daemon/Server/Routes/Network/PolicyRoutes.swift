@@ -10,7 +10,9 @@ package enum PolicyRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let policies = NetworkPolicies(backend)
         return [
-            .list(NetworkPolicyAPI.list) { try await policies.networkPolicies(namespace: $0.namespaceFilter()) },
+            .list(NetworkPolicyAPI.list) {
+                try await policies.networkPolicies(namespace: $0.namespaceFilter(), isBound: $0.caller.namespace != nil)
+            },
             .put(NetworkPolicyAPI.put, version: \.version) { request in
                 let key = try request.key("policy")
                 let wanted = try request.json(for: NetworkPolicyAPI.put)
@@ -29,7 +31,8 @@ package enum PolicyRoutes {
                     key, EgressPolicySpec(from: wanted.from, to: wanted.to), isBound: request.caller.namespace != nil)
             },
             .get(NetworkPolicyAPI.matrix, reads: .local) { request in
-                let matrix = try await policies.networkMatrix(namespace: try request.namespaceFilter())
+                let matrix = try await policies.networkMatrix(
+                    namespace: try request.namespaceFilter(), isBound: request.caller.namespace != nil)
                 return matrix.hiding { !request.isVisible($0) }
             },
             Route(NetworkPolicyAPI.putDefault, dryRun: .supported) { request in
