@@ -137,6 +137,25 @@ import Testing
         try expectEqual(routes(), ["a.example shop/web:80", "b.example shop/web:80"])
     }
 
+    @Test func `a manual login outlasts deploys and rollbacks, and a declared one leaves with its file`() throws {
+        func users() throws -> String? { try fixture.state.read { try $0.webRoutes() }.first?.spec.users }
+        var file = Self.service("web", ["a.example": 80])
+        try up(file)
+        try up(Self.service("web", ["a.example": 81]))
+        var spec = WebRouteSpec(app: "shop", port: 80)
+        spec.users = "staff"
+        try add("a.example", spec)
+        try expectEqual(fixture.apply(F.put("shop", [file])).outcome, .done(.unchanged))
+        try rollBack(to: 1)
+        try expectEqual(users(), "staff")
+        try add("a.example", WebRouteSpec(app: "shop", port: 80))
+        try expectEqual(users(), nil)
+        file.routes?[0].spec.users = "guests"
+        try up(file)
+        try up(Self.service("web", ["a.example": 80]))
+        try expectEqual(users(), nil)
+    }
+
     @Test func `kept releases follow the rename and the deletion of the apps that their routes name`() throws {
         try up(F.service("next"), app: "next")
         var web = Self.service("web", ["a.example": 80])

@@ -6,6 +6,10 @@ public struct DeclaredRoute: Hashable, Codable, Sendable {
     public var address: String
     /// Its `app` and `service` are those that declare the route.
     public var spec: WebRouteSpec
+    /// True if `route create` has set `users`, so that a file without it does not open the route. Needs feature level 9.
+    public var keepsUsers: Bool?
+    /// The same for `allow`.
+    public var keepsAllow: Bool?
 
     public init(address: String, spec: WebRouteSpec) {
         self.address = address
@@ -14,6 +18,19 @@ public struct DeclaredRoute: Hashable, Codable, Sendable {
 
     /// Requires a validated route.
     public var webAddress: WebAddress { WebAddress(described: address) }
+
+    var needsLevel9: Bool { spec.level >= .level9 || keepsUsers != nil || keepsAllow != nil }
+
+    /// Marks the login and the address list that a manual change of `old` has set.
+    public mutating func markManualAccess(replacing old: DeclaredRoute) {
+        keepsUsers = spec.users == nil ? nil : spec.users == old.spec.users ? old.keepsUsers : true
+        keepsAllow = spec.allow == nil ? nil : spec.allow == old.spec.allow ? old.keepsAllow : true
+    }
+
+    fileprivate mutating func keepManualAccess(of old: DeclaredRoute) {
+        if spec.users == nil, old.keepsUsers == true { (spec.users, keepsUsers) = (old.spec.users, true) }
+        if spec.allow == nil, old.keepsAllow == true { (spec.allow, keepsAllow) = (old.spec.allow, true) }
+    }
 }
 
 extension AppSpec {
@@ -25,11 +42,16 @@ extension AppSpec {
         let stated: Set<String> = Set(routes.map(\.address))
         // The only service of an app is the same service under any name.
         let only: ServiceSpec? = present.count == 1 && services.count == 1 ? present.first : nil
+        let manual: [DeclaredRoute] = present.flatMap { $0.routes ?? [] }.filter { $0.needsLevel9 }
         var result: AppSpec = self
         for (index, service) in services.enumerated() {
             let old: ServiceSpec? = only ?? present.first { $0.name == service.name }
             var all: [DeclaredRoute] = service.routes ?? (old?.routes ?? []).filter { !stated.contains($0.address) }
-            for place in all.indices { all[place].spec.service = service.name }
+            for place in all.indices {
+                all[place].spec.service = service.name
+                guard let kept = manual.first(where: { $0.address == all[place].address }) else { continue }
+                all[place].keepManualAccess(of: kept)
+            }
             result.services[index].routes = all.isEmpty ? nil : all.sorted { $0.address < $1.address }
         }
         return result

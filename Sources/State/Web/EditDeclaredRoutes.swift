@@ -16,13 +16,15 @@ extension Applier {
         else { return outcome }
         let services: [ServiceRow] = try serviceRows(key).filter { !$0.removed }
         let target: String = spec?.service ?? (services.count == 1 ? services[0].name : key.name)
-        let isDeclared: Bool = try StateView(db: db).declaredRoutes(of: key)[address] != nil
+        let declared: DeclaredRoute? = services.flatMap { $0.spec.routes ?? [] }.first { $0.webAddress == address }
         for service in services {
             var changed: ServiceSpec = service.spec
             var routes: [DeclaredRoute] = (changed.routes ?? []).filter { $0.webAddress != address }
-            if var spec, isDeclared, spec.app == key.name, service.name == target {
+            if var spec, let declared, spec.app == key.name, service.name == target {
                 spec.service = target
-                routes.append(DeclaredRoute(address: address.description, spec: spec))
+                var route: DeclaredRoute = DeclaredRoute(address: address.description, spec: spec)
+                if try StateMachine.level(db) >= .level9 { route.markManualAccess(replacing: declared) }
+                routes.append(route)
                 try putSpec(spec, of: address)
             }
             changed.setRoutes(routes)
@@ -64,7 +66,7 @@ extension Applier {
         guard try StateMachine.level(db) >= .level7 else { return }
         func edited(_ service: ServiceSpec) -> ServiceSpec {
             var result: ServiceSpec = service
-            result.routes = service.routes?.map { DeclaredRoute(address: $0.address, spec: edit($0.spec)) }
+            for (place, route) in (service.routes ?? []).enumerated() { result.routes?[place].spec = edit(route.spec) }
             return result
         }
         let rows: [Row] = try db.rows(

@@ -2,6 +2,7 @@
 import Expectations
 import FeatureAPI
 import Model
+import Store
 import Testing
 import VolumeData
 
@@ -52,6 +53,18 @@ import VolumeData
     private static let shopAndBlog = [
         app("shop", volumes: ["files"], databases: ["rows"]), app("blog", volumes: ["posts"]),
     ]
+
+    @Test func `the database of a copy may call the outside only until it has its data`() throws {
+        var plan = Self.plan(Self.shopAndBlog, isCopy: true)
+        let id: String = try #require(plan.parts.first { $0.database != nil }).id
+        let (limit, exception) = (ObjectKey(name: "copy-shop"), ObjectKey(name: "load-rows"))
+        plan.facts[id] = .restoring("downloading")
+        expectEqual([[], [limit], [limit, exception]].map { plan.databaseEgress(among: $0).count }, [0, 1, 0])
+        plan.facts[id] = .present(nil)
+        expectEqual(
+            plan.databaseEgress(among: [limit, exception]),
+            [.removeNetworkPolicy(NetworkPolicyChange(policy: exception))])
+    }
 
     @Test func `an app starts when its own data is back, and not before`() {
         var plan = Self.plan(Self.shopAndBlog)

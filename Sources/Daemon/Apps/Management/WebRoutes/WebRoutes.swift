@@ -113,7 +113,8 @@ package final class WebRoutes: Sendable {
         guard let app else { return }
         RequestContext.current?.warn(
             "route `\(address)` is part of the release of app `\(app.name)`: if a Compose file or a chart declares "
-                + "it, change it there too, or the next deploy of that file undoes this change")
+                + "it, change it there too, or the next deploy of that file undoes this change"
+                + "; it keeps an added login or address list")
     }
 
     package func removeWebRoute(_ address: WebAddress, namespace: String) async throws -> UInt64 {

@@ -15,6 +15,8 @@ enum RouteSchema {
     static let route: [Field] = [
         Field("address", .text(), "Domain, with an optional path and header conditions.", isRequired: true),
         Field("spec", .object(.routeSpec), "Settings, as in `PUT /v1/routes/{name}`.", isRequired: true),
+        Field("keeps_users", .flag, "A deploy of this route without `users` keeps them."),
+        Field("keeps_allow", .flag, "A deploy of this route without `allow` keeps it."),
     ]
 
     static let share: [Field] = target + [Field("weight", weight, "Its part of the requests.", isRequired: true)]

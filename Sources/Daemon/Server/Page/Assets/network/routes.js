@@ -192,7 +192,7 @@ export const addRoute = action({
 
 const editRoute = action({
   ...routeForm, label: 'Edit', title: route => `Edit ${nameOf(route)}`, icon: 'edit', test: 'edit-route', edits: true, fields: settingFields,
-  text: route => route.declared && `This route is part of the release of \`${route.app}\`. If a Compose file or a chart declares it, its next deploy undoes your change.`,
+  text: route => route.declared && `This route is part of the release of \`${route.app}\`. If a Compose file or a chart declares it, its next deploy undoes your change, except an added password or address list.`,
   values: (route, current = route) => ({ ...current, tls: current.certificate && 'secret', access: current.users && 'secret' }),
   example: { subject: exampleRoute, current: exampleRoute },
 });
