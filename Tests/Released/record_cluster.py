@@ -35,6 +35,15 @@ configs:
 secrets:
   word: {{external: true}}
 """
+# A restore brings the directories of a project back to the same path.
+DIARY = Path("/tmp/hmt-recorded-diary")
+DIARY_PROJECT = f"""\
+services:
+  web:
+    image: {IMAGE}
+    stop_grace_period: 1s
+    volumes: ["./pages:/pages"]
+"""
 # These answers must be the same after a restore.
 PATHS = ["/v1/apps/shop/project", "/v1/configs/note", "/v1/crons/shop-clean", "/v1/routes/shop.example.com"]
 PATHS += ["/v1/quotas/team", "/v1/volumes/shop-data", "/v1/volumes/ledger?namespace=team"]
@@ -50,6 +59,13 @@ def import_idle_image(node: Node) -> None:
     texts = {"config.json": json.dumps(config).encode(), "manifest.json": json.dumps(manifest).encode()}
     (node.directory / "idle.tar").write_bytes(tar({"layer.tar": layer, **texts}))
     node.cli("image", "import", "idle.tar")
+
+
+def deploy_diary(node: Node) -> None:
+    (DIARY / "pages").mkdir(parents=True)
+    (DIARY / "pages/one").write_text("pages")
+    (DIARY / "compose.yaml").write_text(DIARY_PROJECT)
+    node.cli("up", "--file", DIARY / "compose.yaml", "--project-name", "diary")
 
 
 def back_up_cluster(cluster: Cluster, work: Path, samples: RecordSamples) -> None:
@@ -69,6 +85,12 @@ def back_up_cluster(cluster: Cluster, work: Path, samples: RecordSamples) -> Non
     fill = "mkdir notes; echo first >notes/one; chmod 640 notes/one; chown 70:71 notes/one; ln -s notes/one link"
     run("sh", "-ec", fill, cwd=data)
     node.cli("cluster", "backup", "exclude", "shop-cache")
+    deploy_diary(node)
+    (media := node.directory / "media").mkdir()
+    node.cli("deploy", "gallery", "--image", IMAGE, "--volume", f"{media}:/media", "--stop-timeout", "1s")
+    node.cli("cluster", "backup", "exclude", media)
+    samples.read(node.data / "state.sqlite")
+    node.cli("app", "rm", "gallery", "--yes")
 
     target = ["--to", work / "target", "--schedule", "@yearly", "--keep", "3", "--now"]
     first = node.json("cluster", "backup", *target, timeout=300)
@@ -78,8 +100,10 @@ def back_up_cluster(cluster: Cluster, work: Path, samples: RecordSamples) -> Non
     samples.read(node.data / "state.sqlite")
     facts = {"recovery_code": recovery_code(cluster), "first_backup_ended": first["run"]["finished_at"]}
     facts["answers"] = {path: node.api("GET", path) for path in PATHS}
+    facts["project_directory"] = str(DIARY)
     (work / "facts.json").write_text(json.dumps(facts))
     node.kill()
+    shutil.rmtree(DIARY)
 
 
 def use_data_ids(node: Node, work: Path, samples: RecordSamples) -> dict[str, Any]:
@@ -87,6 +111,8 @@ def use_data_ids(node: Node, work: Path, samples: RecordSamples) -> dict[str, An
     code = json.loads((work / "facts.json").read_text())["recovery_code"]
     node.cli(*restore_command(node, work / "target", code), "--force", timeout=300)
     samples.read(node.data / "state.sqlite")
+    node.cli("app", "rm", "diary", "--yes")
+    shutil.rmtree(DIARY)
     node.cli("cluster", "backup", "--off")
     node.cli("app", "rm", "shop", "--yes")
     (target := work / "backups").mkdir()

@@ -4,7 +4,7 @@ internal import Foundation
 /// The data and replies of released programs: `Tests/Released/VERSION`, recorded with `Tests/Released/record`.
 public enum Released {
     /// Every version there is a record of, oldest first.
-    public static let versions = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"]
+    public static let versions = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"]
 
     /// The releases that have recorded this file.
     public static func versions(with name: String) -> [String] {

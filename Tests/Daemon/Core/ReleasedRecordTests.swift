@@ -78,6 +78,9 @@ import VolumeData
             rewriter(RestoreRecord.records), rewriter(SecretLinkGrants.records), rewriter(StoredGrant.records),
             rewriter(StoredTarget.records), rewriter(TemplateSource.parts), rewriter(TemplateSource.records),
             rewriter(VolumeOrigin.records),
+            // Level 8.
+            rewriter(ClusterBackupRule.excludedPaths), rewriter(NodeAddresses.records),
+            rewriter(RecoveryConfirmation.records), rewriter(SharedLogins.records), rewriter(UpdateRecord.records),
         ]
     }
 
@@ -99,7 +102,7 @@ import VolumeData
         return state
     }
 
-    @Test(arguments: [("0.3.0", 42), ("0.4.0", 55)])
+    @Test(arguments: [("0.3.0", 42), ("0.4.0", 55), ("0.5.0", 60)])
     func `each record of a release keeps its JSON, and has the namespace and owner that its type declares`(
         version: String, kinds: Int
     ) async throws {

@@ -29,10 +29,19 @@ class ReleasedStores(HopsTest):
                 self.assertNotEqual(self.json("fv", "get", "sales", "--entry", "id=2"), before)
                 if folder.name != "0.3.0":
                     self.check_format_2(folder)
+                if folder.name not in ("0.3.0", "0.4.0"):
+                    self.check_format_3()
                 self.hops("fg", "update", "orders", "--add-features=stars:int", "--ttl=36500d")
                 self.hops("fg", "update", "orders", "--widen=stars:bigint")
                 self.hops("fg", "fill", "orders", stdin=f"id,at,stars\n2,2024-03-01,{2**40}\n")
                 self.assertEqual([row["amount"] for row in self.rows("orders") if row["stars"] == 2**40], [5])
+
+    def check_format_3(self):
+        """Rows from before and after a wider type compact together, and keep their filled features."""
+        self.insert("visits", [{"id": 4, "user": 7, "pages": 2**40, "at": "2024-01-02T00:00:00Z"}])
+        self.hops("fg", "compact", "visits")
+        rows = [(row["id"], row["pages"], row["source"]) for row in self.rows("visits")]
+        self.assertEqual(rows, [(1, 2, "mail"), (2, 4, None), (4, 2**40, None)])
 
     def check_format_2(self, folder):
         """Stored checks, windows, deletions and deleted model versions still apply to new writes."""

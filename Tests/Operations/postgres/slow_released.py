@@ -101,7 +101,7 @@ class Upgrade(UpgradeTest):
 
     def test_a_database_comes_back_from_a_cluster_backup_of_the_latest_release(self):
         cluster = self.keep(DatabaseCluster(1, programs=released(LATEST_RELEASE)))
-        server = self.enterContext(bucket_server(cluster.network, accepts_unsigned_md5=LATEST_RELEASE == "0.4.0"))
+        server = self.enterContext(bucket_server(cluster.network))
         old = cluster[0]
         cluster.create("--replicas", "1")
         cluster.sql("CREATE TABLE steps AS SELECT 1 AS n")

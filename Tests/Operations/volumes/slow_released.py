@@ -30,6 +30,9 @@ class Recordings(NodeTest):
                 facts = json.loads((folder / "facts.json").read_text())
                 node = self.network().node("--min-healthy", "0s").start()
                 restore = restore_command(node, folder / "target", facts["recovery_code"])
+                diary = facts.get("project_directory")
+                if diary:
+                    self.addCleanup(shutil.rmtree, diary, ignore_errors=True)
                 # --force saves the wait for a sign of life.
                 report = node.json(*restore, "--force", timeout=300)
                 self.assertEqual((report["state"], report["owns_target"]), ("done", True))
@@ -37,6 +40,8 @@ class Recordings(NodeTest):
                 for path, answer in facts["answers"].items():
                     self.assertEqual(lacking(answer, node.api("GET", path), PASSING), [], path)
                 self.check_files(node)
+                if diary:
+                    self.assertEqual(Path(diary, "pages/one").read_text(), "pages")
 
                 node.cli("cluster", "backup", timeout=300)
                 node.cli("cluster", "backup", "--test", timeout=300)

@@ -11,7 +11,7 @@ internal import Store
 /// The logins and login links at `hivemind.DOMAIN`. They are replicated, because DNS may send each request to another node.
 /// The state has only the hashes of their secrets.
 package struct SharedLogins: SharedLoginReader {
-    private struct Entry: Codable, Sendable {
+    struct Entry: Codable, Sendable {
         var kind: String
         var name: String
         var token: String?
@@ -46,7 +46,7 @@ package struct SharedLogins: SharedLoginReader {
     /// Beyond it, a holder loses its oldest login or link.
     private static let countMaxPerHolder: Int = 100
     /// By the hash of the cookie or of the link's code. `SetDomain` deletes them when the name is no longer served.
-    private static let records: RecordType<String, Entry> = RecordType(
+    static let records: RecordType<String, Entry> = RecordType(
         "ui_login", coding: .snakeCase, level: .level8, limits: RecordLimits(perNamespace: 200, perCluster: 10_000))
 
     private let backend: NodeBackend

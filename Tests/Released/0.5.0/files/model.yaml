@@ -1,0 +1,6 @@
+name: chat
+runtime: custom
+image: example/chat:1
+port: 8080
+weights: described
+health: /health
