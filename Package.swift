@@ -148,7 +148,7 @@ let targets: [Target] = [
     module("StandbyPlan", "Daemon/Data/Standby/Plan", uses: "FeatureAPI Orchestrator"),
     module(
         "VolumeData", "Daemon/Data/Volumes", [.loose],
-        uses: "AWSSigning Backend VolumeDelta Volumes"),
+        uses: "AWSSigning Backend CryptoExtras VolumeDelta Volumes"),
     module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "Logs VolumeData"),
     module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "StandbyPlan VolumeData"),
     module(
@@ -369,7 +369,7 @@ func dependency(_ name: String) -> Target.Dependency {
     let products = [
         "GRDB.swift": "GRDB", "Yams": "Yams", "grpc-swift-2": "GRPCCore", "grpc-swift-protobuf": "GRPCProtobuf",
         "grpc-swift-nio-transport": "GRPCNIOTransportHTTP2", "hummingbird": "HummingbirdCore", "jwt-kit": "JWTKit",
-        "swift-argument-parser": "ArgumentParser", "swift-certificates": "X509", "swift-crypto": "Crypto",
+        "swift-argument-parser": "ArgumentParser", "swift-certificates": "X509", "swift-crypto": "Crypto CryptoExtras",
         "swift-http-types": "HTTPTypes", "swift-log": "Logging", "swift-nio-ssl": "NIOSSL",
         "swift-nio": "NIOCore NIOEmbedded NIOHTTP1 NIOPosix NIOTLS NIOWebSocket", "swift-protobuf": "SwiftProtobuf",
         "swift-service-lifecycle": "ServiceLifecycle UnixSignals",

@@ -201,18 +201,6 @@ public final class LocalVolumes: VolumeDriver, Sendable {
             return usage.bytes
         }
     }
-
-    /// Like `usedBytes`, for a directory of the host.
-    package static func usedBytes(below path: String) async throws -> Int64? {
-        try await BlockingThread.run({ () throws(VolumeError) -> Int64? in
-            guard let directory = try Directory.open(path) else { return nil }
-            let limits = Limits()
-            var usage = Usage(
-                key: ObjectKey(name: path), entriesMax: limits.usageEntriesMax, deadline: Deadline(limits.usageTime))
-            try usage.add(directory)
-            return usage.bytes
-        }) {}
-    }
 }
 
 // MARK: Steps, on a thread of their own

@@ -327,6 +327,7 @@ struct Services {
                 stream: VolumeStream(local: volumes),
                 volumes: effects.volumes, log: log),
             restorer,
+            VolumePauses(backend),
             VolumeWatcher(node: identity.id, core: core, volumes: effects.volumes, log: log),
             VolumeBackupMaker(
                 node: identity.id, core: core, state: state, runtime: effects.runtime, volumes: effects.volumes,

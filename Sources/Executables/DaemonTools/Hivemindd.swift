@@ -90,7 +90,7 @@ package func runDaemonProgram() async -> Never {
     FileChecks.serveIfChild()
     CallerInput().serveIfChild()
     Watchdog.serveIfChild()
-    Worker.serveIfChild([ArchiveJob.self, SenderWorker.Job.self, MirrorWorker.Job.self, ManifestJob.self])
+    Worker.serveIfChild([ArchiveJob.self, SenderWorker.Job.self, SnapshotWorker.Job.self, ManifestJob.self])
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))
     fflush(nil)
     _exit(status)

@@ -86,8 +86,7 @@ struct VolumeVerbTests {
         try await expectEqual(users(app), ["web/db"])
     }
 
-    @Test(arguments: ["GET /v1/volumes/data/file?", "POST /v1/apps/web/start?dry_run=true"])
-    func `--stop stops no app if the work or the next start is denied`(denied: String) async {
+    @Test func `--stop leaves the stopping to the daemon, and reports its refusal`() async {
         let commands: [[String]] = [
             ["restore", "data", "--from", "latest", "--yes"], ["restore", "data", "-", "--yes"],
             ["import", "data", "-", "--yes"], ["clone", "data", "copy"], ["backup", "data", "-"],
@@ -95,8 +94,9 @@ struct VolumeVerbTests {
         for words in commands {
             let daemon = FakeDaemon().on("GET /v1/volumes/data", .ok(Sample.volume))
                 .on("GET /v1/volumes", .ok(Sample.list(Sample.volume))).on("GET /v1/apps/web", .ok(Sample.app()))
-                .on("GET /v1/whoami", .ok(IdentityView(kind: "token", name: "ci", role: "operator")))
-                .on(denied, .problem(Problem(.forbidden, "not allowed")))
+            for work in ["restore", "files?", "clone?"] {
+                _ = daemon.on("POST /v1/volumes/data/\(work)", .problem(Problem(.forbidden, "not allowed")))
+            }
             let result = await hivemind(["volume"] + words + ["--stop"], daemon: daemon)
             #expect(result.status == 5 && result.err.contains("not allowed"), "\(words): \(result)")
             #expect(!daemon.log.contains("POST /v1/apps/web/stop"), "\(words)")

@@ -98,6 +98,18 @@ import Testing
         #expect(try ResticRepository.snapshots(Array("null".utf8)).isEmpty)
     }
 
+    @Test func `a snapshot of files has its name in a tag, and is incomplete if restic has skipped any`() throws {
+        let list = [3, 2].map { files in
+            """
+            {"id":"\(files)","time":"2026-01-03T03:00:00Z","paths":["/data"],"tags":["name=f.tar","entries=5"],
+             "summary":{"total_files_processed":\(files),"dirs_new":1,"dirs_unmodified":1}}
+            """
+        }
+        let found = try ResticRepository.snapshots(Array("[\(list.joined(separator: ","))]".utf8))
+        #expect(found.allSatisfy { $0.name == "f.tar" && $0.hasFiles })
+        expectEqual(found.filter(\.isIncomplete).map(\.id), ["2"])
+    }
+
     @Test func `only a region that restic does not know is spelled differently`() {
         let cases: [String: String?] = [
             "s3:https://s3.eu-west-1.amazonaws.com/b/x": nil, "s3:s3.amazonaws.com/b": nil,
@@ -114,7 +126,7 @@ import Testing
     private static let isThere = access("/usr/bin/restic", X_OK) == 0
 
     private static func write(_ bytes: [UInt8], _ name: String, to repository: ResticRepository) async throws {
-        let upload = try await repository.begin(name, creates: false)
+        let upload = try repository.upload(name)
         try await upload.restart()
         try await upload.write(bytes)
         try await upload.finish()
@@ -146,7 +158,7 @@ import Testing
             try await Self.write(content, "a.tar", to: repository)
             try await Self.write([1, 2, 3], "b.tar", to: repository)
             try await expectEqual(Self.read("a.tar", from: repository), content)
-            let half = try await repository.begin("c.tar", creates: false)
+            let half = try repository.upload("c.tar")
             try await half.write(content)
             await half.discard()
             try await expectEqual(repository.snapshots().map(\.name), ["a.tar", "b.tar"])
@@ -161,6 +173,19 @@ import Testing
     @Test(.enabled(if: BackupTools.restic != nil, "needs scripts/setup backups"))
     func `the empty snapshot of a current restic is no backup, and is pruned`() async throws {
         try await Self.cutOff(program: BackupTools.restic)
+    }
+
+    @Test(.enabled(if: isThere, "needs restic"))
+    func `a repository of the cluster has only a cheap key, which restic opens`() async throws {
+        try await withTemporaryDirectory { directory in
+            let connection = TargetConnection(ClusterTarget(url: directory.path), credentials: nil, secret: nil)
+            for _ in 1...2 { try await connection.ensureRepository("cluster", password: Secret("random")) }
+            let repository = try connection.repository("cluster", password: Secret("random"))
+            let names = try await repository.keyNames()
+            expectEqual(names.count, 1)
+            let key = try String(contentsOfFile: "\(directory.path)/cluster/keys/\(names[0])", encoding: .utf8)
+            #expect(key.contains("\"N\":2"))
+        }
     }
 
     /// As when the daemon is killed: its end of the socket is closed, and nobody tells restic that this was all.

@@ -28,6 +28,7 @@ enum StoredWorkTable {
         ("FeatureRecord.resourceKind", .inert("only a caller with access to all nodes can write a Database resource")),
         ("app_source_env app_source_preview_env", .inert("it is part of its source")),
         ("FeatureRecord.standbyKind", .inert("it runs no command, and the copy stays a protected part of its volume")),
+        ("volume_pause", .inert("it starts only services that its caller was allowed to stop and start")),
         ("grant secret_source_grant", .inert("it is the grant itself")),
         (
             "TokenSession.sources.kind oidc_source admission_policy image_scanner discovery hub "

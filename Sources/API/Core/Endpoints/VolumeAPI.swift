@@ -26,7 +26,7 @@ public enum VolumeAPI {
         .delete, "/v1/volumes/{name}/move", access: .write(.volume), group: .data, summary: "Cancel a volume move")
     public static let clone = Endpoint<VolumeCloneRequest, SessionView>(
         .post, "/v1/volumes/{name}/clone", access: .write(.volume), group: .data,
-        summary: "Clone a volume", statuses: [201])
+        summary: "Clone a volume", query: ["stop"], statuses: [201])
     public static let backups = Endpoint<NoBody, VolumeBackupsView>(
         .get, "/v1/volumes/{name}/backups", access: .read(.volume), group: .data,
         summary: "Show the backups of a volume", query: ["look"])
@@ -38,7 +38,7 @@ public enum VolumeAPI {
         summary: "Delete the backup schedule of a volume", query: ["to", "forget"], statuses: [204])
     public static let backUp = Endpoint<VolumeBackupOrder, SessionView>(
         .post, "/v1/volumes/{name}/backups", access: .write(.volume), group: .data, summary: "Back up a volume now",
-        statuses: [201])
+        query: ["stop"], statuses: [201])
     public static let restore = Endpoint<VolumeRestoreRequest, SessionView>(
         .post, "/v1/volumes/{name}/restore", access: .write(.volume), group: .data,
         summary: "Restore a volume or test a backup", statuses: [201])

@@ -11,8 +11,11 @@ public struct VolumeCloneRequest: Hashable, Codable, Sendable {
     public var name: String
     /// Name or id of a node; nil for that of the volume.
     public var to: String?
+    /// See `VolumeBackupOrder.freeze`.
+    public var freeze: Bool?
 
-    public init(name: String, to: String? = nil) {
+    public init(name: String, to: String? = nil, freeze: Bool? = nil) {
+        self.freeze = freeze
         self.name = name
         self.to = to
     }

@@ -4,6 +4,25 @@ internal import Orchestrator
 package import Secrets
 internal import Store
 
+/// Where a backup is being written.
+enum BackupDestination: Sendable {
+    case stream(any BackupTarget)
+    case files(ResticRepository, name: String)
+
+    var path: String {
+        switch self {
+        case .stream(let file): file.path
+        case .files(let repository, let name): "\(repository.place)/\(name)"
+        }
+    }
+}
+
+/// A backup that can be read.
+enum BackupContent: Sendable {
+    case stream(any ContainerSession)
+    case files(ResticRepository, snapshot: String)
+}
+
 /// Directories of this node, buckets and repositories of restic, as places for backups. What opens them is opened here when it is
 /// needed, and nowhere kept.
 package struct BackupPlaces: Sendable {
@@ -18,16 +37,20 @@ package struct BackupPlaces: Sendable {
 
     /// - Parameter size: of the volume; nil when nobody knows.
     /// - Throws: `Problem` when nothing can be written there.
-    package func begin(
-        _ name: String, of volume: ObjectKey, _ order: VolumeBackupOrder, size: Int64?
-    ) async throws -> any BackupTarget {
+    func begin(_ name: String, of volume: ObjectKey, _ order: VolumeBackupOrder, size: Int64?) async throws
+        -> BackupDestination
+    {
         if let repository = try await repository(order.directory, order.bucket, volume, toWrite: true) {
-            return try await repository.begin(name, creates: order.creates == true)
+            try await repository.prepare(creates: order.creates == true)
+            // An older node could not restore the files.
+            let takesFiles: Bool = try await seal.state.read { try $0.meta().level } >= .level9
+            return takesFiles ? .files(repository, name: name) : .stream(try repository.upload(name))
         }
         guard let client = try await client(order.directory, order.bucket, volume) else {
-            return try await VolumeFile.make(name, in: order.directory)
+            return .stream(try await VolumeFile.make(name, in: order.directory))
         }
-        return try await BucketUpload.make(name, start: VolumeBackupPlan.nameStart(volume), in: client, size: size)
+        return .stream(
+            try await BucketUpload.make(name, start: VolumeBackupPlan.nameStart(volume), in: client, size: size))
     }
 
     /// Whether backups can be written there.
@@ -117,13 +140,26 @@ package struct BackupPlaces: Sendable {
         do { try await client.delete(name) } catch { throw client.problem(error, name) }
     }
 
-    /// - Returns: a session that gives all of it.
-    package func open(
-        _ path: String, of volume: ObjectKey, _ bucket: BucketAccess?, snapshot: String? = nil
-    ) async throws -> any ContainerSession {
-        if let repository = try await repository(VolumeBackupFile.place(of: path), bucket, volume) {
-            return try await repository.open(Self.name(path), snapshot: snapshot)
+    /// - Parameter snapshot: in a repository, if the caller has listed it.
+    func open(
+        _ path: String, of volume: ObjectKey, _ bucket: BucketAccess?, snapshot: (id: String, hasFiles: Bool)? = nil
+    )
+        async throws -> BackupContent
+    {
+        guard let repository = try await repository(VolumeBackupFile.place(of: path), bucket, volume) else {
+            return .stream(try await openFile(path, of: volume, bucket))
         }
+        var (id, hasFiles): (String, Bool) = snapshot ?? ("", false)
+        if snapshot == nil {
+            let found: ResticRepository.Snapshot = try await repository.snapshot(named: Self.name(path))
+            (id, hasFiles) = (found.id, found.hasFiles)
+        }
+        return hasFiles
+            ? .files(repository, snapshot: id) : .stream(try await repository.open(Self.name(path), snapshot: id))
+    }
+
+    /// - Returns: a session that gives all of a file or object.
+    func openFile(_ path: String, of volume: ObjectKey, _ bucket: BucketAccess?) async throws -> any ContainerSession {
         if let client = try await client(VolumeBackupFile.place(of: path), bucket, volume) {
             let object = BucketObject(Self.name(path), in: client)
             return PieceSession { try await object.next() }

@@ -103,10 +103,10 @@ package struct NodeVolumes: Sendable {
 
     /// A session that takes the files that replace those of a volume.
     /// - Parameter data: the data that they continue; nil for new data.
-    func replaceFiles(of key: ObjectKey, data: DataID?) async throws -> any ContainerSession {
+    func replaceFiles(of key: ObjectKey, data: DataID?, filling: Filling? = nil) async throws -> any ContainerSession {
         // The directory of a lost volume may hold other data.
         _ = try await volumes.ensure(key)
-        let session = try await runtime.openFiles(of: key, below: try await volumes.stage(key), .write)
+        let session = try await runtime.fill(try await volumes.stage(key), of: key, with: filling)
         return VolumeReplacement(session) {
             // Somebody may have started it meanwhile: a running container keeps the files it has.
             try await state.read { try $0.checkUnused(key) }
@@ -130,14 +130,16 @@ package struct NodeVolumes: Sendable {
     }
 
     /// Copies all files of a volume, wherever it is, into one of this node.
-    package func cloneVolume(_ source: ObjectKey, into target: ObjectKey) async throws -> any ContainerSession {
+    package func cloneVolume(_ source: ObjectKey, into target: ObjectKey, freeze: Bool?) async throws
+        -> any ContainerSession
+    {
         let home = try await state.read { view in try view.volume(source)?.node.flatMap { try view.node($0) } }
         guard let home else { throw Problem(.notFound, "volume `\(source)` is not on any node of the cluster") }
         let stream = VolumeStream(local: self)
         return VolumeWork { count in
             do {
-                try await stream.copyAtRest(
-                    source, from: home, into: { try await volumes.stage(target) }, count: count)
+                try await stream.clone(
+                    source, from: home, freeze: freeze, into: { try await volumes.stage(target) }, count: count)
                 // An app may use the new one already: a running container keeps the files it has.
                 try await state.read { try $0.checkUnused(target) }
                 try await volumes.replaceByStaged(target)

@@ -65,7 +65,7 @@ struct ScheduledTest: Sendable {
                         + "replaced them")
             }
             return try await restore.prove(file, of: key, count: { _ in }) {
-                BackupReading(try await places.open(file.path, of: key, rule.bucket), of: file)
+                try await places.open(file.path, of: key, rule.bucket)
             }
         } catch { return VolumeProof(at: Clock.now(), path: file.path, reason: VolumeCopy.fault(error)) }
     }

@@ -12,7 +12,19 @@ extension Runtime {
             try await openFiles(below: directory, purpose, sparse: sparse)
         }
     }
+
+    /// A session that writes the files of a volume into an empty directory. Without `filling`, it takes a tar stream.
+    func fill(_ directory: String, of key: ObjectKey, with filling: Filling?) async throws -> any ContainerSession {
+        guard let filling else { return try await openFiles(of: key, below: directory, .write) }
+        return VolumeWork { _ in
+            try await filling(directory)
+            return nil
+        }
+    }
 }
+
+/// Writes files into an empty directory.
+typealias Filling = @Sendable (String) async throws -> Void
 
 extension VolumeDriver {
     /// Measures one volume of a namespace at a time, because the daemon itself reads every directory.

@@ -21,7 +21,7 @@ struct TestRestore: Sendable {
     /// - Throws: what says nothing about the backup: there is no room for the test, or it is broken off.
     func prove(
         _ file: VolumeBackupFile, of key: ObjectKey, count: @escaping @Sendable (Int) -> Void,
-        open: @Sendable () async throws -> BackupReading
+        open: @Sendable () async throws -> BackupContent
     ) async throws -> VolumeProof {
         let scratch: ObjectKey = ScratchVolumes.newKey(for: .test)
         let result: Result<VolumeProof, any Error>
@@ -55,36 +55,40 @@ struct TestRestore: Sendable {
 
     private func prove(
         _ file: VolumeBackupFile, of key: ObjectKey, in directory: String, count: @escaping @Sendable (Int) -> Void,
-        open: @Sendable () async throws -> BackupReading
+        open: @Sendable () async throws -> BackupContent
     ) async throws -> VolumeProof {
         var proof = VolumeProof(at: Clock.now(), path: file.path)
         let complaint = "cannot restore `\(file.path)`"
         do {
-            let reading = try await open()
-            let sink: any ContainerSession
-            do { sink = try await runtime.openFiles(of: key, below: directory, .write) } catch {
-                await reading.close()
-                throw error
+            switch try await open() {
+            case .files(let repository, let snapshot):
+                try await repository.restore(snapshot, into: directory, verifies: true, count: count)
+                let restored = try await readBack(directory, of: key, complaint: complaint)
+                (proof.entries, proof.isCompared, proof.bytes) = (restored.entries, true, file.bytes)
+            case .stream(let session):
+                let reading = BackupReading(session, of: file)
+                let source = SummarizedSession(reading)
+                try await VolumeStream.unpack(
+                    key, source, from: "the backup location", into: directory, runtime, complaint: complaint,
+                    count: count)
+                let restored = try await readBack(directory, of: key, complaint: complaint)
+                // Other programs write the same files in other ways, or pack them.
+                let isOwn = file.sha256 != nil
+                guard !isOwn || restored.digest == source.digest else {
+                    throw Problem(
+                        .conflict, "\(complaint): the restored files differ from the files in the backup",
+                        hint: "check the disk of the volume's node, and that its file system supports owners and links")
+                }
+                (proof.entries, proof.isCompared) = (restored.entries, isOwn)
+                (proof.bytes, proof.sha256) = (reading.bytes, reading.digest ?? "")
             }
-            let source = SummarizedSession(reading)
-            try await VolumeStream.pour(
-                key, source, from: "the backup location", into: sink, complaint: complaint, count: count)
-            let restored = try await readBack(directory, of: key, complaint: complaint)
-            // Other programs write the same files in other ways, or pack them.
-            let isOwn = file.sha256 != nil
-            guard !isOwn || restored.digest == source.digest else {
-                throw Problem(
-                    .conflict, "\(complaint): the restored files differ from the files in the backup",
-                    hint: "check the disk of the volume's node, and that its file system supports owners and links")
-            }
-            (proof.entries, proof.isCompared) = (restored.entries, isOwn)
-            (proof.bytes, proof.sha256) = (reading.bytes, reading.digest ?? "")
         } catch {
             // Broken off, it proves nothing.
             if Task.isCancelled || error is CancellationError { throw error }
             let reason = VolumeCopy.fault(error)
             // Foreign text: the message ends with the system's description of the error.
-            if ["No space left on device", "Disk quota exceeded"].contains(where: { reason.message.hasSuffix($0) }) {
+            if ["no space left on device", "disk quota exceeded"].contains(where: reason.message.lowercased().hasSuffix)
+            {
                 throw Self.noRoom(for: file, "the disk became full")
             }
             proof.reason = reason

@@ -13,7 +13,7 @@ struct VolumeBackupRun: Sendable {
     private static let commandLimit = Duration.seconds(3_600)
     /// For the command afterwards, once this node is told to stop: all of it has ten seconds to end.
     private static let lastLimit = Duration.seconds(5)
-    /// A file that became shorter while it was read makes the whole not fit together: then all is read again.
+    /// Without a snapshot, a file can become shorter while it is read. Then all files are read again.
     private static let tries = 3
 
     let node: NodeRow
@@ -36,10 +36,10 @@ struct VolumeBackupRun: Sendable {
         try await permit()
         let data: DataID? = try await dataID(of: key)
         // One that is too large to be measured in time is tried.
-        let size = try? await volumes.usedBytesInTurn(key)
+        let size = order.directory.hasPrefix(ResticPlace.scheme) ? nil : try? await volumes.usedBytesInTurn(key)
         if !VolumeBackupOrder.isSealed(order.directory) { try await checkRoom(for: key, size, in: order.directory) }
         // Before anything runs in the app: a place that denies is no reason to disturb it.
-        let file = try await places.begin(
+        let destination = try await places.begin(
             VolumeBackupPlan.fileName(key, at: time, data: data), of: key, order, size: size)
         var result: Result<Written, any Error>
         var fault: Reason?
@@ -48,9 +48,9 @@ struct VolumeBackupRun: Sendable {
             try await permit()
             do {
                 if let before = order.before, let user { try await run(before, in: user) }
-                let source = try await shared.source(
-                    for: .init(key: key, freeze: order.freeze, hasHook: order.before != nil))
-                result = .success(try await copy(source, to: file, count: count))
+                let source = try await shared.source(for: .init(key: key, freeze: order.freeze))
+                try await checkData(of: key, is: data)
+                result = .success(try await copy(source, to: destination, count: count))
             } catch { result = .failure(error) }
             if let after = order.after, let user {
                 // Whatever became of the rest: it may let the app write again.
@@ -68,34 +68,31 @@ struct VolumeBackupRun: Sendable {
             let written = try result.get()
             let level = try await state.read { try $0.meta().level }
             // Files that vanished while they were read must not pass for a backup.
-            guard try await dataID(of: key) == data || data == nil else {
-                throw Problem(
-                    .conflict, "the data of volume `\(key)` was replaced during the backup", hint: "run it again")
-            }
-            try await file.finish()
+            try await checkData(of: key, is: data)
+            if case .stream(let file) = destination { try await file.finish() }
             var outcome = VolumeBackupOutcome(
                 file: VolumeBackupFile(
-                    at: time, path: file.path, node: node.name, bytes: written.bytes, sha256: written.digest),
-                reason: fault ?? written.source?.fault.map(Self.kept))
+                    at: time, path: destination.path, node: node.name, bytes: written.bytes, sha256: written.digest),
+                reason: fault)
             outcome.file.dataId = data
-            outcome.consistency = written.source?.consistency
+            outcome.consistency = written.consistency
             if level >= .level7 { outcome.file.isConsistent = outcome.consistency?.isConsistent }
             return outcome
         } catch {
-            await file.discard()
+            if case .stream(let file) = destination { await file.discard() }
             throw error
         }
+    }
+
+    private func checkData(of key: ObjectKey, is data: DataID?) async throws {
+        guard try await dataID(of: key) != data, data != nil else { return }
+        throw Problem(.conflict, "the data of volume `\(key)` was replaced during the backup", hint: "run it again")
     }
 
     /// - Throws: if the volume is lost or no longer on this node.
     private func dataID(of key: ObjectKey) async throws -> DataID? {
         try await state.read { try $0.checkHome(of: key, is: node.id) }
         return try await volumes.ensure(key).dataId
-    }
-
-    /// An inconsistent backup is better than none, so it is kept and reported.
-    private static func kept(_ fault: Reason) -> Reason {
-        Reason(fault.code, "the backup was written, but may be inconsistent: \(fault.message)", hint: fault.hint)
     }
 
     private func checkRoom(for key: ObjectKey, _ size: Int64?, in directory: String) async throws {
@@ -113,16 +110,39 @@ struct VolumeBackupRun: Sendable {
 
     private struct Written {
         var bytes: Int64
-        var digest: String
-        var source: VolumeSource?
+        /// Nil for files in a repository, which restic checks itself.
+        var digest: String?
+        var consistency: CopyConsistency?
     }
 
-    private func copy(
-        _ source: VolumeSource, to file: any BackupTarget, count: @Sendable (Int) -> Void
-    ) async throws -> Written {
-        let key = source.key
-        var fault: Problem?
-        for _ in 0..<Self.tries {
+    private func copy(_ source: VolumeSource, to destination: BackupDestination, count: @Sendable (Int) -> Void)
+        async throws -> Written
+    {
+        var written: Written
+        do {
+            switch destination {
+            case .stream(let file): written = try await stream(source, to: file, count: count)
+            case .files(let repository, let name):
+                let host: String = "\(source.key.namespace).\(source.key.name)"
+                let bytes: Int64 = try await repository.backUp(source, of: shared.snapshots, as: name, host: host) {
+                    count($0)
+                    try await permit()
+                }
+                written = Written(bytes: bytes)
+            }
+        } catch {
+            if !Task.isCancelled { _ = try await shared.snapshots.review(source) }
+            throw error
+        }
+        written.consistency = try await shared.snapshots.review(source)
+        return written
+    }
+
+    private func stream(_ source: VolumeSource, to file: any BackupTarget, count: @Sendable (Int) -> Void) async throws
+        -> Written
+    {
+        var text: String = ""
+        for _ in 0..<(source.snapshot == nil ? Self.tries : 1) {
             try await file.restart()
             try await permit()
             let session = try await shared.snapshots.open(source)
@@ -131,19 +151,12 @@ struct VolumeBackupRun: Sendable {
                 result = .failure(error)
             }
             await session.close()
-            do {
-                var written = try result.get()
-                written.source = try await shared.snapshots.review(source)
-                return written
-            } catch let unread as Unread {
-                fault = Problem(
-                    .conflict, "cannot read all files of volume `\(key)`: \(unread.text)",
-                    hint: source.fault?.hint
-                        ?? "move or delete the file that is named; if programs change it during the backup, use "
-                        + "--freeze, or --before and --after")
-            }
+            do { return try result.get() } catch let unread as Unread { text = unread.text }
         }
-        throw fault ?? Problem(.internal, "cannot read volume `\(key)`")
+        throw Problem(
+            .conflict, "cannot read all files of volume `\(source.key)`: \(text)",
+            hint: "move or delete the file that is named"
+                + (source.snapshot == nil ? "; if programs change it during the backup, leave out --no-freeze" : ""))
     }
 
     private struct Unread: Error { var text: String }

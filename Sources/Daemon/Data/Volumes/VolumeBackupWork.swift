@@ -55,6 +55,8 @@ package struct BackupSource: Codable, Sendable {
     package var others: [VolumeBackupFile]?
     /// The ID of its restic snapshot, if the caller has listed the repository.
     package var snapshot: String?
+    /// That snapshot has the files themselves, and no tar stream.
+    package var hasFiles: Bool?
 
     package init(
         file: VolumeBackupFile, bucket: BucketAccess? = nil, node: NodeID? = nil, skipped: VolumeBackupFile? = nil
@@ -99,7 +101,7 @@ package struct VolumeBackupWork: Sendable {
         case .make(let key, let order): return .session(make(key, order))
         case .restore(let key, let source): return .session(restore(key, source))
         case .prove(let key, let source): return .session(prove(key, source))
-        case .read(let key, let path): return .session(try await places.open(path, of: key, nil))
+        case .read(let key, let path): return .session(try await places.openFile(path, of: key, nil))
         case .stream(let key, let freeze): return .session(try await local.snapshots.stream(key, freeze: freeze))
         case .look(let key): return .seen(try await look(key))
         case .search(let key, let place, let bucket): return .seen([try await search(key, in: place, bucket)])
@@ -134,25 +136,29 @@ package struct VolumeBackupWork: Sendable {
 
     private func restore(_ key: ObjectKey, _ source: BackupSource, isRecovery: Bool = false) -> any ContainerSession {
         VolumeWork { count in
-            // First, so that closing it also ends a recovery whose backup cannot be opened.
-            let sink =
+            let filling: Filling = { try await unpack(key, source, into: $0, count: count) }
+            let sink: any ContainerSession =
                 try await isRecovery
-                ? local.restorer.open(key, data: source.continues) : local.replaceFiles(of: key, data: source.continues)
-            let reading: any ContainerSession
-            do {
-                // Restic checks the content of a snapshot against its ID, so a second checksum would only cost time.
-                reading =
-                    try await source.snapshot == nil
-                    ? open(key, source)
-                    : places.open(source.file.path, of: key, source.bucket, snapshot: source.snapshot)
-            } catch {
-                await sink.close()
-                throw error
-            }
-            try await VolumeStream.pour(key, reading, from: "the backup location", into: sink, count: count)
+                ? local.restorer.open(key, data: source.continues, filling: filling)
+                : local.replaceFiles(of: key, data: source.continues, filling: filling)
+            try await sink.complete()
             var outcome: VolumeRestoreOutcome = VolumeRestoreOutcome(file: source.file, skipped: source.skipped)
             outcome.others = source.others
             return try Self.text(outcome)
+        }
+    }
+
+    private func unpack(
+        _ key: ObjectKey, _ source: BackupSource, into directory: String, count: @escaping @Sendable (Int) -> Void
+    ) async throws {
+        switch try await open(key, source) {
+        case .files(let repository, let snapshot): try await repository.restore(snapshot, into: directory, count: count)
+        case .stream(let session):
+            // Restic checks the content of a snapshot against its ID, so a second checksum would only cost time.
+            let reading: any ContainerSession =
+                source.snapshot == nil ? BackupReading(session, of: source.file) : session
+            try await VolumeStream.unpack(
+                key, reading, from: "the backup location", into: directory, runtime, count: count)
         }
     }
 
@@ -168,18 +174,16 @@ package struct VolumeBackupWork: Sendable {
         String(decoding: try JSON.encode(value), as: UTF8.self)
     }
 
-    private func open(_ key: ObjectKey, _ source: BackupSource) async throws -> BackupReading {
-        let session: any ContainerSession
-        if let id = source.node, id != own {
-            guard let node = try await state.read({ try $0.node(id) }) else {
-                throw Problem(.notFound, "the node that has `\(source.file.path)` was removed from the cluster")
-            }
-            session = try await RemoteSession(
-                VolumeCall.backups(.read(key, path: source.file.path)), on: node, local.calls)
-        } else {
-            session = try await places.open(source.file.path, of: key, source.bucket)
+    private func open(_ key: ObjectKey, _ source: BackupSource) async throws -> BackupContent {
+        guard let id = source.node, id != own else {
+            let snapshot: (String, Bool)? = source.snapshot.map { ($0, source.hasFiles == true) }
+            return try await places.open(source.file.path, of: key, source.bucket, snapshot: snapshot)
         }
-        return BackupReading(session, of: source.file)
+        guard let node = try await state.read({ try $0.node(id) }) else {
+            throw Problem(.notFound, "the node that has `\(source.file.path)` was removed from the cluster")
+        }
+        return .stream(
+            try await RemoteSession(VolumeCall.backups(.read(key, path: source.file.path)), on: node, local.calls))
     }
 
     private func search(_ key: ObjectKey, in place: String, _ bucket: BucketAccess?) async throws -> SeenBackups {

@@ -17,7 +17,7 @@ package enum VolumeCall: NodeCall {
     /// The entries of a directory of that node. Nodes before 0.5.0 reject it.
     case listHostFiles(path: String)
     /// Copies all files of a volume of any node into a new one there. The session ends when that is over.
-    case cloneVolume(ObjectKey, into: ObjectKey)
+    case cloneVolume(ObjectKey, into: ObjectKey, freeze: Bool?)
     /// Backups of volumes there.
     case backups(VolumeBackupCall)
     /// These three work on one file of a volume there, and need feature level 7.
@@ -86,8 +86,8 @@ extension VolumeCall {
                 return Answer(session: try await sessions.add(try await local.openVolume(key, purpose), for: member))
             case .openHostDirectory(let call):
                 return Answer(session: try await sessions.add(try await local.open(call), for: member))
-            case .cloneVolume(let source, let target):
-                let session = try await local.cloneVolume(source, into: target)
+            case .cloneVolume(let source, let target, let freeze):
+                let session = try await local.cloneVolume(source, into: target, freeze: freeze)
                 return Answer(session: try await sessions.add(session, for: member))
             case .backups(let call):
                 switch try await local.backups.carryOut(call) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 internal import Store
-internal import Volumes
 
 /// Opens all files of a volume that this node has.
 struct VolumeReading: Sendable {
@@ -31,12 +30,6 @@ struct VolumeReading: Sendable {
     func path(of key: ObjectKey) async throws -> String {
         try await check(key)
         return isOfHost ? key.name : try await volumes.ensure(key).path
-    }
-
-    /// - Parameter inTurn: waits for the other measurements of the namespace's volumes.
-    func usedBytes(_ key: ObjectKey, inTurn: Bool) async throws -> Int64? {
-        if isOfHost { return try await LocalVolumes.usedBytes(below: key.name) }
-        return try await inTurn ? volumes.usedBytesInTurn(key) : volumes.usedBytes(key)
     }
 
     func check(_ key: ObjectKey) async throws {

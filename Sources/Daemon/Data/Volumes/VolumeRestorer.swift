@@ -45,12 +45,12 @@ package final class VolumeRestorer: NodeLoop {
 
     /// A session that takes a tar stream. When it ends with 0, the volume is on this node.
     /// - Parameter data: the data that the files continue; nil for new data.
-    func open(_ key: ObjectKey, data: DataID? = nil) async throws -> any ContainerSession {
+    func open(_ key: ObjectKey, data: DataID? = nil, filling: Filling? = nil) async throws -> any ContainerSession {
         try await claim(key)
         let files: any ContainerSession, label: DataLabel?
         do {
             label = try await prepare(key, data: data)
-            files = try await runtime.openFiles(of: key, below: try await volumes.stage(key), .write)
+            files = try await runtime.fill(try await volumes.stage(key), of: key, with: filling)
         } catch {
             await abandon(key)
             throw error

@@ -20,15 +20,21 @@ package struct VolumeStream: Sendable {
         self.local = local
     }
 
-    /// In one go. Programs may change a file or two meanwhile, but not make it shorter each time.
+    /// Copies one instant of the volume. Without a freeze, programs may change a file or two, but not shorten it each time.
     /// - Parameter directory: an empty one, for each try.
-    func copyAtRest(
-        _ key: ObjectKey, from node: NodeRow, into directory: @Sendable () async throws -> String,
+    func clone(
+        _ key: ObjectKey, from node: NodeRow, freeze: Bool?, into directory: @Sendable () async throws -> String,
         count: @escaping @Sendable (Int) -> Void
     ) async throws {
         for last in 1...Self.tries {
+            let target: String = try await directory()
+            let source: any ContainerSession =
+                node.id == local.own
+                ? try await local.snapshots.stream(key, freeze: freeze)
+                : try await RemoteSession(VolumeCall.backups(.stream(key, freeze: freeze)), on: node, local.calls)
             do {
-                return try await copy(key, .read, from: node, into: try await directory(), count: count)
+                return try await Self.unpack(
+                    key, source, from: "node `\(node.name)`", into: target, local.runtime, count: count)
             } catch let unread as Unread {
                 if last == Self.tries { throw unread.problem }
             }
@@ -48,13 +54,23 @@ package struct VolumeStream: Sendable {
             node.id == local.own
             ? try await local.openVolume(key, purpose)
             : try await RemoteSession(VolumeCall.openVolume(key, purpose), on: node, local.calls)
+        try await Self.unpack(
+            key, source, from: "node `\(node.name)`", into: directory, local.runtime, isFirst: purpose == .copy,
+            count: count)
+    }
+
+    /// Like `pour`, into a directory of this node.
+    static func unpack(
+        _ key: ObjectKey, _ source: any ContainerSession, from origin: String, into directory: String,
+        _ runtime: any Runtime, complaint: String? = nil, isFirst: Bool = false,
+        count: @escaping @Sendable (Int) -> Void
+    ) async throws {
         let sink: any ContainerSession
-        do { sink = try await local.runtime.openFiles(of: key, below: directory, .write) } catch {
+        do { sink = try await runtime.openFiles(of: key, below: directory, .write) } catch {
             await source.close()
             throw error
         }
-        try await Self.pour(
-            key, source, from: "node `\(node.name)`", into: sink, isFirst: purpose == .copy, count: count)
+        try await pour(key, source, from: origin, into: sink, complaint: complaint, isFirst: isFirst, count: count)
     }
 
     /// All that one session gives goes into another one. Both are closed afterwards.

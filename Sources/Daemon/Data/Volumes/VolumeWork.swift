@@ -61,6 +61,17 @@ final class VolumeWork: ReadOnlySession {
     }
 }
 
+extension ContainerSession {
+    /// Waits for the end of a `VolumeWork`, or of a session around one, and closes it.
+    func complete() async throws {
+        do { while try await read() != nil {} } catch {
+            await close()
+            throw error
+        }
+        await close()
+    }
+}
+
 /// A new volume that goes again when its files do not come.
 package final class NewVolumeSession: ReadOnlySession {
     private let session: any ContainerSession

@@ -13,12 +13,12 @@ struct BackupNow: Sendable {
 
     /// - Parameter stops: the apps that use it, for that time.
     func make(_ order: VolumeBackupOrder, stops: Bool) async throws {
-        let pause = VolumePause(client: client, terminal: output.terminal, volume: volume)
+        let pause = VolumePause(client: client, terminal: output.terminal, volume: volume, stops: stops)
         let (users, size) = try await pause.look()
         let (progress, faults) = (CopyProgress(output, "written", total: size), CopyFaults())
         let code: Int? = try await pause.without(stops ? users : []) { [client, volume] in
             try await SessionClient(client: client).work(
-                VolumeAPI.backUp, on: volume, order,
+                VolumeAPI.backUp, on: volume, order, stop: stops,
                 SessionClient.Streams(output: progress.take, errorOutput: faults.add))
         }
         let json = progress.end()

@@ -140,11 +140,9 @@ struct RegularBackup: ParsableArguments {
         let users = try? await VolumePause(client: client, terminal: output.terminal, volume: name).look().running
         guard let app = users?.first?.text else { return }
         let effect: String =
-            switch freeze {
-            case true?: "it is frozen briefly for a consistent copy"
-            case false?: "the files may be inconsistent; for a database, write a dump with --before"
-            case nil: "it is frozen briefly for a consistent copy if the volume has a database or up to 1 GiB"
-            }
+            freeze == false
+            ? "the files may be inconsistent; for a database, write a dump with --before"
+            : "it is frozen briefly for a consistent copy"
         output.note("note: `\(app)` may write to the volume during each backup, so \(effect)")
     }
 

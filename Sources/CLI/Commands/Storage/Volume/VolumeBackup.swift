@@ -16,9 +16,9 @@ struct VolumeBackup: AsyncParsableCommand {
             Works for a volume on any node, and preserves owners, modes and links. By
             default, the backup is a tar file on this machine.
 
-            A volume with a running database, or with up to 1 GiB of any files, is copied
-            consistently: the node copies it to its own disk, freezes its apps for the last
-            changes, and backs up that copy. --freeze does this for any volume.
+            The backup has all files as of one instant. Running apps are frozen while the
+            node copies the files that they are writing. If that is not possible, the
+            backup fails; --no-freeze then reads the files as they are.
 
             With --to, the volume's node writes the backup to one of its directories, to a
             bucket (s3://BUCKET/PREFIX) or to a restic repository (restic: followed by the
@@ -57,7 +57,7 @@ struct VolumeBackup: AsyncParsableCommand {
     var stop = false
     @Flag(
         inversion: .prefixedNo,
-        help: "Freeze running apps briefly for a consistent copy (default: for databases and small volumes).")
+        help: "Freeze running apps briefly for a consistent copy (default: --freeze).")
     var freeze: Bool?
     @Flag(help: "Overwrite the file if it exists.")
     var force = false
@@ -114,10 +114,10 @@ struct VolumeBackup: AsyncParsableCommand {
         }
         let path = terminal.absolutePath(file)
         guard force || file == "-" || access(path, F_OK) != 0 else { throw CLIError.fileExists(path) }
-        let pause = VolumePause(client: client, terminal: terminal, volume: name)
+        let pause = VolumePause(client: client, terminal: terminal, volume: name, stops: stop)
         let users = try await pause.look().running
-        let done: Copied? = try await pause.without(stop ? users : [], transfersFiles: true) { [freeze] in
-            try await Self.copy(name, file, freeze: freeze, client, terminal)
+        let done: Copied? = try await pause.without(stop ? users : []) { [freeze, stop] in
+            try await Self.copy(name, file, freeze: freeze, stop: stop, client, terminal)
         }
         guard let done else {
             throw CLIError(
@@ -158,14 +158,14 @@ struct VolumeBackup: AsyncParsableCommand {
     typealias Copied = (bytes: Int64, consistency: CopyConsistency?)
 
     static func copy(
-        _ name: String, _ file: String, freeze: Bool? = nil, _ client: Client, _ terminal: Terminal
+        _ name: String, _ file: String, freeze: Bool? = nil, stop: Bool = false, _ client: Client, _ terminal: Terminal
     ) async throws -> Copied {
         let target = try file == "-" ? nil : NewFile(terminal.absolutePath(file))
         let (faults, write) = (CopyFaults(), terminal.writeData)
         let count = ByteCount()
         do {
             let code = try await SessionClient(client: client).run(
-                .read, volume: name, freeze: freeze,
+                .read, volume: name, freeze: freeze, stop: stop,
                 SessionClient.Streams(
                     output: { bytes in
                         count.add(bytes.count)

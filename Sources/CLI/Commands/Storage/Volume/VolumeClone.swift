@@ -11,11 +11,11 @@ struct VolumeClone: AsyncParsableCommand {
         commandName: "clone", abstract: "Copy a volume to a new volume.",
         discussion: """
             The copy is created on the same node, or on the node in --to; files are
-            transferred directly between the nodes. A copy of a running database may be
-            inconsistent: use --stop to stop the volume's apps during the copy.
+            transferred directly between the nodes. The copy has all files as of one
+            instant, like a backup.
 
             Examples:
-              hivemind volume clone data data-test --stop
+              hivemind volume clone data data-test
               hivemind volume clone data data-test --to beta
             """)
 
@@ -26,6 +26,8 @@ struct VolumeClone: AsyncParsableCommand {
     var to: String?
     @Flag(help: "Stop the volume's apps during the copy, then start them again.")
     var stop = false
+    @Flag(inversion: .prefixedNo, help: "Freeze running apps briefly for a consistent copy (default: --freeze).")
+    var freeze: Bool?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
@@ -37,18 +39,16 @@ struct VolumeClone: AsyncParsableCommand {
                 "no name specified for the new volume", hint: "run `hivemind volume clone \(name) NEW`")
         }
         let (client, output) = try global.connect(scope)
-        let pause = VolumePause(client: client, terminal: output.terminal, volume: name)
+        let pause = VolumePause(client: client, terminal: output.terminal, volume: name, stops: stop)
         let (users, size) = try await pause.look()
-        if !stop, let app = users.first?.text {
-            output.note(
-                "note: `\(app)` may write to the volume during the copy, so a database's copy is crash-consistent at "
-                    + "best; add --stop to stop it until the copy is done")
+        if !stop, freeze == false, let app = users.first?.text {
+            output.note("note: `\(app)` may write to the volume during the copy, so its files may be inconsistent")
         }
-        let request = VolumeCloneRequest(name: new, to: to)
+        let request = VolumeCloneRequest(name: new, to: to, freeze: freeze)
         let (progress, faults) = (CopyProgress(output, "copied", total: size), CopyFaults())
-        let code: Int? = try await pause.without(stop ? users : []) {
+        let code: Int? = try await pause.without(stop ? users : []) { [stop] in
             try await SessionClient(client: client).work(
-                VolumeAPI.clone, on: name, request,
+                VolumeAPI.clone, on: name, request, stop: stop,
                 SessionClient.Streams(output: progress.take, errorOutput: faults.add))
         }
         _ = progress.end()

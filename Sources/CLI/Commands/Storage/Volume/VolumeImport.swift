@@ -60,7 +60,7 @@ struct VolumeImport: AsyncParsableCommand {
                 hint: "upgrade the nodes, or import into a new volume after `hivemind volume create NAME`")
         }
         if let lost = before?.lost { try terminal.confirm("\(lost.message.printable); replace it", yes: yes) }
-        let pause = VolumePause(client: client, terminal: terminal, volume: name)
+        let pause = VolumePause(client: client, terminal: terminal, volume: name, stops: stop)
         var users: [ServiceLife.Part] = []
         if let home { users = try await prepare(home, pause, client) }
 
@@ -71,9 +71,9 @@ struct VolumeImport: AsyncParsableCommand {
             input: path == nil ? terminal.readInput : nil, source: pump?.source ?? path, output: progress.take,
             errorOutput: faults.add)
         let request = VolumeRestoreRequest(from: VolumeRestoreRequest.input, node: node)
-        let code: Int? = try await pause.without(users, transfersFiles: true) {
+        let code: Int? = try await pause.without(users) { [stop] in
             let sessions = SessionClient(client: client)
-            if home != nil { return try await sessions.run(.write, volume: name, streams) }
+            if home != nil { return try await sessions.run(.write, volume: name, stop: stop, streams) }
             return try await sessions.work(VolumeAPI.restore, on: name, request, streams)
         }
         _ = progress.end()

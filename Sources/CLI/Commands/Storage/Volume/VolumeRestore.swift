@@ -176,7 +176,7 @@ struct VolumeRestore: AsyncParsableCommand {
                 hint: "remove --node, or move the volume first: hivemind volume move \(name) --to \(node.printable)")
         }
         if volume.usedBytes ?? 1 > 0 { try output.terminal.confirm("replace all files of volume `\(name)`", yes: yes) }
-        let pause = VolumePause(client: client, terminal: output.terminal, volume: name)
+        let pause = VolumePause(client: client, terminal: output.terminal, volume: name, stops: stop)
         let users = try await pause.look(toOverwrite: true).running
         if !stop, let app = users.first?.text {
             throw CLIError(
@@ -198,9 +198,11 @@ struct VolumeRestore: AsyncParsableCommand {
             output: progress.take, errorOutput: faults.add)
         let pause = VolumePause(client: client, terminal: terminal, volume: name)
         let transfersFiles: Bool = isInPlace && request.from == VolumeRestoreRequest.input
-        let code: Int? = try await pause.without(users, transfersFiles: transfersFiles) {
+        var request: VolumeRestoreRequest = request
+        if !users.isEmpty { request.stop = true }
+        let code: Int? = try await pause.without(users) { [request] in
             let sessions = SessionClient(client: client)
-            if transfersFiles { return try await sessions.run(.write, volume: name, streams) }
+            if transfersFiles { return try await sessions.run(.write, volume: name, stop: !users.isEmpty, streams) }
             return try await sessions.work(VolumeAPI.restore, on: name, request, streams)
         }
         let json = progress.end()

@@ -92,7 +92,8 @@ struct ClusterRuleKeeper: Controller {
         // Only the leader creates a repository: two nodes that do so at the same time would damage it.
         let target: OpenTarget = try await OpenTarget(setup, backend)
         try await target.connection.requireOwner(setup.clusterID)
-        try await target.volumes(of: namespace).check(creates: true)
+        let path: String = ClusterTarget.volumesPath(namespace)
+        try await target.connection.ensureRepository(path, password: target.keys.password(of: path))
         for change in changes where change.rule != nil { try await propose(change) }
     }
 

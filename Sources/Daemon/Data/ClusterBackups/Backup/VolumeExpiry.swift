@@ -73,8 +73,9 @@ struct VolumeExpiry: Controller {
             let repository: ResticRepository = try target.volumes(of: namespace)
             let ids: [String] = try await repository.snapshots().filter { paths.contains("\(place)/\($0.name)") }
                 .map(\.id)
+            let leftovers: [String] = prunes ? try await repository.leftovers() : []
             try await target.connection.requireOwner(setup.clusterID)
-            try await repository.forget(ids, prunes: prunes, patience: .seconds(20))
+            try await repository.forget(ids + leftovers, prunes: prunes, patience: .seconds(20))
         } catch let problem as Problem where problem.code == .busy {
             return .after(.seconds(20))
         } catch {

@@ -47,6 +47,8 @@ enum RecordImport: Sendable {
         // These follow the old log. Users of single sign-on log in again.
         ("audit audit_target event horizon resource_change resource_large_change oidc_session", .leftOut),
         ("ui_login", .leftOut),
+        // Its node is not in the new cluster, so the apps that it has stopped start there.
+        ("volume_pause", .whole),
         // The new cluster has another recovery code.
         ("recovery_confirmation", .leftOut),
         // The new cluster finds these out for itself.

@@ -107,6 +107,7 @@ extension TargetConnection {
                 else { continue }
                 newest[id] = BackupSource(file: file)
                 newest[id]?.snapshot = snapshot.id
+                newest[id]?.hasFiles = snapshot.hasFiles
             }
         } catch let problem as Problem where problem.code == .notFound { return [:] }
         return newest

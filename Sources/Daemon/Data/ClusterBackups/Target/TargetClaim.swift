@@ -63,8 +63,7 @@ struct TargetClaim: Codable, Sendable {
         try await connection.write(.alive, note)
         if target.isDirectory { try await requireShared(backend, owner: cluster) }
         if repository == nil {
-            try await connection.repository(ClusterTarget.statePath, password: Secret(key.recoveryCode))
-                .check(creates: true)
+            try await connection.ensureRepository(ClusterTarget.statePath, password: Secret(key.recoveryCode))
         }
         let keys: TargetKeys = TargetKeys(credentials: connection.credentials, dataKey: dataKey)
         return Result(

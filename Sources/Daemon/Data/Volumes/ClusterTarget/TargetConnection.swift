@@ -33,6 +33,20 @@ package struct TargetConnection: Codable, Sendable {
         BucketAccess(credentials: secret?.name ?? "", endpoint: target.endpoint, region: target.region)
     }
 
+    /// Creates a repository unless it exists. Only the leader does so.
+    /// - Parameter password: a random one, which gets a `ResticKey` unless only restic can reach the target.
+    package func ensureRepository(_ path: String, password: Secret) async throws {
+        let repository: ResticRepository = try repository(path, password: password)
+        do { return try await repository.check() } catch let problem as Problem where problem.code == .notFound {}
+        try await repository.check(creates: true)
+        guard target.isBucket || target.isDirectory else { return }
+        let key: ResticKey = try ResticKey(master: try await repository.masterKey(), password: password)
+        let others: [String] = try await repository.keyNames()
+        try await put(key.bytes, as: key.name, in: "\(path)/keys")
+        // Restic keeps the key that it has used, so the old one goes only if the new one works.
+        for name in others { try await repository.removeKey(name, using: key.name) }
+    }
+
     /// - Parameter path: below the target, such as `volumes/shop`.
     package func repository(_ path: String, password: Secret) throws(Problem) -> ResticRepository {
         var values: [String: Secret] = credentials.map(ResticSecret.values) ?? [:]

@@ -57,13 +57,8 @@ extension TargetConnection {
 
     package func write(_ name: TargetNote.Name, _ note: TargetNote) async throws {
         let bytes: [UInt8] = Array(try JSON.encode(note))
-        if target.isBucket {
-            let client: BucketClient = try bucket()
-            let request = BucketClient.Request(
-                method: "PUT", name: Self.file(name), body: bytes, silence: .seconds(10), tries: 3)
-            do { _ = try await client.send(request) } catch { throw client.problem(error, Self.file(name)) }
-        } else if target.isDirectory {
-            try await Self.store(bytes, in: try await VolumeFile.make(Self.file(name), in: target.url))
+        if target.isBucket || target.isDirectory {
+            try await put(bytes, as: Self.file(name))
         } else {
             let notes: ResticRepository = try noteRepository()
             let tags: [String] = [Self.notePrefix + Base32.text(bytes)]
@@ -72,6 +67,17 @@ extension TargetConnection {
             try await Self.store(bytes, in: try notes.upload(Self.file(name), tags: tags))
             try await notes.forget(older, prunes: true, patience: .seconds(10))
         }
+    }
+
+    /// Only for a bucket or a directory.
+    func put(_ bytes: [UInt8], as name: String, in folder: String? = nil) async throws {
+        guard target.isBucket else {
+            let directory: String = folder.map { "\(target.url)/\($0)" } ?? target.url
+            return try await Self.store(bytes, in: try await VolumeFile.make(name, in: directory))
+        }
+        let (client, path): (BucketClient, String) = (try bucket(), folder.map { "\($0)/\(name)" } ?? name)
+        let request = BucketClient.Request(method: "PUT", name: path, body: bytes, silence: .seconds(10), tries: 3)
+        do { _ = try await client.send(request) } catch { throw client.problem(error, path) }
     }
 
     /// Call it before each write or deletion.

@@ -3,36 +3,26 @@ internal import CLinux
 internal import Glibc
 
 /// Makes the content of one file equal to that of another, with a reflink or by writing the parts that differ.
-final class FileMirror {
+struct FileMirror {
     /// The allocator maps larger blocks each time, which makes a comparison four times as slow.
     private static let chunkBytes: Int = 64 << 10
     /// SEEK_DATA and SEEK_HOLE, which Swift does not see.
     private static let seekData: Int32 = 3
     private static let seekHole: Int32 = 4
 
+    /// The space that the copy needs without a reflink, so that one that cannot fit fails before it fills the disk.
+    let expectedBytes: Int
     /// Throws to cancel the work.
-    var check: () throws -> Void = {}
-    /// The space that all copies need without reflinks; zero once it has been checked or a reflink has worked.
-    private var expectedBytes: Int
-
-    init(expectedBytes: Int) { self.expectedBytes = expectedBytes }
+    let check: () throws -> Void
 
     /// If `source` changes meanwhile, the result is a mixture that a later call corrects.
-    /// - Returns: whether a reflink is worth trying next time.
-    func update(_ copy: OpenFile, from source: OpenFile, mayClone: Bool) throws -> Bool {
+    func update(_ copy: OpenFile, from source: OpenFile) throws {
         defer { withExtendedLifetime((copy, source)) {} }
         let size: Int = try source.status().size
-        if mayClone || size == 0 {
-            // The kernel rejects a reflink that ends inside a longer file.
-            if try copy.status().size > 0 { try checked(ftruncate(copy.raw, 0), "resize a file in the copy") }
-            guard size > 0 else { return mayClone }
-            if hm_clone_file(source.raw, copy.raw) == 0 {
-                expectedBytes = 0
-                return true
-            }
-        }
+        // The kernel rejects a reflink that ends inside a longer file.
+        if try copy.status().size > size { try checked(ftruncate(copy.raw, size), "resize a file in the copy") }
+        if size == 0 || hm_clone_file(source.raw, copy.raw) == 0 { return }
         if expectedBytes > 0 { try copy.requireSpace(expectedBytes) }
-        expectedBytes = 0
         let known: Int = try copy.status().size
         if known != size { try checked(ftruncate(copy.raw, size), "resize a file in the copy") }
         var offset: Int = 0
@@ -46,7 +36,6 @@ final class FileMirror {
             try write(data, to: copy, from: source, known: known)
             offset = data.upperBound
         }
-        return false
     }
 
     /// - Parameter known: the copy has content of an earlier call up to this offset.

@@ -206,10 +206,12 @@ struct FileStatus {
     var stamp: Int { raw.st_ctim.tv_sec &* 1_000_000_000 &+ raw.st_ctim.tv_nsec }
 
     /// Zero if the stamp is so recent that another change could get the same one. Some file systems count whole seconds.
-    var settledStamp: Int {
+    var settledStamp: Int { (Self.now &- stamp).magnitude > 1_100_000_000 ? stamp : 0 }
+
+    static var now: Int {
         var now: timespec = timespec()
         clock_gettime(CLOCK_REALTIME, &now)
-        return (now.tv_sec * 1_000_000_000 + now.tv_nsec &- stamp).magnitude > 1_100_000_000 ? stamp : 0
+        return now.tv_sec * 1_000_000_000 + now.tv_nsec
     }
 }
 

@@ -17,7 +17,7 @@ package enum HostDirectoryCall: Codable, Sendable {
 
 package struct HostDirectoryCopy: Codable, Sendable {
     package var consistency: CopyConsistency
-    /// It has the files of a database, and they are not from one instant.
+    /// Only from a node of 0.5.0: why the files are not from one instant.
     package var fault: Reason?
 }
 
@@ -85,15 +85,5 @@ extension TaskRow {
                 guard !mount.readOnly, case .bind(let path) = mount.source else { return false }
                 return path.isWithin(directory: key.name)
             }
-    }
-
-    /// The host paths outside a directory that it can write to.
-    func hostDirectories(besides key: ObjectKey) -> Set<ObjectKey> {
-        var keys: Set<ObjectKey> = []
-        for case .bind(let path) in ownSpec.mounts.filter({ !$0.readOnly }).map(\.source)
-        where !path.isWithin(directory: key.name) && !key.name.isWithin(directory: path) {
-            keys.insert(ObjectKey(namespace: app.namespace, name: path))
-        }
-        return keys
     }
 }

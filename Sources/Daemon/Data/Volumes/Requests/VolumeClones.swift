@@ -42,8 +42,9 @@ extension VolumeTransfers {
         do {
             session =
                 target.id == backend.identity.id
-                ? try await local.cloneVolume(key, into: new)
-                : try await RemoteSession(VolumeCall.cloneVolume(key, into: new), on: target, backend.calls)
+                ? try await local.cloneVolume(key, into: new, freeze: request.freeze)
+                : try await RemoteSession(
+                    VolumeCall.cloneVolume(key, into: new, freeze: request.freeze), on: target, backend.calls)
         } catch {
             await removeClone(new)
             throw backend.problem(for: error)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
 internal import Model
 
 /// Why restic did not do what it was asked, in its own words.
@@ -13,7 +14,9 @@ struct ResticFault: Hashable, Sendable {
     ///   - text: what it wrote to its standard error.
     ///   - status: it ended with. Before restic 0.17 it is 1, whatever the matter is.
     init(_ text: String, status: Int32, hiding secrets: [Secret] = []) {
-        let lines = text.split(whereSeparator: \.isNewline).map { Self.clean(String($0)) }.filter { !$0.isEmpty }
+        let lines = text.split(whereSeparator: \.isNewline).map { Self.clean(Self.message(in: $0)) }.filter {
+            !$0.isEmpty
+        }
         func line(_ mark: String) -> String? {
             lines.last { $0.contains(mark) }.flatMap { line in
                 line.firstRange(of: mark).map { String(line[$0.lowerBound...]) }
@@ -35,12 +38,27 @@ struct ResticFault: Hashable, Sendable {
         {
             (code, reason) = (.notFound, fatal ?? "the repository does not exist")
         } else if says("no space left on device", "disk quota exceeded") {
-            (code, reason) = (.noSpace, fatal ?? "no space left on device")
+            (code, reason) = (
+                .noSpace,
+                fatal.flatMap { $0.contains("space") || $0.contains("quota") ? $0 : nil } ?? "no space left on device"
+            )
         } else {
             // What ssh says is more than that it has ended.
-            (code, reason) = (.conflict, ssh ?? fatal ?? lines.last ?? "restic exited with code \(status)")
+            // With status 3, the last line says only that a file could not be read.
+            (code, reason) = (
+                .conflict,
+                ssh ?? fatal ?? lines.dropLast(status == 3 ? 1 : 0).last ?? "restic exited with code \(status)"
+            )
         }
         reason = String(Secret.hide(secrets, in: reason).prefix(Self.reasonMax))
+    }
+
+    /// With `--json`, restic wraps each error in an object.
+    private static func message(in line: Substring) -> String {
+        struct Cause: Decodable { var message: String? }
+        struct Report: Decodable { var message: String?, error: Cause? }
+        let report: Report? = try? JSON.decodeForeign(Report.self, from: Array(line.utf8))
+        return report?.message ?? report?.error?.message ?? String(line)
     }
 
     private static func clean(_ line: String) -> String {

@@ -28,7 +28,10 @@ final class ResticProcess: Sendable {
     /// - Parameter takesInput: it ends well only after `endInput`. If this daemon dies, restic saves no snapshot or an
     ///   empty one, never a part of the file.
     /// - Throws: `Problem` when there is no such program.
-    init(_ arguments: [String], _ variables: [String: String], takesInput: Bool, program: String?) throws(Problem) {
+    init(
+        _ arguments: [String], _ variables: [String: String], takesInput: Bool, program: String?,
+        directory: String? = nil
+    ) throws(Problem) {
         let candidates = [ShippedArchive.path(of: "restic")].compactMap(\.self) + Self.folders.map { "\($0)/restic" }
         guard let path = program ?? candidates.first(where: { access($0, X_OK) == 0 }) else {
             throw Problem(
@@ -60,9 +63,10 @@ final class ResticProcess: Sendable {
         environment["HOME"] = getenv("HOME").map { String(cString: $0) } ?? "/root"
         environment["LC_ALL"] = "C.UTF-8"
         environment["TZ"] = "UTC"
-        let start = ProgramStart(
+        var start = ProgramStart(
             path, arguments, environment: environment,
             files: [0: .open(ends[1]), 1: .open(ends[1]), 2: .open(said[1])])
+        start.directory = directory
         defer {
             close(ends[1])
             close(said[1])

@@ -6,16 +6,15 @@ internal import Programs
 internal import Sessions
 internal import Synchronization
 
-/// A repository of restic. A backup is a snapshot with one file, the same tar stream that goes into directories and
-/// buckets: so it comes back with owners, links and attributes, also by hand. Restic cuts it where its content says, and
-/// stores what is new.
+/// A repository of restic. A snapshot has a name, and either the files of a volume (`ResticFiles.swift`) or one file of
+/// that name. Before feature level 9, the backup of a volume is such a file: a tar stream.
 package struct ResticRepository: Sendable {
     static let tag = "hivemind"
     /// A backup, or the clearing away after one, of another volume may take its time.
-    private static let lockLimit = Duration.seconds(600)
+    static let lockLimit = Duration.seconds(600)
     private static let lockPause = Duration.seconds(3)
     /// For an answer without much work, before whoever has asked gives up.
-    private static let answerLimit = Duration.seconds(45)
+    static let answerLimit = Duration.seconds(45)
     /// Of what it lists: some ten thousand snapshots.
     private static let listBytesMax = 16 << 20
     /// Each start of restic spends about half a second of CPU time on its key.
@@ -38,6 +37,7 @@ package struct ResticRepository: Sendable {
         struct Summary: Decodable, Hashable, Sendable {
             var totalBytesProcessed: Int64?
             var totalFilesProcessed: Int?
+            var dirsNew: Int?, dirsChanged: Int?, dirsUnmodified: Int?
         }
 
         package var id: String
@@ -49,9 +49,22 @@ package struct ResticRepository: Sendable {
         /// From restic 0.16 on.
         var programVersion: String?
 
-        /// Of its only file.
-        package var name: String { String(paths.first?.drop { $0 == "/" } ?? "") }
+        package var name: String { value(of: "name") ?? String(paths.first?.drop { $0 == "/" } ?? "") }
+        package var hasFiles: Bool { value(of: "name") != nil }
         package var bytes: Int64 { summary?.totalBytesProcessed ?? 0 }
+
+        /// Restic also saves a snapshot when it could not read its input, as happens when the daemon dies.
+        var isIncomplete: Bool {
+            guard hasFiles else { return summary?.totalFilesProcessed == 0 }
+            let counts = [
+                summary?.totalFilesProcessed, summary?.dirsNew, summary?.dirsChanged, summary?.dirsUnmodified,
+            ]
+            return value(of: "entries").map { $0 != "\(counts.compactMap(\.self).reduce(0, +))" } ?? false
+        }
+
+        private func value(of key: String) -> String? {
+            tags?.first { $0.hasPrefix("\(key)=") }.map { String($0.dropFirst(key.count + 1)) }
+        }
     }
 
     // MARK: - What it is asked
@@ -69,16 +82,26 @@ package struct ResticRepository: Sendable {
         }
     }
 
+    func masterKey() async throws -> [UInt8] { try await run(["cat", "masterkey", "--no-lock"]) }
+
+    func keyNames() async throws -> [String] {
+        String(decoding: try await run(["list", "keys", "--no-lock"]), as: UTF8.self).split(separator: "\n").map(
+            String.init)
+    }
+
+    func removeKey(_ name: String, using other: String) async throws {
+        _ = try await run(["key", "remove", name, "--key-hint", other], patience: Self.answerLimit)
+    }
+
     /// The oldest first. A name may have several: the last one counts.
     package func snapshots() async throws -> [Snapshot] {
         let all = try await allSnapshots(), empty = await emptySnapshots(among: all)
         return all.filter { !empty.contains($0.id) }
     }
 
-    /// Newer versions of restic save a snapshot without the file when their input breaks off, as it does when the daemon dies.
     private func emptySnapshots(among all: [Snapshot]) async -> Set<String> {
         struct Hits: Decodable { var snapshot: String }
-        let empty = Set(all.filter { $0.summary?.totalFilesProcessed == 0 }.map(\.id))
+        let empty = Set(all.filter(\.isIncomplete).map(\.id))
         // Restic 0.16 writes no summary. If the search fails they count as complete, and a restore of an empty one fails.
         let unsure = all.filter { $0.summary == nil && $0.programVersion != nil }.map(\.id)
         guard !unsure.isEmpty, let list = try? await run(["find", "--json", "--no-lock", "--tag", Self.tag, "*"]),
@@ -102,10 +125,12 @@ package struct ResticRepository: Sendable {
 
     /// No error for those that are gone already. What nobody else needs of them goes with them.
     func remove(_ names: Set<String>) async throws {
-        let ids = try await allSnapshots().filter { names.contains($0.name) || $0.summary?.totalFilesProcessed == 0 }
-            .map(\.id)
+        let ids = try await allSnapshots().filter { names.contains($0.name) || $0.isIncomplete }.map(\.id)
         try await forget(ids, prunes: true, patience: Self.lockLimit)
     }
+
+    /// The snapshots that interrupted backups have left.
+    package func leftovers() async throws -> [String] { try await allSnapshots().filter(\.isIncomplete).map(\.id) }
 
     /// - Parameters:
     ///   - prunes: also deletes the data that no snapshot needs.
@@ -163,27 +188,30 @@ package struct ResticRepository: Sendable {
         return file.path
     }
 
-    /// - Parameter snapshot: the ID of its snapshot, which saves a listing.
-    /// - Returns: a session that gives all of one.
-    func open(_ name: String, snapshot: String? = nil) async throws -> any ContainerSession {
-        let found: String? = try await snapshot == nil ? snapshots().last { $0.name == name }?.id : snapshot
-        guard let id = found else {
+    func snapshot(named name: String) async throws -> Snapshot {
+        guard let found = try await snapshots().last(where: { $0.name == name }) else {
             throw Problem(
                 .notFound, "no backup `\(name)` in `\(place)`",
-                hint: "run `hivemind volume backup ls NAME` to list the backups"
-            )
+                hint: "run `hivemind volume backup ls NAME` to list the backups")
         }
+        return found
+    }
+
+    /// - Parameter snapshot: the ID of its snapshot, which saves a listing.
+    /// - Returns: a session that gives the one file of a snapshot.
+    func open(_ name: String, snapshot: String? = nil) async throws -> any ContainerSession {
+        let id: String = if let snapshot { snapshot } else { try await self.snapshot(named: name).id }
         if locksToRead { try await waitForLock() }
         return ResticReading(try start(["dump", id, "/\(name)"] + (locksToRead ? [] : ["--no-lock"])), self)
     }
 
-    func begin(_ name: String, creates: Bool, tags: [String] = []) async throws -> ResticUpload {
+    /// Throws if no backup can be written.
+    func prepare(creates: Bool) async throws {
         if creates { try await check(creates: true) }
         try await waitForLock()
-        return try ResticUpload(name, tags: tags, in: self)
     }
 
-    /// Like `begin`, but a repository that cannot be used fails a later call.
+    /// A repository that cannot be used fails a later call.
     package func upload(_ name: String, tags: [String] = []) throws(Problem) -> any BackupTarget {
         try ResticUpload(name, tags: tags, in: self)
     }
@@ -206,7 +234,10 @@ package struct ResticRepository: Sendable {
         }
     }
 
-    func start(_ arguments: [String], takesInput: Bool = false) throws(Problem) -> ResticProcess {
+    func start(
+        _ arguments: [String], takesInput: Bool = false, in directory: String? = nil,
+        variables extra: [String: String] = [:]
+    ) throws(Problem) -> ResticProcess {
         guard !hostIsOption else {
             throw Problem(
                 .badRequest, "the host of repository \(Validation.shown(place.description)) starts with `-`",
@@ -214,7 +245,7 @@ package struct ResticRepository: Sendable {
         }
         // A copy of what is on the same machine speeds up nothing. Copies of repositories that nobody uses any more go.
         let cache = place.isLocal || !usesCache ? "--no-cache" : "--cleanup-cache"
-        var variables = keys.variables(for: place)
+        var variables = keys.variables(for: place).merging(extra) { $1 }
         if let location { variables["RESTIC_REPOSITORY"] = location }
         var options = options
         if let amazon = AmazonLocation(location ?? place.location) {
@@ -224,16 +255,24 @@ package struct ResticRepository: Sendable {
         }
         // Without a terminal restic prints no progress unless it is asked to: here once in ten seconds.
         if arguments.first == "forget" { variables["RESTIC_PROGRESS_FPS"] = "0.1" }
-        return try ResticProcess([cache] + options + arguments, variables, takesInput: takesInput, program: program)
+        return try ResticProcess(
+            [cache] + options + arguments, variables, takesInput: takesInput, program: program, directory: directory)
     }
 
     /// - Parameter patience: for others who have locked the repository.
     private func run(
         _ arguments: [String], within limit: Duration = answerLimit, patience: Duration = .zero
     ) async throws -> [UInt8] {
+        try await waitingForLocks(patience, limit: limit) { try await runOnce(arguments, within: limit) }
+    }
+
+    /// Repeats `work` while it finds the repository locked.
+    func waitingForLocks<Value>(
+        _ patience: Duration, limit: Duration = answerLimit, _ work: () async throws -> Value
+    ) async throws -> Value {
         let end = ContinuousClock.now + patience
         while true {
-            do { return try await runOnce(arguments, within: limit) } catch let problem as Problem
+            do { return try await work() } catch let problem as Problem
                 where problem.code == .busy && ContinuousClock.now < end
             {
                 // Those alone whose owners are dead, or have not renewed them for half an hour.

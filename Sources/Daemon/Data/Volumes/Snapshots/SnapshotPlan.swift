@@ -2,66 +2,48 @@
 internal import APIModel
 internal import Model
 internal import Store
-internal import VolumeDelta
 
-/// Decides how a volume that is in use is copied, and what the user is told about the result. Pure.
+/// Decides which volumes share a snapshot, and what the user is told about the result. Pure.
 struct SnapshotPlan: Sendable {
-    /// A snapshot needs as much free space as the volume uses, so larger volumes get one only for a reason.
-    static let smallBytes: Int64 = 1 << 30
-
     let key: ObjectKey
-    /// One of the services that write to the volume, as `APP` or `APP/SERVICE`.
-    let writer: String
-    var freeze: Bool?
-    /// The user runs a command before the backup, and so has a way of their own.
-    var hasHook: Bool = false
-    var database: DatabaseFiles?
-    /// Nil if the volume is too large to measure.
-    var bytes: Int64?
+    /// One of the services that write to the volume, as `APP` or `APP/SERVICE`; nil if none is running.
+    var writer: String?
     /// An operator runs the writer, and takes a long freeze for a failure.
     var isManaged: Bool = false
-    /// A volume of the same task with files of the same database server, which is not copied at the same instant.
+    /// Another volume of the same task, which is not copied at the same instant.
     var separate: ObjectKey?
 
-    var wantsSnapshot: Bool { freeze ?? (database != nil || bytes ?? .max <= Self.smallBytes) }
-
     /// The lease of a database's primary lasts 9 s.
-    var freezeLimit: Duration { isManaged || database == nil && freeze == nil ? .seconds(3) : .seconds(10) }
+    var freezeLimit: Duration { isManaged ? .seconds(3) : .seconds(10) }
 
     /// The result if all files are from one instant.
     func consistent(frozenMilliseconds: Int64?) -> CopyConsistency {
-        var notes: [String] = []
-        if let separate {
-            notes.append(
-                "`\(writer)` also keeps database files in volume `\(separate.name)`, and separate copies do not fit "
-                    + "together; give both volumes the same schedule and target, or stop the app for both backups")
+        var result: CopyConsistency = CopyConsistency(isConsistent: true, frozenMilliseconds: frozenMilliseconds)
+        if let writer, let separate, !isManaged {
+            result.notes = [
+                "`\(writer)` also writes to volume `\(separate.name)`; to back up both at one instant, give them the same "
+                    + "schedule and target"
+            ]
         }
-        if database == .redisSnapshot, !hasHook {
-            notes.append(
-                "the backup has only what Redis or Valkey has saved; to include all writes, turn on `appendonly` or use "
-                    + "--before 'redis-cli save'")
-        }
-        return CopyConsistency(isConsistent: separate == nil, frozenMilliseconds: frozenMilliseconds, notes: notes)
+        return result
     }
 
-    /// The result if the files are read while the app runs.
-    /// - Parameter cause: why there is no snapshot; nil if none was wanted.
-    /// - Returns: also a fault, if the user depends on a consistent copy.
-    func inconsistent(_ cause: Reason?) -> (CopyConsistency, fault: Reason?) {
-        let start: String = "`\(writer)` may write to the volume during the backup, so its files may be inconsistent"
-        guard let cause else {
-            let note: String = freeze == nil ? "\(start); add --freeze or --stop for a consistent copy" : start
-            return (CopyConsistency(isConsistent: false, notes: hasHook ? [] : [note]), nil)
-        }
-        guard freeze ?? (database != nil && !hasHook) else {
-            return (CopyConsistency(isConsistent: false, notes: ["\(start): \(cause.message)"]), nil)
-        }
-        if key.isHostDirectory { return (CopyConsistency(isConsistent: false), cause) }
-        let other: String = "use --stop, write a dump with --before, or accept an inconsistent copy with --no-freeze"
-        let fault: Reason = Reason(
-            .volumeFailed, "cannot copy volume `\(key)` consistently: \(cause.message)",
+    /// The result if the user has chosen to read the files as they are.
+    var unfrozen: CopyConsistency {
+        guard let writer else { return CopyConsistency(isConsistent: true) }
+        return CopyConsistency(
+            isConsistent: false,
+            notes: ["`\(writer)` may write to the volume during the copy, so its files may be inconsistent"])
+    }
+
+    static func failure(of key: ObjectKey, _ cause: Reason) -> Problem {
+        let other: String =
+            key.isHostDirectory
+            ? "stop its app for the backup" : "use --stop, or accept an inconsistent copy with --no-freeze"
+        return Problem(
+            .conflict,
+            "cannot copy \(key.isHostDirectory ? "`\(key.name)`" : "volume `\(key)`") consistently: \(cause.message)",
             hint: cause.hint.map { "\($0); or \(other)" } ?? other)
-        return (CopyConsistency(isConsistent: false), fault)
     }
 
     /// Splits the backups that are due into groups that share one snapshot, because one task writes to their volumes.

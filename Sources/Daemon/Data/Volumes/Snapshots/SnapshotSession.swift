@@ -16,23 +16,14 @@ final class SnapshotSession: ReadOnlySession {
     init(_ request: VolumeSnapshots.Request, _ snapshots: VolumeSnapshots) {
         self.snapshots = snapshots
         opening = Task {
-            guard let source = try await snapshots.take([request])[request.key]?.get() else {
-                throw CancellationError()
-            }
+            let source: VolumeSource = try await snapshots.take(request)
             do {
-                try Self.check(source, snapshots)
                 return (source, try await snapshots.open(source))
             } catch {
                 await snapshots.discard(source)
                 throw error
             }
         }
-    }
-
-    /// The user is present and can choose another way, so a stream fails where a scheduled backup goes on.
-    private static func check(_ source: VolumeSource, _ snapshots: VolumeSnapshots) throws {
-        if snapshots.reading.isOfHost { return }
-        if let fault = source.fault { throw Problem(.conflict, fault.message, hint: fault.hint) }
     }
 
     func read() async throws -> SessionOutput? {
@@ -43,14 +34,13 @@ final class SnapshotSession: ReadOnlySession {
             throw error as? Problem ?? Problem(.conflict, cause.message, hint: cause.hint)
         }
         let output: SessionOutput? = try await opened.files.read()
-        guard output == .ended(code: 0) else { return output }
+        guard case .ended(let code) = output else { return output }
+        let consistency: CopyConsistency = try await snapshots.review(opened.source)
         await snapshots.discard(opened.source)
-        let source: VolumeSource = try await snapshots.review(opened.source)
-        try Self.check(source, snapshots)
+        guard code == 0 else { return output }
         owesEnd.store(true, ordering: .relaxed)
-        guard snapshots.reading.isOfHost else { return .errorOutput(Array(try JSON.encode(source.consistency))) }
-        let copy = HostDirectoryCopy(consistency: source.consistency, fault: source.fault)
-        return .errorOutput(Array(try JSON.encode(copy)))
+        guard snapshots.reading.isOfHost else { return .errorOutput(Array(try JSON.encode(consistency))) }
+        return .errorOutput(Array(try JSON.encode(HostDirectoryCopy(consistency: consistency))))
     }
 
     func close() async {

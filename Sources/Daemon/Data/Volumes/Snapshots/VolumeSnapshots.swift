@@ -10,26 +10,48 @@ internal import VolumeDelta
 /// Where a backup reads the files of one volume.
 struct VolumeSource: Sendable {
     let key: ObjectKey
-    /// The scratch volume and the directory of a snapshot; nil to read the volume itself.
-    var snapshot: (volume: ObjectKey, path: String)?
-    var consistency: CopyConsistency = CopyConsistency(isConsistent: true)
-    /// A consistent copy is needed and impossible.
-    var fault: Reason?
-    /// For a volume that was not in use: the containers that had used it. A new one spoils the copy.
-    fileprivate var idle: (containers: Set<ContainerID>, request: VolumeSnapshots.Request)?
+    /// Nil to read the volume itself.
+    var snapshot: VolumeSnapshot?
+    var consistency: CopyConsistency
+    /// Without a snapshot, for a volume that was not in use: the containers that had used it. A new one spoils the copy.
+    fileprivate var idle: Set<ContainerID>?
 }
 
-/// Gives backups the files of running apps as they were at one instant, as after a power failure.
+/// One volume's part of what a `SnapshotWorker` holds.
+final class VolumeSnapshot: Sendable {
+    /// Its volumes take turns.
+    fileprivate final class Shared: Sendable {
+        let worker: Mutex<SnapshotWorker>
+
+        init(_ worker: SnapshotWorker) { self.worker = Mutex(worker) }
+    }
+
+    /// Of its `SnapshotMount`.
+    let root: String
+    let contents: TreeSnapshot.Pass
+    fileprivate let scratch: ObjectKey
+    fileprivate let position: Int
+    /// Nil once it is discarded.
+    fileprivate let shared: Mutex<Shared?>
+
+    fileprivate init(root: String, contents: TreeSnapshot.Pass, scratch: ObjectKey, position: Int, _ shared: Shared) {
+        (self.root, self.contents, self.scratch, self.position) = (root, contents, scratch, position)
+        self.shared = Mutex(shared)
+    }
+}
+
+/// Gives backups, clones and exports the files of running apps as they were at one instant, as after a power failure.
 ///
-/// It copies a volume to a scratch volume while the app runs, freezes the app, copies the last changes and thaws it.
-/// The backup then reads the copy, however slow its target is.
+/// It lists the files and copies those that are open for writing, freezes the app, repeats that for what has changed,
+/// and thaws it. Any other file is copied only if the app opens it for writing before it has been read.
 package struct VolumeSnapshots: Sendable {
     struct Request: Sendable {
         var key: ObjectKey
         var freeze: Bool?
-        var hasHook: Bool = false
     }
 
+    /// For each volume, the inodes that have spoiled its snapshots. The next ones copy them ahead of the freeze.
+    private static let busyFiles: Mutex<[ObjectKey: Set<UInt>]> = Mutex([:])
     private static let passesMax: Int = 4
     private static let attemptsMax: Int = 4
 
@@ -53,63 +75,66 @@ package struct VolumeSnapshots: Sendable {
         return snapshots
     }
 
-    /// The volumes that need a snapshot get it at the same instant. Pass each source to `discard` afterwards.
-    /// - Returns: a failure for a volume that cannot be read at all.
+    /// The volumes get their snapshots at the same instant. Pass each source to `discard` afterwards.
     func take(_ requests: [Request]) async -> [ObjectKey: Result<VolumeSource, any Error>] {
         var results: [ObjectKey: Result<VolumeSource, any Error>] = [:]
         var plans: [SnapshotPlan] = []
         for request in requests {
-            var source: VolumeSource = VolumeSource(key: request.key)
             do {
                 try await reading.check(request.key)
                 let tasks: [TaskRow] = try await writers(of: request.key)
-                let running: [TaskRow] = tasks.filter { !$0.status.state.isTerminal }
-                if running.isEmpty {
-                    source.idle = (Set(tasks.compactMap(\.status.container)), request)
-                } else {
-                    let plan: SnapshotPlan = try await plan(request, running, among: requests)
-                    if plan.wantsSnapshot { plans.append(plan) }
-                    (source.consistency, source.fault) = plan.inconsistent(nil)
+                let plan: SnapshotPlan = plan(request.key, tasks.filter { !$0.status.state.isTerminal }, requests)
+                guard request.freeze == false || !freezer.hasProcesses else {
+                    plans.append(plan)
+                    continue
                 }
-                results[request.key] = .success(source)
+                let idle: Set<ContainerID>? = plan.writer == nil ? Set(tasks.compactMap(\.status.container)) : nil
+                results[request.key] = .success(VolumeSource(key: request.key, consistency: plan.unfrozen, idle: idle))
             } catch { results[request.key] = .failure(error) }
         }
         guard !plans.isEmpty else { return results }
         let scratch: [ObjectKey] = plans.map { _ in ScratchVolumes.newKey(for: .snapshot) }
         do {
-            for source in try await copy(plans, to: scratch) { results[source.key] = .success(source) }
+            for source in try await snapshot(plans, in: scratch) { results[source.key] = .success(source) }
         } catch {
             for key in scratch { await ScratchVolumes(volumes: reading.volumes, log: log).remove(key) }
             for plan in plans {
-                var source: VolumeSource = VolumeSource(key: plan.key)
-                (source.consistency, source.fault) = plan.inconsistent(VolumeCopy.fault(error))
-                results[plan.key] = Task.isCancelled ? .failure(CancellationError()) : .success(source)
+                let failure: Problem = SnapshotPlan.failure(of: plan.key, VolumeCopy.fault(error))
+                results[plan.key] = Task.isCancelled ? .failure(CancellationError()) : .failure(failure)
             }
         }
         return results
     }
 
-    func open(_ source: VolumeSource) async throws -> any ContainerSession {
-        try await reading.open(source.key, .read, copy: source.snapshot?.path)
+    func take(_ request: Request) async throws -> VolumeSource {
+        guard let result = await take([request])[request.key] else { throw CancellationError() }
+        return try result.get()
     }
 
-    /// Call it after the last byte was read.
-    /// - Returns: the source with its final verdict.
-    func review(_ source: VolumeSource) async throws -> VolumeSource {
-        guard let (containers, request) = source.idle else { return source }
+    func open(_ source: VolumeSource) async throws -> any ContainerSession {
+        try await reading.open(source.key, .read, copy: source.snapshot.map { "\($0.root)/\(SnapshotMount.entry)" })
+    }
+
+    /// Call it when the reader has ended, also if it has failed.
+    /// - Throws: if the snapshot has lost a file, which explains the reader's failure.
+    func review(_ source: VolumeSource) async throws -> CopyConsistency {
+        if let snapshot = source.snapshot, let shared = snapshot.shared.withLock({ $0 }) {
+            let losses = try await Self.blocking { _ in try shared.worker.withLock { try $0.losses() } }
+            guard let loss = losses[snapshot.position] else { return source.consistency }
+            Self.busyFiles.withLock { $0[source.key] = Set(($0[source.key] ?? []).prefix(63) + [loss.inodeNumber]) }
+            throw SnapshotPlan.failure(of: source.key, loss.reason)
+        }
+        guard let containers = source.idle else { return source.consistency }
         let started: [TaskRow] = try await writers(of: source.key).filter { task in
             !task.status.state.isTerminal || task.status.container.map { !containers.contains($0) } ?? false
         }
-        guard !started.isEmpty else { return source }
-        var source: VolumeSource = source
-        (source.consistency, source.fault) = try await plan(request, started, among: [request])
-            .inconsistent(Reason(.volumeFailed, "its app started during the backup", hint: "back it up again"))
-        return source
+        return plan(source.key, started, []).unfrozen
     }
 
     func discard(_ source: VolumeSource) async {
         guard let snapshot = source.snapshot else { return }
-        await ScratchVolumes(volumes: reading.volumes, log: log).remove(snapshot.volume)
+        snapshot.shared.withLock { $0 = nil }
+        await ScratchVolumes(volumes: reading.volumes, log: log).remove(snapshot.scratch)
     }
 
     /// The files of a volume as a tar stream. Its last error output is a `CopyConsistency`, if it succeeds.
@@ -131,76 +156,70 @@ package struct VolumeSnapshots: Sendable {
         }
     }
 
-    /// - Parameter tasks: not empty.
-    private func plan(_ request: Request, _ tasks: [TaskRow], among all: [Request]) async throws -> SnapshotPlan {
-        let (app, service): (String, String) = (tasks[0].app.name, tasks[0].service)
-        var plan: SnapshotPlan = SnapshotPlan(
-            key: request.key, writer: app == service ? app : "\(app)/\(service)", freeze: request.freeze,
-            hasHook: request.hasHook, isManaged: tasks.contains { $0.spec.operatorName != nil })
-        guard request.freeze != false else { return plan }
-        plan.database = try await database(in: request.key)
-        // A hook may have locked the app, and its backup has had a turn before the hook.
-        plan.bytes = try? await reading.usedBytes(request.key, inTurn: !all.contains(where: \.hasHook))
-        // Each file of Redis is complete by itself.
-        guard let database = plan.database, ![.redis, .redisSnapshot].contains(database) else { return plan }
-        let others = tasks.flatMap { reading.isOfHost ? $0.hostDirectories(besides: request.key) : $0.writableVolumes }
-        for other in Set(others).subtracting(all.map(\.key)).sorted() {
-            // Another volume that cannot be read is no reason to give up this backup.
-            if (try? await self.database(in: other)) == database { plan.separate = other }
-        }
-        return plan
+    private func plan(_ key: ObjectKey, _ tasks: [TaskRow], _ all: [Request]) -> SnapshotPlan {
+        let others: Set<ObjectKey> = key.isHostDirectory ? [] : Set(tasks.flatMap(\.writableVolumes))
+        return SnapshotPlan(
+            key: key,
+            writer: tasks.first.map { $0.app.name == $0.service ? $0.service : "\($0.app.name)/\($0.service)" },
+            isManaged: tasks.contains { $0.spec.operatorName != nil },
+            separate: others.subtracting(all.map(\.key)).min())
     }
 
-    private func database(in key: ObjectKey) async throws -> DatabaseFiles? {
-        let path: String = try await reading.path(of: key)
-        return try await Self.blocking { _ in try DatabaseFiles.find(in: path) }
-    }
+    // MARK: - The snapshot
 
-    // MARK: - The copy
-
-    private func copy(_ plans: [SnapshotPlan], to scratch: [ObjectKey]) async throws -> [VolumeSource] {
-        var volumes: [(source: String, directory: String, bytes: Int)] = []
+    private func snapshot(_ plans: [SnapshotPlan], in scratch: [ObjectKey]) async throws -> [VolumeSource] {
+        var volumes: [SnapshotWorker.Volume] = []
         for (plan, key) in zip(plans, scratch) {
             let (source, target) = (try await reading.path(of: plan.key), try await reading.volumes.ensure(key).path)
-            volumes.append((source, target, Int(plan.bytes ?? 0)))
+            volumes.append(
+                .init(source: source, directory: target, busy: Self.busyFiles.withLock { $0[plan.key] ?? [] }))
         }
-        let mirrors = try await Self.blocking { [volumes, share = plans.first?.key.namespace] _ in
-            try MirrorWorker(volumes, share: share)
+        let worker = try await Self.blocking { [volumes, share = plans.first?.key.namespace] _ in
+            try SnapshotWorker(volumes, share: share)
         }
-        let limits: [Duration] = plans.map(\.freezeLimit)
-        let limit: Duration = (plans.contains(where: \.isManaged) ? limits.min() : limits.max()) ?? .zero
-        let frozen: Int64? = try await capture(plans.map(\.key), mirrors, within: limit)
+        let (passes, frozen) = try await capture(plans, worker)
         // A volume that was deleted meanwhile looks like one with fewer files.
         for plan in plans { try await reading.check(plan.key) }
+        let roots: [String] = try await Self.blocking { _ in try worker.mount() }
+        let shared: VolumeSnapshot.Shared = VolumeSnapshot.Shared(worker)
         return plans.indices.map { index in
             VolumeSource(
-                key: plans[index].key, snapshot: (scratch[index], mirrors.paths[index]),
+                key: plans[index].key,
+                snapshot: VolumeSnapshot(
+                    root: roots[index], contents: passes[index], scratch: scratch[index], position: index, shared),
                 consistency: plans[index].consistent(frozenMilliseconds: frozen))
         }
     }
 
-    /// - Returns: the length of the freeze; nil if the files were at rest, so that none was needed.
-    private func capture(_ keys: [ObjectKey], _ mirrors: MirrorWorker, within limit: Duration) async throws -> Int64? {
+    /// - Returns: the last passes, and the length of the freeze; nil if none was needed.
+    private func capture(_ plans: [SnapshotPlan], _ worker: SnapshotWorker) async throws -> (
+        [TreeSnapshot.Pass], Int64?
+    ) {
+        let limit: Duration = plans.map(\.freezeLimit).min() ?? .zero
         let tooSlow: Problem = Problem(
             .timeout, "the files that are in use cannot be read within a freeze of \(limit.components.seconds) s",
             hint: "put the data directory on XFS or Btrfs, which copy large files instantly")
-        _ = try await Self.update(mirrors, until: nil, tooSlow)
+        var passes: [TreeSnapshot.Pass] = try await Self.update(worker, until: nil, tooSlow)
         var (attempt, hasTimedOut): (Int, Bool) = (1, false)
         while true {
             // Each pass leaves less for the freeze, and shows how long it would take.
             var best: Duration = .seconds(Int32.max)
             for _ in 1...Self.passesMax {
-                let passes: [TreeMirror.Pass] = try await Self.update(mirrors, until: nil, tooSlow)
-                guard passes.contains(where: \.hasChanges) else { return nil }
+                passes = try await Self.update(worker, until: nil, tooSlow)
+                guard passes.contains(where: \.hasChanges) else { return (passes, nil) }
                 let work: Duration = passes.map(\.work).reduce(.zero, +)
                 defer { best = min(best, work) }
-                if work < .milliseconds(300) || work > best * 0.75 { break }
+                if work < .milliseconds(700) || work > best * 0.75 { break }
             }
             guard best < limit * 2 else { throw tooSlow }
             do {
-                return try await freezer.freezing(keys, within: limit) { end in
-                    _ = try await Self.update(mirrors, until: end, tooSlow)
+                let frozen: Int64 = try await freezer.freezing(plans.map(\.key), within: limit) { end in
+                    passes = try await Self.update(worker, until: end, tooSlow)
+                    guard passes.contains(where: \.isDisturbed) else { return }
+                    throw Problem(
+                        .busy, "a program outside its containers is changing its files", hint: "stop that program")
                 }
+                return (passes, plans.contains { $0.writer != nil } ? frozen : nil)
             } catch let problem as Problem where attempt < Self.attemptsMax {
                 // A container that restarts, or one burst of writes, must not cost the whole copy.
                 guard problem.code == .busy || problem.code == .timeout && !hasTimedOut else { throw problem }
@@ -213,10 +232,10 @@ package struct VolumeSnapshots: Sendable {
 
     /// - Parameter end: when the freeze is over; nil if the apps are running.
     private static func update(
-        _ mirrors: MirrorWorker, until end: ContinuousClock.Instant?, _ tooSlow: Problem
-    ) async throws -> [TreeMirror.Pass] {
+        _ worker: SnapshotWorker, until end: ContinuousClock.Instant?, _ tooSlow: Problem
+    ) async throws -> [TreeSnapshot.Pass] {
         try await blocking { cancellation in
-            let passes = try mirrors.update(until: end) {
+            let passes = try worker.update(until: end) {
                 if cancellation.isRequested.load(ordering: .relaxed) { throw CancellationError() }
             }
             guard let passes else { throw tooSlow }

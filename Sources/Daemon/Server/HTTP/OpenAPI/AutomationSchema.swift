@@ -60,7 +60,7 @@ enum AutomationSchema {
             Field("before", .text(most: 4096), "Shell command to run in the container before the backup."),
             Field("after", .text(most: 4096), "Shell command to run in the container after the backup."),
             Field(
-                "freeze", .flag, "Freeze containers for a consistent copy. Default: for databases and small volumes."),
+                "freeze", .flag, "Freeze containers for a consistent copy. Default: true."),
             Field("test_schedule", .text(), "Cron expression for test restores. Default: none."),
         ]
 

@@ -69,7 +69,11 @@ package enum VolumeRoutes {
                 try Problem.at("name", Validation.key(copy, kind: "volume"))
                 try await backend.permit(request.caller, toUseContentOf: copy)
                 try await backend.permit(toOverwrite: copy)
-                let (session, node) = try await transfers.cloneVolume(key, wanted)
+                let (session, node) = try await VolumePauses(backend).pausingUsers(
+                    of: key, if: request.flag("stop"), for: request.caller
+                ) {
+                    try await transfers.cloneVolume(key, wanted)
+                }
                 let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
@@ -105,7 +109,11 @@ package enum VolumeRoutes {
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let order = try request.json(for: VolumeAPI.backUp).validated()
                 try judge(request, order)
-                let (session, node) = try await transfers.backUpVolume(key, order)
+                let (session, node) = try await VolumePauses(backend).pausingUsers(
+                    of: key, if: request.flag("stop"), for: request.caller
+                ) {
+                    try await transfers.backUpVolume(key, order)
+                }
                 let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
@@ -120,10 +128,12 @@ package enum VolumeRoutes {
                     request.caller,
                     backupsIn: wanted.namesPlace && !isOwn ? wanted.from : BucketPlace.scheme,
                     wanted.bucket)
-                let open = { try await transfers.restoreVolume(key, wanted) }
-                let (session, node) =
-                    try await wanted.stop == true && wanted.test != true
-                    ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
+                let stops: Bool = wanted.stop == true && wanted.test != true
+                let (session, node) = try await VolumePauses(backend).pausingUsers(
+                    of: key, if: stops, toOverwrite: true, for: request.caller
+                ) {
+                    try await transfers.restoreVolume(key, wanted)
+                }
                 let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },

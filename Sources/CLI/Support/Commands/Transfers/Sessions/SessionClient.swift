@@ -55,21 +55,30 @@ package struct SessionClient: Sendable {
             "task `\(task)`", streams)
     }
 
+    /// With `stop`, the daemon first waits up to two minutes for the volume's apps.
+    private static let openLimit: Duration = .seconds(180)
+
     /// All files of a volume, out or in.
-    package func run(_ purpose: FilePurpose, volume name: String, freeze: Bool? = nil, _ streams: Streams) async throws
+    package func run(
+        _ purpose: FilePurpose, volume name: String, freeze: Bool? = nil, stop: Bool = false, _ streams: Streams
+    ) async throws
         -> Int
     {
         let reply = try await client.send(
-            VolumeAPI.transferFiles, name, query: [("to", purpose.rawValue), ("freeze", freeze.map { "\($0)" })])
+            VolumeAPI.transferFiles, name,
+            query: [("to", purpose.rawValue), ("freeze", freeze.map { "\($0)" }), ("stop", stop ? "true" : nil)],
+            timeout: Self.openLimit)
         return try await run(try client.decode(reply), "volume `\(name)`", streams)
     }
 
     /// Work of a node on all files of a volume; `CopyProgress` knows what comes out.
     package func work<Body: Codable & Sendable>(
-        _ endpoint: Endpoint<Body, SessionView>, on name: String, _ request: Body, _ streams: Streams
+        _ endpoint: Endpoint<Body, SessionView>, on name: String, _ request: Body, stop: Bool = false,
+        _ streams: Streams
     ) async throws -> Int {
         try await run(
-            try await client.call(endpoint, name, body: request, timeout: .seconds(120)),
+            try await client.call(
+                endpoint, name, query: [("stop", stop ? "true" : nil)], body: request, timeout: Self.openLimit),
             "volume `\(name)`", streams)
     }
 

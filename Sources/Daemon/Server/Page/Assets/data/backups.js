@@ -27,7 +27,7 @@ function work(volume, label, run, done) {
 const placeFields = to => targetFields({ test: 'directory', placeholder: '/mnt/backup', hint: 'A directory on the volume\'s node (preferably on another disk), `s3://BUCKET/PREFIX`, or `restic:` followed by a repository.', ...to });
 const orderFields = { ...placeFields(), creates: createsField,
   before: { label: 'Command before the backup', mono: true, advanced: true, hint: 'Runs in the app\'s container.' }, after: { label: 'Command after the backup', mono: true, advanced: true, hint: '' },
-  freeze: { label: 'Freeze running apps for a consistent copy', advanced: true, hint: '', placeholder: 'For databases and small volumes', options: [[true, 'Always'], [false, 'Never']] } };
+  freeze: { label: 'Freeze running apps for a consistent copy', advanced: true, hint: '', placeholder: 'Yes (default)', options: [[true, 'Yes'], [false, 'No']] } };
 const orderValues = ({ rule }) => ({ ...targetValues(rule?.directory, rule?.bucket), before: rule?.before, after: rule?.after, freeze: rule?.freeze });
 const orderOf = async (values, request) => ({ directory: values.to, bucket: await bucketOf(values, request), creates: values.creates, before: values.before, after: values.after, freeze: values.freeze });
 const orderFlags = values => ({ to: values.to, ...bucketFlags(values), init: values.creates, before: values.before, after: values.after, freeze: values.freeze, 'no-freeze': values.freeze === false });
