@@ -94,6 +94,7 @@ struct DirectoryArchives: Sendable {
         backup.file = DirectoryBackup.File(
             at: start, bytes: bytes, isConsistent: copy?.consistency.isConsistent == true)
         backup.parents = path.facts?.parents ?? []
+        if path.facts?.kind == .file { backup.isFile = true }
         backup.failure = copy?.fault.map {
             Reason($0.code, "the backup was written, but may be inconsistent: \($0.message)", hint: $0.hint)
         }

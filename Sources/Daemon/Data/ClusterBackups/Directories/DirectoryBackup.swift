@@ -17,6 +17,8 @@ struct DirectoryBackup: Hashable, Codable, Sendable {
     var file: File?
     /// A restore creates those that are missing.
     var parents: [HostPathFacts.Parent] = []
+    /// True if the path is a single file.
+    var isFile: Bool?
     var failure: Reason?
     var failedAt: Timestamp?
     var retryAt: Timestamp?

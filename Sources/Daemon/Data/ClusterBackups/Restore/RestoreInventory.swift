@@ -99,9 +99,10 @@ struct RestoreInventory: Sendable {
     private func directoryPart(_ directory: ImportReport.Directory) -> RestorePart {
         var part = RestorePart(
             .volume, ObjectKey(namespace: directory.apps[0].namespace, name: directory.path), at: now)
-        let parents = directories.first { $0.path == directory.path }?.parents ?? []
+        let backup = directories.first { $0.path == directory.path }
         part.directory = RestorePart.Directory(
-            apps: directory.apps, node: directory.node, parents: parents, isReadOnly: directory.isReadOnly)
+            apps: directory.apps, node: directory.node, parents: backup?.parents ?? [],
+            isReadOnly: directory.isReadOnly, isFile: backup?.isFile)
         part.item.hostPath = true
         return part
     }

@@ -72,6 +72,7 @@ struct RestorePart: Hashable, Codable, Sendable {
         var parents: [HostPathFacts.Parent]
         /// No app writes there.
         var isReadOnly: Bool?
+        var isFile: Bool?
     }
 
     struct Database: Hashable, Codable, Sendable {

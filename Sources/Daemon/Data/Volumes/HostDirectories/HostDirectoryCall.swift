@@ -11,8 +11,8 @@ internal import Store
 package enum HostDirectoryCall: Codable, Sendable {
     /// The files as a tar stream. If that succeeds, the error output is a `HostDirectoryCopy`.
     case read(ObjectKey)
-    /// Takes a tar stream. The directory must be missing or empty.
-    case restore(ObjectKey, parents: [HostPathFacts.Parent])
+    /// Takes a tar stream. The directory must be missing or empty. A single file needs feature level 9.
+    case restore(ObjectKey, parents: [HostPathFacts.Parent], isFile: Bool?)
 }
 
 package struct HostDirectoryCopy: Codable, Sendable {
@@ -25,14 +25,14 @@ extension NodeVolumes {
     package func open(_ call: HostDirectoryCall) async throws -> any ContainerSession {
         switch call {
         case .read(let key): return try await snapshots.ofHostDirectories.stream(key, freeze: nil)
-        case .restore(let key, let parents):
+        case .restore(let key, let parents, let isFile):
             try await calls.state.read { try $0.checkMounted(key) }
             let staged = try await DaemonSupport.Thread.value {
                 Result { try StagedDirectory(for: key.name, parents: parents) }
             }.get()
             let discard: @Sendable () async -> Void = { await DaemonSupport.Thread.value { staged.discard() } }
             let commit: @Sendable () async throws -> Void = {
-                try await DaemonSupport.Thread.value { Result { try staged.commit() } }.get()
+                try await DaemonSupport.Thread.value { Result { try staged.commit(isFile: isFile == true) } }.get()
             }
             do {
                 let files = try await runtime.openFiles(of: key, below: staged.path, .write)
@@ -63,11 +63,11 @@ extension ResticRepository {
 }
 
 extension StateView {
-    /// A node opens only the host paths that a service can write to anyway.
+    /// A node opens only the host paths that a service mounts anyway.
     func checkMounted(_ directory: ObjectKey) throws {
         let mounts = try services().filter { !$0.removed }.flatMap(\.spec.mounts)
-        guard mounts.contains(where: { $0.source == .bind(directory.name) && !$0.readOnly }) else {
-            throw Problem(.notFound, "no app writes to the host path \(Validation.shown(directory.name))")
+        guard mounts.contains(where: { $0.source == .bind(directory.name) }) else {
+            throw Problem(.notFound, "no app mounts the host path \(Validation.shown(directory.name))")
         }
     }
 }

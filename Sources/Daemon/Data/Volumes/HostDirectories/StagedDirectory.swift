@@ -3,6 +3,7 @@ internal import CLinux
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import VolumeDelta
 
 /// Collects the files of a host directory beside it, and gives them its name in one step. All methods block.
 struct StagedDirectory: Sendable {
@@ -31,15 +32,19 @@ struct StagedDirectory: Sendable {
     }
 
     /// The kernel replaces only an empty directory, so files that have appeared meanwhile are safe.
-    func commit() throws {
+    /// - Parameter isFile: the target is a single file, which a backup stores as the only entry of a directory.
+    func commit(isFile: Bool) throws {
         let directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
         guard directory >= 0 else { throw Self.failure("open", path) }
         defer { close(directory) }
         try sync(directory)
-        guard rename(path, target) == 0 else {
+        // `up` creates an empty directory for a missing path.
+        if isFile { rmdir(target) }
+        guard (isFile ? link("\(path)/\(SnapshotMount.entry)", target) : rename(path, target)) == 0 else {
             throw errno == ENOTEMPTY || errno == EEXIST ? Self.occupied(target) : Self.failure("replace", target)
         }
         try sync(directory)
+        if isFile { discard() }
     }
 
     /// The next attempt deletes what this cannot.

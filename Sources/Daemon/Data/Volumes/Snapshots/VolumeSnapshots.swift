@@ -112,7 +112,11 @@ package struct VolumeSnapshots: Sendable {
     }
 
     func open(_ source: VolumeSource) async throws -> any ContainerSession {
-        try await reading.open(source.key, .read, copy: source.snapshot.map { "\($0.root)/\(SnapshotMount.entry)" })
+        // A single file is read with the directory around it.
+        let copy: String? = source.snapshot.map {
+            $0.contents.directories == 0 ? $0.root : "\($0.root)/\(SnapshotMount.entry)"
+        }
+        return try await reading.open(source.key, .read, copy: copy)
     }
 
     /// Call it when the reader has ended, also if it has failed.
