@@ -21,7 +21,7 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
 
             Without a policy, a Compose project accepts only its own networks, and other
             apps accept only their namespace. With --exception, the target also accepts the
-            listed callers, and nobody loses access. `--to '*'` then means all apps of the
+            listed callers, and keeps its present ones. `--to '*'` then means all apps of the
             namespace that are not Compose projects.
 
             A policy does not override the networks that a Compose file names. A caller must
@@ -47,7 +47,7 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
     @OptionGroup var policy: NameArgument
     @Flag(help: "Create an egress policy, which limits an app's outgoing connections.")
     var egress = false
-    @Flag(help: "Allow these callers besides the target's own project or namespace, and deny nobody.")
+    @Flag(help: "Allow these callers besides the target's own project or namespace.")
     var exception: Bool = false
     @Option(
         help: ArgumentHelp(
