@@ -119,20 +119,15 @@ struct VolumeBackupRun: Sendable {
         async throws -> Written
     {
         var written: Written
-        do {
-            switch destination {
-            case .stream(let file): written = try await stream(source, to: file, count: count)
-            case .files(let repository, let name):
-                let host: String = "\(source.key.namespace).\(source.key.name)"
-                let bytes: Int64 = try await repository.backUp(source, of: shared.snapshots, as: name, host: host) {
-                    count($0)
-                    try await permit()
-                }
-                written = Written(bytes: bytes)
+        switch destination {
+        case .stream(let file): written = try await stream(source, to: file, count: count)
+        case .files(let repository, let name):
+            let host: String = "\(source.key.namespace).\(source.key.name)"
+            let bytes: Int64 = try await repository.backUp(source, of: shared.snapshots, as: name, host: host) {
+                count($0)
+                try await permit()
             }
-        } catch {
-            if !Task.isCancelled { _ = try await shared.snapshots.review(source) }
-            throw error
+            written = Written(bytes: bytes)
         }
         written.consistency = try await shared.snapshots.review(source)
         return written
@@ -153,6 +148,7 @@ struct VolumeBackupRun: Sendable {
             await session.close()
             do { return try result.get() } catch let unread as Unread { text = unread.text }
         }
+        _ = try await shared.snapshots.review(source)
         throw Problem(
             .conflict, "cannot read all files of volume `\(source.key)`: \(text)",
             hint: "move or delete the file that is named"

@@ -63,12 +63,23 @@ final class VolumeWork: ReadOnlySession {
 
 extension ContainerSession {
     /// Waits for the end of a `VolumeWork`, or of a session around one, and closes it.
-    func complete() async throws {
-        do { while try await read() != nil {} } catch {
+    /// - Parameter stallLimit: how long it may report the same number of bytes.
+    /// - Returns: its last line.
+    @discardableResult
+    package func complete(stallLimit: Duration? = nil) async throws -> [UInt8] {
+        var (last, since): ([UInt8], ContinuousClock.Instant) = ([], .now)
+        do {
+            while let output = try await read(), stallLimit.map({ .now - since < $0 }) ?? true {
+                if case .output(let line) = output, line != last { (last, since) = (line, .now) }
+                guard output == .ended(code: 0) else { continue }
+                await close()
+                return last
+            }
+            throw Problem(.timeout, "the copy was interrupted or made no progress", hint: "check the disk of its node")
+        } catch {
             await close()
             throw error
         }
-        await close()
     }
 }
 

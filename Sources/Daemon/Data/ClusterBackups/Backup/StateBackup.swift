@@ -74,8 +74,10 @@ struct StateBackup: Sendable {
             try await repository.refresh()
             let expired: [RepositoryContents.File] = repository.contents.expired(
                 keep: setup.rule.retention, pinned: Set(apps.deleted.map(\.backup)))
+            let leftovers: [String] = kind == .change ? [] : try await repository.restic.leftovers()
             try await target.connection.requireOwner(setup.clusterID)
-            try await repository.restic.forget(expired.map(\.id), prunes: kind != .change, patience: .seconds(5))
+            try await repository.restic.forget(
+                expired.map(\.id) + leftovers, prunes: kind != .change, patience: .seconds(5))
             outcome.backups =
                 RepositoryContents(files: repository.contents.files.filter { !expired.contains($0) }).backups
         } catch {

@@ -12,7 +12,7 @@ internal import VolumeData
 
 /// Writes the directories of Compose projects to the repository `cluster`, which only admins can read.
 ///
-/// Each node makes the same snapshot and tar stream as for a volume.
+/// Each node makes the same snapshot as for a volume. A voter gives it to restic, and any other node sends a tar stream.
 struct DirectoryArchives: Sendable {
     /// A file became shorter while it was read, for example.
     private struct Unread: Error { var text: String }
@@ -78,21 +78,26 @@ struct DirectoryArchives: Sendable {
 
     private func store(_ path: HostPath, from node: NodeRow) async throws -> DirectoryBackup {
         let start = Clock.now()
-        let session = try await transfers.openHostDirectory(.read(path.key), on: node)
+        let name = RepositoryContents.directoryName(path.path, at: start)
+        let meta = try await backend.state.read { try $0.meta() }
+        let hasKey = node.id == backend.identity.id || meta.configuration.membership.voters.contains(node.member)
         var copy: HostDirectoryCopy?
         let bytes: Int64
-        do {
-            bytes = try await repository.write(RepositoryContents.directoryName(path.path, at: start)) { take in
-                copy = try await Self.read(session, take)
+        if hasKey, meta.level >= .level9 {
+            let call = HostDirectoryCall.backUp(path.key, name: name, host: path.path, repository.access)
+            let line = try await transfers.openHostDirectory(call, on: node).complete(stallLimit: Self.silenceMax)
+            bytes = Int64(String(decoding: line.dropLast(), as: UTF8.self)) ?? 0
+        } else {
+            let session = try await transfers.openHostDirectory(.read(path.key), on: node)
+            do { bytes = try await repository.write(name) { copy = try await Self.read(session, $0) } } catch {
+                await session.close()
+                throw error
             }
-        } catch {
             await session.close()
-            throw error
         }
-        await session.close()
         var backup = DirectoryBackup(path: path.path, node: node.name)
         backup.file = DirectoryBackup.File(
-            at: start, bytes: bytes, isConsistent: copy?.consistency.isConsistent == true)
+            at: start, bytes: bytes, isConsistent: copy?.consistency.isConsistent ?? true)
         backup.parents = path.facts?.parents ?? []
         if path.facts?.kind == .file { backup.isFile = true }
         backup.failure = copy?.fault.map {

@@ -39,9 +39,9 @@ struct DirectoryRestore: Sendable {
         if directory.isReadOnly == true, try await isOccupied(on: node) {
             return part.with(.done, Self.kept, at: Clock.now())
         }
-        let sink = try await transfers.openHostDirectory(
-            .restore(part.key, parents: directory.parents, isFile: directory.isFile), on: node)
-        try await repository.restic.restore(snapshot, of: part.key, into: sink)
+        try await transfers.restoreHostPath(
+            part.key, parents: directory.parents, isFile: directory.isFile, on: node, from: snapshot,
+            in: repository.restic)
         var done = part.with(.done, nil, at: Clock.now())
         (done.item.dataAt, done.item.bytes) = (time, snapshot.bytes == 0 ? nil : snapshot.bytes)
         return done

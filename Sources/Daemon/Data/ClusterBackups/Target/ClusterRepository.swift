@@ -12,13 +12,17 @@ struct ClusterRepository: Sendable {
 
     let connection: TargetConnection
     var restic: ResticRepository
+    /// Its password is the cluster's key, so only a voter may get it.
+    let access: TargetAccess
     private var snapshots: [ResticRepository.Snapshot] = []
 
     /// Opens the repository and lists it.
     /// - Throws: `forbidden` for a wrong code or wrong credentials, `notFound` if the target has no cluster backup.
     init(_ connection: TargetConnection, key: ClusterKey, usesCache: Bool = true) async throws {
         self.connection = connection
-        restic = try connection.repository(ClusterTarget.statePath, password: Secret(key.recoveryCode))
+        access = TargetAccess(
+            connection: connection, path: ClusterTarget.statePath, password: Secret(key.recoveryCode), isWritable: true)
+        restic = try connection.repository(access.path, password: access.password)
         restic.usesCache = usesCache
         // This fails within seconds and names the cause, where restic would retry for minutes.
         _ = try await connection.read(.owner)

@@ -16,6 +16,10 @@ package struct TargetAccess: Codable, Sendable {
     /// False for the source of a restore.
     package var isWritable: Bool
 
+    package init(connection: TargetConnection, path: String, password: Secret, isWritable: Bool) {
+        (self.connection, self.path, self.password, self.isWritable) = (connection, path, password, isWritable)
+    }
+
     func repository() throws(Problem) -> ResticRepository {
         var repository: ResticRepository = try connection.repository(path, password: password)
         // A cluster that died may have left a lock.

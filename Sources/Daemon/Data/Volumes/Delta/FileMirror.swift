@@ -53,7 +53,7 @@ struct FileMirror {
     }
 
     /// The next part of a file that is not a hole; empty and at `size` if there is none.
-    private static func data(in file: OpenFile, from offset: Int, size: Int) -> Range<Int> {
+    static func data(in file: OpenFile, from offset: Int, size: Int) -> Range<Int> {
         let start: Int = lseek(file.raw, offset, seekData)
         guard start >= 0 else { return errno == ENXIO ? size..<size : offset..<size }
         guard start < size else { return size..<size }

@@ -3,7 +3,7 @@ package import APIModel
 internal import DaemonSupport
 package import Model
 internal import Sessions
-internal import Store
+package import Store
 
 /// Opens a directory of a node for the cluster's backups. The name in a key is its path. It needs feature level 8.
 ///
@@ -11,6 +11,8 @@ internal import Store
 package enum HostDirectoryCall: Codable, Sendable {
     /// The files as a tar stream. If that succeeds, the error output is a `HostDirectoryCopy`.
     case read(ObjectKey)
+    /// Gives restic the files, and ends with their size. Needs feature level 9.
+    case backUp(ObjectKey, name: String, host: String, TargetAccess)
     /// Takes a tar stream. The directory must be missing or empty. A single file needs feature level 9.
     case restore(ObjectKey, parents: [HostPathFacts.Parent], isFile: Bool?)
 }
@@ -25,40 +27,81 @@ extension NodeVolumes {
     package func open(_ call: HostDirectoryCall) async throws -> any ContainerSession {
         switch call {
         case .read(let key): return try await snapshots.ofHostDirectories.stream(key, freeze: nil)
+        case .backUp(let key, let name, let host, let access):
+            let snapshots: VolumeSnapshots = snapshots.ofHostDirectories
+            return VolumeWork { count in
+                let source: VolumeSource = try await snapshots.take(.init(key: key))
+                let result: Result<Int64, any Error>
+                do {
+                    result = .success(
+                        try await access.repository().backUp(
+                            source, of: snapshots, as: name, host: host, progress: count))
+                } catch { result = .failure(error) }
+                await snapshots.discard(source)
+                return "\(try result.get())"
+            }
         case .restore(let key, let parents, let isFile):
-            try await calls.state.read { try $0.checkMounted(key) }
-            let staged = try await DaemonSupport.Thread.value {
-                Result { try StagedDirectory(for: key.name, parents: parents) }
-            }.get()
-            let discard: @Sendable () async -> Void = { await DaemonSupport.Thread.value { staged.discard() } }
-            let commit: @Sendable () async throws -> Void = {
-                try await DaemonSupport.Thread.value { Result { try staged.commit(isFile: isFile == true) } }.get()
-            }
-            do {
-                let files = try await runtime.openFiles(of: key, below: staged.path, .write)
-                return VolumeReplacement(files, commit: commit, discard: discard)
-            } catch {
-                await discard()
-                throw error
-            }
+            return try await restore(key, parents: parents, isFile: isFile == true, filling: nil)
+        }
+    }
+
+    fileprivate func restore(_ key: ObjectKey, parents: [HostPathFacts.Parent], isFile: Bool, filling: Filling?)
+        async throws -> any ContainerSession
+    {
+        try await calls.state.read { try $0.checkMounted(key) }
+        let staged = try await DaemonSupport.Thread.value {
+            Result { try StagedDirectory(for: key.name, parents: parents) }
+        }.get()
+        let discard: @Sendable () async -> Void = { await DaemonSupport.Thread.value { staged.discard() } }
+        let commit: @Sendable () async throws -> Void = {
+            try await DaemonSupport.Thread.value { Result { try staged.commit(isFile: isFile) } }.get()
+        }
+        do {
+            let files = try await runtime.fill(staged.path, of: key, with: filling)
+            return VolumeReplacement(files, commit: commit, discard: discard)
+        } catch {
+            await discard()
+            throw error
         }
     }
 }
 
-extension ResticRepository {
-    /// Writes a snapshot to the session of a `HostDirectoryCall.restore`, and closes that session.
-    package func restore(_ snapshot: Snapshot, of key: ObjectKey, into sink: any ContainerSession) async throws {
-        var repository = self
+extension VolumeTransfers {
+    /// Brings a host path back on a node. Only this node gets the key of the repository.
+    package func restoreHostPath(
+        _ key: ObjectKey, parents: [HostPathFacts.Parent], isFile: Bool?, on node: NodeRow,
+        from snapshot: ResticRepository.Snapshot, in source: ResticRepository
+    ) async throws {
+        var repository: ResticRepository = source
         // A cluster that died may have left a lock.
         repository.locksToRead = false
-        let source: any ContainerSession
-        do { source = try await repository.open(snapshot.name, snapshot: snapshot.id) } catch {
-            await sink.close()
-            throw error
+        let filling: Filling = { [repository] in try await repository.restore(snapshot.id, into: $0) { _ in } }
+        if snapshot.hasFiles, node.id == local.own {
+            try await local.restore(key, parents: parents, isFile: isFile == true, filling: filling).complete()
+            return
         }
-        try await VolumeStream.pour(
-            key, source, from: "the backup location", into: sink, complaint: "cannot write the files of `\(key.name)`",
-            count: { _ in })
+        let scratch: ObjectKey = ScratchVolumes.newKey(for: .test)
+        var failure: (any Error)?
+        do {
+            let stream: any ContainerSession
+            if snapshot.hasFiles {
+                let directory: String = try await local.volumes.ensure(scratch).path
+                try await filling(directory)
+                stream = try await local.runtime.openFiles(of: key, below: directory, .read, sparse: true)
+            } else {
+                stream = try await repository.open(snapshot.name, snapshot: snapshot.id)
+            }
+            let sink: any ContainerSession
+            do { sink = try await openHostDirectory(.restore(key, parents: parents, isFile: isFile), on: node) } catch {
+                await stream.close()
+                throw error
+            }
+            try await VolumeStream.pour(
+                key, stream, from: "the backup location", into: sink,
+                complaint: "cannot write the files of `\(key.name)`", count: { _ in })
+        } catch { failure = error }
+        await ScratchVolumes(volumes: local.volumes, log: local.log).remove(scratch)
+        if let failure { throw failure }
     }
 }
 

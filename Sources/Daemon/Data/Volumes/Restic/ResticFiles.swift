@@ -36,22 +36,23 @@ extension ResticRepository {
             directory = "\(try await snapshots.reading.path(of: source.key))/.."
         }
         let arguments: [String] =
-            ["backup", "--no-scan", "--host", host] + tags.flatMap { ["--tag", $0] } + [SnapshotMount.entry]
+            ["backup", "--no-scan", "--host=\(host)"] + tags.flatMap { ["--tag", $0] } + [SnapshotMount.entry]
         var last: Report?
         do {
             try await transfer(arguments, in: directory, variables: variables, last: &last, progress)
         } catch {
             // No listing shows a snapshot that lacks files, and the next expiry deletes one that stays.
             if let id = last?.snapshotId { try? await forget([id], prunes: false, patience: .zero) }
+            if !Task.isCancelled { _ = try await snapshots.review(source) }
             throw error
         }
         return last?.totalBytesProcessed ?? 0
     }
 
-    /// Replaces an empty directory by that of a snapshot.
+    /// Replaces an empty directory by that of a snapshot. A single file becomes its only entry.
     /// - Parameter verifies: reads the files again, and compares them with the snapshot.
     func restore(_ id: String, into directory: String, verifies: Bool = false, count: (Int) -> Void) async throws {
-        // A team can write any snapshot, and restic runs as root.
+        // Restic runs as root, so no snapshot may lead it out of the directory.
         let confined: Int32 = hm_mount_confined(directory)
         guard confined >= 0 else { throw Self.failure("mount", directory, -confined) }
         defer { close(confined) }
@@ -62,15 +63,23 @@ extension ResticRepository {
             + (locksToRead ? [] : ["--no-lock"])
         var last: Report?
         try await transfer(arguments, last: &last, count)
-        try await DaemonSupport.Thread.value { Result { try Self.moveUp(in: directory) } }.get()
+        try await DaemonSupport.Thread.value {
+            Result {
+                try HolePuncher.punch(below: directory)
+                try Self.moveUp(in: directory)
+            }
+        }.get()
     }
 
     /// Restic restores the owner and mode of a directory only inside its target.
     private static func moveUp(in directory: String) throws {
         let (tree, beside): (String, String) = ("\(directory)/tree", "\(directory).tree")
+        var found: stat = stat()
+        lstat("\(tree)/\(SnapshotMount.entry)", &found)
+        let target: String = found.st_mode & S_IFMT == S_IFREG ? "\(directory)/\(SnapshotMount.entry)" : directory
         // A crash may have left it.
         try? FileManager.default.removeItem(atPath: beside)
-        guard rename("\(tree)/\(SnapshotMount.entry)", beside) == 0, rmdir(tree) == 0, rename(beside, directory) == 0
+        guard rename("\(tree)/\(SnapshotMount.entry)", beside) == 0, rmdir(tree) == 0, rename(beside, target) == 0
         else {
             let number: Int32 = errno
             try? FileManager.default.removeItem(atPath: beside)
