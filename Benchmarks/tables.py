@@ -63,6 +63,8 @@ RESULTS = [
     Row("Write latency, 64 clients, p99", "≤ 1.0 ×", f"{PUT}, 64 clients: p99"),
     Row("Write throughput, 64 clients", "≥ 1.1 ×", f"{PUT}, 64 clients"),
     Row("Restore three nodes with ten apps and 5 GB", "≤ 1.5 ×", "restore of ten apps with 5 GB .*", is_optional=True),
+    Row("Back up 10 GB in 100,000 files, after one has changed", "≤ 1.5 ×", "backup of 10 GB in 100,000 files, .*"),
+    Row("The app's pause in that backup, while it writes to 200 MB of SQLite", "≤ 1", "pause of the app in .*"),
     Row("Create 10,000 apps, until all names resolve", "≤ 30", "create 10,000 apps, .*"),
     Row("List 2,000 apps, CPU time of the daemon", "≤ 50", "list 2,000 apps, .*"),
     Row("Daemon restart after `kill -9`", "< 150", "daemon after kill -9, .*"),

@@ -5,7 +5,6 @@ import hashlib
 import hmac
 import json
 import shutil
-import tarfile
 
 from databases import bucket_server
 from disasters import FILES_IMAGE, KEYS, Objects, endpoint, import_files_image, recovery_code, volume_path
@@ -22,7 +21,11 @@ def restic(repository, password, *words):
 def snapshots(repository, password):
     """The IDs by file name, oldest first."""
     listed = json.loads(restic(repository, password, "snapshots", "--json").stdout)
-    return {item["paths"][0].lstrip("/"): item["id"] for item in sorted(listed, key=lambda item: item["time"])}
+
+    def name(item):
+        return next((tag[5:] for tag in item["tags"] if tag.startswith("name=")), item["paths"][0].lstrip("/"))
+
+    return {name(item): item["id"] for item in sorted(listed, key=lambda item: item["time"])}
 
 
 def volumes_password(target, code, namespace="default"):
@@ -65,11 +68,10 @@ class Standalone(NodeTest):
         for word in ("the only copy", "shop-data", FILES_IMAGE, code):
             self.assertNotIn(word.encode(), stored)
         volumes, password = target / "volumes/default", volumes_password(target, code)
-        ((name, snapshot),) = snapshots(volumes, password).items()
-        restic(volumes, password, "restore", snapshot, "--target", node.directory / "read")
-        with tarfile.open(node.directory / "read" / name) as archive:
-            (note,) = [member for member in archive if member.name.endswith("note")]
-            self.assertEqual(archive.extractfile(note).read(), b"the only copy")
+        (snapshot,) = snapshots(volumes, password).values()
+        self.assertEqual(restic(volumes, password, "dump", snapshot, "/data/note").stdout, "the only copy")
+        for repository in (volumes, target / "cluster"):
+            self.assertEqual([json.loads(key.read_text())["N"] for key in (repository / "keys").iterdir()], [2])
 
         for flags in (["off"], ["off", "--forget"]):
             self.assertIn("exclude", node.cli("volume", "backup", "shop-data", "--schedule", *flags, code=7).stderr)

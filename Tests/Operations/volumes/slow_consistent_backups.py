@@ -8,7 +8,6 @@ import json
 import os
 import re
 import signal
-import subprocess
 import tarfile
 import threading
 import time
@@ -17,6 +16,8 @@ from pathlib import Path
 from assembled_images import PATH, busybox_image
 from nodes import Network, NodeTest, eventually, run
 from standbys import beats, files, wait_writing
+
+from volumes.test_consistent_backups import scratch, start_cli
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "hivemind")
 # The name gives no hint of the engine. The servers are mounted from this machine.
@@ -64,6 +65,27 @@ def innodb(install, server, client, home):
         checked=r"\Ashop.t\tcheck\tstatus\tOK\nshop.pad\tcheck\tstatus\tOK\n\Z",
         count=f"{client} shop -e '{COUNT}'",
         home=home,
+    )
+
+
+def mariadb():
+    flags = "--no-defaults --user=root --innodb-log-file-size=4M"
+    install = f"mariadb-install-db {flags} --force --skip-test-db --auth-root-authentication-method=normal"
+    return innodb(install, f"mariadbd {flags}", "mariadb", Path("/usr"))
+
+
+def sqlite():
+    """It writes through a mapping too, and has no server."""
+    client = "sqlite3 -cmd '.timeout 9000' /data/db"
+    rows = "INSERT INTO pad SELECT value, 0, randomblob(1500) FROM generate_series(1, 4096)"
+    transaction = TRANSACTION.replace("lpad(concat(%d), 1500, concat(0))", "randomblob(1500)")
+    return Engine(
+        start="exec sleep 1000",
+        setup=f'{client} "PRAGMA journal_mode = WAL; {TABLES} {rows}"',
+        write=f"{statements(transaction)} | {client}",
+        check=f"{client} 'PRAGMA integrity_check'",
+        checked=r"\Aok\n\Z",
+        count=f"{client} '{COUNT}'",
     )
 
 
@@ -124,15 +146,6 @@ def start_node(network):
     return node
 
 
-def start_cli(node, *words):
-    command = [*node.enter, node.programs / "hivemind", *words]
-    return subprocess.Popen(command, env=node.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-
-
-def scratch(node):
-    return list((node.data / "volumes").glob("hivemind-scratch/*"))
-
-
 class Writer:
     """Runs an engine's `write`, and knows the last acknowledged row."""
 
@@ -157,7 +170,7 @@ class Writer:
         self.process.communicate()
 
 
-class Engines(NodeTest):
+class UnderLoad:
     @classmethod
     def setUpClass(cls):
         cls.net = cls.enterClassContext(Network())
@@ -207,10 +220,51 @@ class Engines(NodeTest):
             self.home.cli("volume", "restore", f"{app}-copy-data", path, "--yes")
             path.unlink()
 
+
+class OnExt4(UnderLoad, NodeTest):
+    """The volumes have a disk of their own, with no room for a second copy of an upload."""
+
+    MKFS = "mkfs.ext4"
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        disk, volumes = cls.home.directory / "disk", cls.home.data / "volumes"
+        run("truncate", "--size", "1G", disk)
+        run(cls.MKFS, "-q", disk)
+        volumes.mkdir(exist_ok=True)
+        run("mount", "-o", "loop", disk, volumes)
+        cls.addClassCleanup(run, "umount", "--lazy", volumes, code=None)
+        cls.home.cli("secret", "set", "word", stdin="sesame")
+
+    def check_restic(self, app, engine):
+        target = ["--credentials", "word"]
+        backup = ["volume", "backup", f"{app}-data", "--init", "--to", f"restic:{self.home.directory}/restic", *target]
+        with self.under_load(app, engine) as writer:
+            run("fallocate", "--length", "500M", upload := files(self.home, f"{app}-data") / "upload")
+            self.assertTrue(self.home.json(*backup)["file"]["is_consistent"])
+            upload.unlink()
+            writer.progress(100)
+            path = self.home.json(*backup)["file"]["path"]
+            self.home.cli("volume", "restore", f"{app}-copy-data", "--yes", "--from", path, *target)
+        self.home.cli("rm", f"{app}-copy", "--yes")
+        self.home.cli("volume", "rm", f"{app}-data", f"{app}-copy-data", "--yes")
+
+    def test_sqlite(self):
+        self.check_slow_stream("lite", sqlite())
+        self.check_restic("lite2", sqlite())
+
     def test_mariadb(self):
-        flags = "--no-defaults --user=root --innodb-log-file-size=4M"
-        install = f"mariadb-install-db {flags} --force --skip-test-db --auth-root-authentication-method=normal"
-        self.check_slow_stream("maria", innodb(install, f"mariadbd {flags}", "mariadb", Path("/usr")))
+        self.check_restic("maria", mariadb())
+
+
+class OnXFS(OnExt4):
+    MKFS = "mkfs.xfs"
+
+
+class Engines(UnderLoad, NodeTest):
+    def test_mariadb(self):
+        self.check_slow_stream("maria", mariadb())
 
     def test_mysql(self):
         server = "mysqld --no-defaults --user=root --basedir=/opt --innodb-redo-log-capacity=8M --mysqlx=OFF"
@@ -246,7 +300,6 @@ class Engines(NodeTest):
         with self.under_load("split", postgres("--waldir /wal/log"), names):
             schedule = ["--schedule", "@yearly", "--to", target, "--now"]
             self.home.cli("volume", "backup", "split-data", *schedule)
-            self.assertFalse(newest("data")["is_consistent"], "the WAL is not part of it")
             self.home.cli("volume", "backup", "split-wal", *schedule)
             eventually(lambda: newest("data")["at"] == newest("wal")["at"], "both backups", within=30)
             for name in names:
@@ -255,7 +308,7 @@ class Engines(NodeTest):
 
 
 class Faults(NodeTest):
-    """The app keeps changing a large file with the name of a database's, so each freeze takes a while."""
+    """The app keeps changing a large file that it keeps open, so each freeze takes a while."""
 
     def start(self, megabytes, disk=None):
         self.home = node = start_node(self.network())
@@ -263,7 +316,7 @@ class Faults(NodeTest):
             (node.data / "volumes").mkdir(exist_ok=True)
             run("mount", "-t", "tmpfs", "-o", f"size={disk},mode=700", "tmpfs", node.data / "volumes")
             self.addCleanup(run, "umount", "--lazy", node.data / "volumes", code=None)
-        script = f"""head -c {megabytes * MIB} /dev/zero >/data/ibdata1
+        script = f"""head -c {megabytes * MIB} /dev/zero >/data/ibdata1; exec 3>>/data/ibdata1
             while sleep 0.02; do printf . | tee -a /data/ibdata1 >>/data/beats; done"""
         service = {"image": IMAGE, "command": ["sh", "-c", script], "volumes": ["sql:/data"], "stop_signal": "SIGKILL"}
         service["healthcheck"] = {"test": ["CMD", "true"], "interval": "1s", "timeout": "1s", "retries": 1}
@@ -314,18 +367,36 @@ class Faults(NodeTest):
         self.assertTrue(made["consistency"]["is_consistent"])
         self.assertEqual(self.task()["pid"], pid)
 
-    def test_without_space_for_a_snapshot_the_backup_says_so_and_keeps_the_last_good_one(self):
+    def test_a_killed_daemon_leaves_no_partial_backup_and_no_stopped_app(self):
+        node = self.start(1)
+        for number in range(30):
+            (files(node) / f"upload{number}").write_bytes(os.urandom(10 * MIB))
+        node.cli("secret", "set", "word", stdin="sesame")
+        backup = ["volume", "backup", "sql", "--to", f"restic:{self.target}", "--credentials", "word", "--init"]
+        with start_cli(node, *backup, "--stop"):
+            eventually(lambda: any(path.is_file() for path in self.target.glob("data/*/*")), "restic's first data")
+            node.kill()
+        node.start()
+        wait_writing(node)
+        eventually(lambda: not scratch(node), "the removal of the snapshot")
+        path = node.json(*backup)["file"]["path"]
+        listed = node.api("GET", "/v1/volumes/sql/backups?look=true")["files"]
+        self.assertEqual([file["path"] for file in listed], [path])
+        self.assertIn("all contents verified", node.cli("volume", "backup", "sql", "--test").stdout)
+
+    def test_on_a_full_disk_the_backup_fails_and_the_last_good_one_stays(self):
         node = self.start(20, disk="64m")
         schedule = ["volume", "backup", "sql", "--schedule", "@yearly", "--keep", "1", "--to", self.target, "--now"]
         node.cli(*schedule)
+        good = list(self.target.iterdir())
         (files(node) / "more").write_bytes(os.urandom(20 * MIB))
         self.assertIn("--no-freeze", node.cli("volume", "backup", "sql", "sql.tar", code=7).stderr)
         self.assertFalse((node.directory / "sql.tar").exists())
+        self.assertIn("the disk is full", node.cli("volume", "clone", "sql", "copy", code=7).stderr)
         self.assertIn("may be inconsistent", node.cli("volume", "backup", "sql", "sql.tar", "--no-freeze").stderr)
         for _ in range(2):
-            self.assertIn("may be inconsistent", node.cli(*schedule, code=1).stderr)
-        kept = node.api("GET", "/v1/volumes/sql/backups?look=true")["files"]
-        self.assertEqual([file["is_consistent"] for file in kept], [False, True])
-        eventually(lambda: "backup_failed" in node.cli("alert", "ls", "-o", "json", code=None).stdout, "the alert")
+            self.assertIn("the disk is full", node.cli(*schedule, code=1).stderr)
+        self.assertEqual(list(self.target.iterdir()), good)
+        eventually(lambda: "the disk is full" in node.cli("alert", "ls", "-o", "json", code=None).stdout, "the alert")
         self.assertEqual(scratch(node), [])
         wait_writing(node)

@@ -3,11 +3,13 @@
 
 import json
 import mmap
+import os
+import subprocess
 import tarfile
 import time
 from pathlib import Path
 
-from nodes import Network, NodeTest, eventually, image_archive
+from nodes import Network, NodeTest, eventually, image_archive, needs, run
 from projects import RARELY
 from standbys import describe, files
 
@@ -15,6 +17,19 @@ from volumes.test_standby import fill
 
 # At any instant, the sizes of the three files differ by at most one.
 WRITER = "while :; do echo >>/data/a; echo >>/more/z; echo >>/data/z; sleep 0.01; done"
+# Each round creates, rewrites, renames and deletes files. At any instant, 20 or 21 numbers in a row have a file.
+CHURN = """cd /data; for n in $(seq 20); do echo $n >n$n; done; head -c 8000000 /dev/urandom >a; n=20
+while :; do n=$((n + 1)); echo $n >new; mv new n$n; echo $n >>n$((n - 10)); rm n$((n - 20)); sleep 0.01; done"""
+RESTIC = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "hivemind/restic")
+
+
+def start_cli(node, *words):
+    command = [*node.enter, node.programs / "hivemind", *words]
+    return subprocess.Popen(command, env=node.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+
+
+def scratch(node):
+    return list((node.data / "volumes").glob("hivemind-scratch/*"))
 
 
 class ConsistentBackups(NodeTest):
@@ -69,6 +84,76 @@ class ConsistentBackups(NodeTest):
         self.assertEqual(describe(files(node, "idle-copy")), describe(root))
         plain = node.cli("volume", "backup", "idle-data", "plain.tar", "--no-freeze")
         self.assertIn("may be inconsistent", plain.stderr)
+
+    def test_files_that_come_and_go_during_a_slow_copy_are_from_one_instant(self):
+        node = self.home
+        self.up("churn", CHURN, {"data": {}})
+        root = files(node, "churn-data")
+
+        def newest():
+            return max((int(path.name[1:]) for path in root.glob("n[0-9]*")), default=0)
+
+        def check(folder):
+            numbers = sorted(int(path.name[1:]) for path in folder.glob("n[0-9]*"))
+            self.assertIn(numbers, [list(range(numbers[-1] - count, numbers[-1] + 1)) for count in (19, 20)])
+            for number in numbers[-9:]:
+                self.assertEqual((folder / f"n{number}").read_text(), f"{number}\n")
+
+        eventually(lambda: newest() > 40, "the first rounds")
+        with start_cli(node, "volume", "backup", "churn-data", "-") as backup:
+            start, goal = backup.stdout.read(1), newest() + 30
+            eventually(lambda: newest() > goal, "the replacement of all small files")
+            (node.directory / "churn.tar").write_bytes(start + backup.stdout.read())
+        self.assertEqual(backup.returncode, 0)
+        node.cli("volume", "restore", "churn-restored", "churn.tar", "--yes")
+        check(files(node, "churn-restored"))
+        node.cli("volume", "clone", "churn-data", "churn-clone")
+        check(files(node, "churn-clone"))
+
+    def test_the_app_of_a_killed_client_starts_again(self):
+        node = self.home
+        self.up("halt", "head -c 50000000 /dev/urandom >/data/large; touch /data/done; sleep 1000", {"data": {}})
+        eventually((files(node, "halt-data") / "done").exists, "the file")
+        with start_cli(node, "volume", "backup", "halt-data", "-", "--stop") as backup:
+            backup.stdout.read(1)
+            self.assertEqual(node.api("GET", "/v1/apps/halt")["status"], "stopped")
+            backup.kill()
+        eventually(lambda: node.cli("exec", "halt", "--", "true"), "the app")
+
+    def test_restic_gets_the_files_and_reads_only_what_has_changed(self):
+        needs(RESTIC, "restic")
+        node, repository = self.home, self.home.directory / "restic"
+        self.up("still", "sleep 1000", {"data": {}})
+        root = files(node, "still-data")
+        fill(root, node.directory)
+        with (root / "gaps").open("wb") as file:
+            for offset in range(0, 4 << 20, 1 << 18):
+                os.pwrite(file.fileno(), os.urandom(4096), offset)
+        # Restic may rely on a file's ctime once that is a second old.
+        time.sleep(1.2)
+        node.cli("secret", "set", "word", stdin="sesame")
+        backup = ["volume", "backup", "still-data", "--to", f"restic:{repository}", "--credentials", "word", "--init"]
+        node.cli(*backup)
+        (root / "gone").write_text("else")
+        path = node.json(*backup)["file"]["path"]
+
+        def restic(*words):
+            return run("env", "RESTIC_PASSWORD=sesame", RESTIC, "--no-cache", "-r", repository, *words).stdout
+
+        summary = json.loads(restic("snapshots", "--json"))[-1]["summary"]
+        self.assertEqual((summary["files_new"], summary["files_changed"]), (0, 1))
+        self.assertEqual(restic("dump", "--host", "default.still-data", "latest", "/data/gone"), "else")
+        node.cli("volume", "restore", "still-copy", "--from", path, "--credentials", "word")
+        copy = files(node, "still-copy")
+        self.assertEqual(describe(copy), describe(root))
+        for name in ("sparse", "gaps"):
+            self.assertLess((copy / name).stat().st_blocks * 512, 200_000, name)
+
+        for pack in (repository / "data").rglob("*"):
+            if pack.is_file() and pack.stat().st_size > 1 << 20:
+                pack.write_bytes(bytes(pack.stat().st_size))
+        node.cli("volume", "restore", "still-copy", "--from", path, "--credentials", "word", "--yes", code=7)
+        self.assertEqual(describe(copy), describe(root))
 
     def test_volumes_of_one_task_are_from_one_instant_and_a_missing_backup_raises_an_alert(self):
         node, target = self.home, self.home.directory / "backups"
