@@ -177,11 +177,7 @@ package struct VolumeBackupMaker: Service {
             let outcome = try await run.make(row.volume, row.rule.order, at: at)
             end.reason = outcome.reason
             let sorted = VolumeBackupPlan.sort(row.files, new: outcome.file, keep: row.rule.retention)
-            var spared = tests.paths(of: row.volume)
-            // Inconsistent backups of a database must not push out the last good one.
-            if outcome.reason != nil, let good = (sorted.stay + sorted.go).first(where: { $0.isConsistent == true }) {
-                spared.append(good.path)
-            }
+            let spared = tests.paths(of: row.volume)
             // What stays against our will is tried again after the next one.
             let removed = await places.remove(sorted.go.filter { !spared.contains($0.path) }, of: row.volume)
             let left = removed.left + sorted.go.filter { spared.contains($0.path) }

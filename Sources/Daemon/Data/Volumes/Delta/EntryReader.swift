@@ -10,6 +10,8 @@ struct EntryReader {
     /// Adds both to an entry that has only its numbers.
     mutating func complete(_ entry: inout TreeEntry, of name: [CChar], in parent: OpenFile) throws {
         if entry.type == S_IFLNK { entry.linkTarget = try read { readlinkat(parent.raw, name, $0, $1) } }
+        // Most files have none, and the kernel allocates a buffer as large as ours.
+        guard hm_list_attributes(parent.raw, name, nil, 0) != 0 else { return }
         var writer: ByteWriter = ByteWriter()
         for key in try read({ hm_list_attributes(parent.raw, name, $0, $1) }).split(separator: 0) {
             writer.put(list: key)
