@@ -54,7 +54,7 @@ struct DeletedAppSearch: Sendable {
         for node in try await backend.state.read({ try $0.nodes() }) where node.liveness != .down {
             let call = ClusterBackupCall.inspectHostPaths(missing.map(\.path))
             let facts = try await backend.calls.ask(call, ofAny: node, deadline: .seconds(10)).hostPaths ?? []
-            missing = zip(missing, facts).filter { $1.hasFiles != true }.map(\.0)
+            missing.removeAll { backup in facts.contains { $0.path == backup.path && $0.hasFiles } }
         }
         return missing
     }
