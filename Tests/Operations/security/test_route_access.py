@@ -50,8 +50,8 @@ class RouteAccess(NodeTest):
 
         node.cli("route", "create", "shop.test", "--allow", "192.0.2.0/24")
         self.expect(403, "cart.p.test/api", *LOGIN)
-        commit = repo.push(files)
-        eventually(lambda: node.api("GET", "/v1/apps/shop/source").get("running_commit") == commit, "the new release")
+        synced = {"state": "synced", "commit": repo.push(files)}
+        eventually(lambda: synced.items() <= node.api("GET", "/v1/apps/shop/source").items(), "the new release")
         self.expect(403, "shop.test", *LOGIN)
         node.cli("app", "source", "rm", "shop", "--yes")
         node.cli("route", "rm", "shop.test", "--yes")

@@ -195,6 +195,17 @@ class Bucket(RestoreTest):
         self.assertIn("its own bucket", items(report)["database", "db"]["reason"]["message"])
         self.assertEqual((note(third).read_text(), sql(third, "TABLE steps")), ("first", "1\n2"))
 
+    def test_the_database_of_a_copy_reaches_the_bucket_only_for_its_restore(self):
+        node = self.first_machine(has_database=True)
+        node.cli("deploy", "web", "--image", FILES_IMAGE, "--secret", "db.url", "--yes")
+        back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
+        node.cli("cluster", "restore", "--app", "web", "--into-namespace", "drill", "--yes", timeout=LONG)
+        query = ["database", "shell", "db", "--namespace", "drill", "--", "-Atqc", "TABLE steps"]
+        self.assertEqual(node.cli(*query).stdout, "1\n")
+        node.cli("exec", "web", "--namespace", "drill", "--", "nc", "-w2", "db", 5432, "-e", "true")
+        policies = node.api("GET", "/v1/egress-policies")["items"]
+        self.assertEqual([policy["name"] for policy in policies], ["copy-db", "copy-web"])
+
     def test_a_deleted_app_returns_with_its_database_at_one_moment(self):
         node = self.first_machine(has_database=True)
         node.cli("deploy", "web", "--image", FILES_IMAGE, "--volume", "data:/data", "--secret", "db.url", "--yes")
