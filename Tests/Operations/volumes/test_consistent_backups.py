@@ -87,7 +87,7 @@ class ConsistentBackups(NodeTest):
 
     def test_files_that_come_and_go_during_a_slow_copy_are_from_one_instant(self):
         node = self.home
-        self.up("churn", CHURN, {"data": {}})
+        self.up("churn", CHURN.replace("$", "$$"), {"data": {}})
         root = files(node, "churn-data")
 
         def newest():
@@ -116,7 +116,7 @@ class ConsistentBackups(NodeTest):
         eventually((files(node, "halt-data") / "done").exists, "the file")
         with start_cli(node, "volume", "backup", "halt-data", "-", "--stop") as backup:
             backup.stdout.read(1)
-            self.assertEqual(node.api("GET", "/v1/apps/halt")["status"], "stopped")
+            self.assertNotEqual(node.cli("exec", "halt", "--", "true", code=None).returncode, 0)
             backup.kill()
         eventually(lambda: node.cli("exec", "halt", "--", "true"), "the app")
 
