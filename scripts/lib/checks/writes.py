@@ -51,6 +51,7 @@ DUTIES_IN_REQUESTS = (
     "SessionKeeper.swift",
     "VolumeBackups.swift",
     "VolumeClones.swift",
+    "VolumePauses.swift",
     "WeightsProposal.swift",
 )
 
