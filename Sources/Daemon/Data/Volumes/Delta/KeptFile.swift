@@ -30,6 +30,8 @@ final class KeptFile: Sendable {
         var stamp: Int = 0
         var isCurrent: Bool = false
         var hasCopy: Bool = false
+        /// A writer has had to wait for it, so it is copied ahead from then on.
+        var isBusy: Bool = false
         var leaseNumber: Int32 = -1
         /// Why `preserve` has made no copy.
         var cause: Reason?
@@ -78,6 +80,7 @@ final class KeptFile: Sendable {
             try unguard(&state, writes)
             (state.place, state.status, state.isCurrent, state.cause) = (.open(file), status, false, nil)
             state.stamp = status.settledStamp
+            let isBusy: Bool = isBusy || state.isBusy
             var writeback: Duration = .zero
             if !isBusy, writes.begin(file) {
                 (state.protection, state.leaseNumber) = (.guarded, file.raw)
@@ -116,7 +119,7 @@ final class KeptFile: Sendable {
                 if hm_is_in_memory(file.raw) == 1 { state.stamp = 0 }
                 try? dropCopy(&state)
             }
-            (state.isCurrent, state.leaseNumber) = (false, -1)
+            (state.isCurrent, state.isBusy, state.leaseNumber) = (false, true, -1)
             writes.end(file)
         }
     }
