@@ -43,12 +43,11 @@ struct ResticFault: Hashable, Sendable {
                 fatal.flatMap { $0.contains("space") || $0.contains("quota") ? $0 : nil } ?? "no space left on device"
             )
         } else {
+            // After errors in single files, the last line only sums them up.
+            let isSummary: Bool = status == 3 || fatal?.hasPrefix("There were ") == true
+            let detail: String? = isSummary ? lines.dropLast().last : nil
             // What ssh says is more than that it has ended.
-            // With status 3, the last line says only that a file could not be read.
-            (code, reason) = (
-                .conflict,
-                ssh ?? fatal ?? lines.dropLast(status == 3 ? 1 : 0).last ?? "restic exited with code \(status)"
-            )
+            (code, reason) = (.conflict, ssh ?? detail ?? fatal ?? lines.last ?? "restic exited with code \(status)")
         }
         reason = String(Secret.hide(secrets, in: reason).prefix(Self.reasonMax))
     }
