@@ -74,7 +74,7 @@ import Testing
             expired.map(\.name).sorted(), ["a_apiold", "b_docker", "b_gitgone", "b_gitidle", "b_upload1", "leftover"])
     }
 
-    @Test func `what an app needs stays, and so does an import that is no build`() async throws {
+    @Test func `what an app needs stays, and so does an image that no registry has`() async throws {
         let runtime = SimulatedRuntime(now: { Timestamp(milliseconds: 0) })
         for image in ["web:1", "web:2", "old:1"] {
             try await runtime.pull(image: image, digest: try await runtime.resolve(image: image).digest)
@@ -103,6 +103,6 @@ import Testing
         try await cleaner.makeRoom(Self.room(free: 50), now: Self.now)
         try await expectEqual(names(), ["made:1", "old:1", "only:1", "web:1", "web:2"])
         try await cleaner.makeRoom(Self.room(free: 1), now: Self.now)
-        try await expectEqual(names(), ["only:1", "web:2"])
+        try await expectEqual(names(), ["made:1", "only:1", "web:2"])
     }
 }
