@@ -211,6 +211,16 @@ import Testing
         }
     }
 
+    @Test func `a secret outlives the last release that had it, and its app`() throws {
+        try up(Self.deploy("c", "the only copy"))
+        for number in 1...11 {
+            try up(Self.deploy("c", "") { ($0.secrets, $0.environment) = (nil, ["V": "\(number)"]) })
+        }
+        try fixture.apply(.deleteApp(AppChange(app: Self.shop)))
+        try fixture.apply(.removeApp(AppChange(app: Self.shop)))
+        try expectEqual(newest(), ["the only copy", "c"])
+    }
+
     @Test(arguments: UInt64(1)...5)
     func `every kept release has the content that it was deployed with`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)

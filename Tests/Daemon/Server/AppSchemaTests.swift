@@ -101,7 +101,7 @@ import Testing
             "command": ["a"], "entrypoint": ["b"], "working_directory": "/", "environment": {"A": "b"}}],
          "backups": [{"mount": "/d", "rule": {"schedule": "@daily", "zone": "UTC", "directory": "/b", "creates": true,
             "bucket": {"credentials": "a", "endpoint": "b", "region": "c", "cluster": true},
-            "freeze": true, "test_schedule": "@daily", "before": "a", "after": "b"}}],
+            "freeze": true, "keep_only": true, "test_schedule": "@daily", "before": "a", "after": "b"}}],
          "standbys": [{"mount": "/d", "every_seconds": 60, "failover": "auto", "node": "a"}],
          "no_cluster_backup": ["/d"], "auto_update": "@daily",
          "autoscale": {"min": 0, "max": 2, "cpu_percent": 1, "memory_percent": 1, "requests_per_second": 1,

@@ -165,7 +165,8 @@ package struct ResticRepository: Sendable {
 
     /// Passes the file of a snapshot to `take`, piece by piece. It takes no lock.
     package func read(_ snapshot: Snapshot, _ take: ([UInt8]) async throws -> Void) async throws {
-        let process = try start(["dump", "--no-lock", snapshot.id, "/\(snapshot.name)"])
+        // Restic gives a snapshot of several files as a tar stream.
+        let process = try start(["dump", "--no-lock", snapshot.id, snapshot.hasFiles ? "/" : "/\(snapshot.name)"])
         do {
             while let piece = try await process.read(until: .now + ResticProcess.silenceMax) { try await take(piece) }
             try await finish(process)
