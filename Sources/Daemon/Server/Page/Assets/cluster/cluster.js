@@ -69,17 +69,19 @@ const turnOff = action({
   loses: 'Later changes cannot be restored. The existing backups stay.', command: () => ['cluster', 'backup', '--off'],
 });
 
+const isChoice = piece => ['volume', 'host path'].includes(piece.kind);
 const exclude = action({
   ...backingUp, label: 'Exclude', title: volume => `Leave ${volume.name} out of the cluster's backups?`, test: 'exclude', endpoint: 'PUT /v1/cluster/backup/exclusions/{name}',
-  when: piece => piece.kind === 'volume' && piece.status !== 'skipped', loses: 'A restore of the cluster will not bring back this volume\'s data.', command: (_, volume) => ['cluster', 'backup', 'exclude', volume.name, inNamespace(volume)],
+  when: piece => isChoice(piece) && piece.status !== 'skipped', loses: 'A restore of the cluster will not bring back this data.', command: (_, volume) => ['cluster', 'backup', 'exclude', volume.name, inNamespace(volume)],
 });
 const include = action({
   ...backingUp, label: 'Include', title: volume => `Back up ${volume.name} with the cluster?`, test: 'include', endpoint: 'DELETE /v1/cluster/backup/exclusions/{name}',
-  when: piece => piece.kind === 'volume' && piece.status === 'skipped', text: 'The next backup of the cluster includes this volume again.', command: (_, volume) => ['cluster', 'backup', 'include', volume.name, inNamespace(volume)],
+  when: piece => isChoice(piece) && (piece.status === 'skipped' || piece.reason?.code === 'stopped'), text: 'The next backup of the cluster includes this data.', command: (_, volume) => ['cluster', 'backup', 'include', volume.name, inNamespace(volume)],
 });
 
 /** A volume's piece is named `NAMESPACE/NAME`, or only `NAME` in the default namespace. */
-const pieceRow = piece => ({ ...piece, kind: piece.host_path ? 'host path' : piece.kind, id: `${piece.kind}/${piece.name}`, title: piece.name, name: piece.name.split('/').at(-1), namespace: piece.name.split('/').at(-2) ?? 'default' });
+const pieceRow = piece => ({ ...piece, kind: piece.host_path ? 'host path' : piece.kind, id: `${piece.kind}/${piece.name}`, title: piece.name,
+  ...piece.host_path ? { namespace: 'default' } : { name: piece.name.split('/').at(-1), namespace: piece.name.split('/').at(-2) ?? 'default' } });
 
 function runNote({ run }) {
   if (!run) return null;
