@@ -19,9 +19,11 @@ const mergePatch = (old, now) => (isObject(old) && isObject(now)
 
 /** Plans or deploys the app with one service changed. */
 export function deploy(request, app, spec, { canary, isResize } = {}) {
+  const change = JSON.stringify(app.services).includes('"<redacted>"') ? { services: [], patches: [{ service: spec.name, fields: mergePatch(specOf(app, spec.name), spec) }] }
+    : { services: app.services.map(service => (service.name === spec.name ? spec : service.spec)) };
   // The daemon does not accept a plan's ID with a canary.
   const options = { path: { name: app.name }, headers: { 'If-Match': `"${app.version}"` }, query: { exact_size: isResize || undefined, plan: canary ? undefined : request.plan?.id },
-    body: { services: [], patches: [{ service: spec.name, fields: mergePatch(specOf(app, spec.name), spec) }], canary: request.isDryRun ? undefined : canary } };
+    body: { ...change, canary: request.isDryRun ? undefined : canary } };
   return request(request.isDryRun ? { ...options, endpoint: PLAN } : options);
 }
 
