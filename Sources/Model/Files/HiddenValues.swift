@@ -42,7 +42,8 @@ package struct HiddenValues {
         }
         if value["sensitive"] == true, value["data"]?.text != nil { members["data"] = .text(Self.placeholder) }
         if value["container_pid"]?.integer != nil, let line = value["command"]?.text {
-            members["command"] = .text(Self.program(of: line))
+            let words: [String] = line.splitBytes(at: " ", maxSplits: 1)
+            if words.count > 1 { members["command"] = .text("\(words[0]) \(Self.placeholder)") }
         }
         if value["service"] != nil, let field = value["field"]?.text, Self.isHidden(changedField: field) {
             for key in ["from", "to"] where value[key]?.text != nil { members[key] = .text(Self.placeholder) }

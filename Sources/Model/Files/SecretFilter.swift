@@ -30,6 +30,15 @@ package struct SecretFilter: Sendable {
         for file in files where file.kind == .secret { add(SecretFilter(file.content)) }
     }
 
+    /// For the output of checks and hooks. Short values, such as ports, would hide too much of an error.
+    package func addingVariables(of service: ServiceSpec) -> SecretFilter {
+        var filter: SecretFilter = self
+        for value in service.environment.values where value.utf8.count >= 8 {
+            filter.add(SecretFilter(SecretBytes(Array(value.utf8))))
+        }
+        return filter
+    }
+
     package mutating func add(_ other: SecretFilter) {
         index.add(other.index)
         hidesAll = hidesAll || other.hidesAll

@@ -30,16 +30,16 @@ import Testing
             var web = service("web", ["httpd", "-r", "open-sesame", "-f"])
             web.reloadSignal = "SIGHUP"
             let task = try await server.node.deploy("web", [web])[0].id
-            for client in [viewer, admin] {
+            for (client, shown) in [(viewer, "httpd <redacted>"), (admin, "httpd -r <redacted> -f")] {
                 let answer = try await client.send("GET", "/v1/tasks/\(task)/processes")
-                #expect(answer.text.contains("httpd -r <redacted> -f"), "\(answer.text)")
+                #expect(answer.text.contains(shown), "\(answer.text)")
             }
             let before = try await server.node.backend.state.read { try $0.task(task)?.spec[.secret] }
             try await put(secret: "another-value", admin)
             try await eventually("the task has the new version") {
                 try await server.node.backend.state.read { try $0.task(task)?.spec[.secret] } != before
             }
-            let answer = try await viewer.send("GET", "/v1/tasks/\(task)/processes")
+            let answer = try await admin.send("GET", "/v1/tasks/\(task)/processes")
             #expect(answer.text.contains("httpd -r <redacted> -f"), "\(answer.text)")
         }
     }

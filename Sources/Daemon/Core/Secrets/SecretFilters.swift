@@ -42,7 +42,7 @@ extension ClusterSeal {
     /// The filter that a text from a task's containers must pass before the node stores or shows it.
     ///
     /// Call it on the task's node or on a voter. Other nodes cannot decrypt the secrets, and so hide the whole text.
-    package func filter(for task: TaskID) async -> SecretFilter {
+    package func filter(for task: TaskID, withVariables: Bool = false) async -> SecretFilter {
         do {
             guard let row = try await state.read({ try $0.task(task.pod) }) else { return .hidingAll }
             var filter = SecretFilter()
@@ -52,7 +52,7 @@ extension ClusterSeal {
                 if !filters.has(secret, version: version) { _ = try await openForTask(secret, version: version) }
                 filter.add(filters.filter(of: secret))
             }
-            return filter
+            return withVariables ? filter.addingVariables(of: row.spec) : filter
         } catch {
             log.debug("cannot decrypt the secrets of a task", metadata: ["task": "\(task)", "error": "\(error)"])
             return .hidingAll

@@ -243,7 +243,7 @@ struct VolumeBackupRun: Sendable {
                 hint: "test the command in a shell: hivemind shell \(task.app.name)")
         }
         guard outcome.code == 0 else {
-            let text = await places.seal.filter(for: task.id).hide(in: outcome.text)
+            let text = await places.seal.filter(for: task.id, withVariables: true).hide(in: outcome.text)
             throw Problem(
                 .conflict,
                 "`\(shown)` exited with code "

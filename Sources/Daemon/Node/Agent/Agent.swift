@@ -213,7 +213,7 @@ package final class Agent: Service {
         // The output of a passed check is never shown, so it is not worth a search.
         guard result.outcome != .passed else { return ProbeResult(.passed) }
         var shown = result
-        shown.detail = await files.seal.filter(for: task).hide(in: result.detail)
+        shown.detail = await files.seal.filter(for: task, withVariables: true).hide(in: result.detail)
         return shown
     }
 
@@ -366,7 +366,9 @@ package final class Agent: Service {
     private func startHidingSecrets(_ container: ContainerSpec) async throws -> StartedContainer {
         do {
             var started = try await effects.runtime.start(container)
-            started.hookFailure = started.hookFailure.map { SecretFilter(container.files).hide(in: $0) }
+            started.hookFailure = started.hookFailure.map {
+                SecretFilter(container.files).addingVariables(of: container.service).hide(in: $0)
+            }
             return started
         } catch {
             throw AgentError(reason: SecretFilter(container.files).hide(in: reason(for: error)))

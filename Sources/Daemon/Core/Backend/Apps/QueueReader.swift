@@ -28,7 +28,7 @@ package struct QueueReader: Sendable {
             let problem = error as? Problem
             return .fault(Reason(.stopped, problem?.detail ?? failureText(error), hint: problem?.hint))
         }
-        answer.filter = await backend.seal.filter(for: task)
+        answer.filter = await backend.seal.filter(for: task, withVariables: true)
         do {
             let session = try await Tasks(backend).openSession(.run(ProgramSpec(command: command)), in: task)
             let reading = await read(session, answer)
