@@ -174,6 +174,14 @@ class AppActions(PageTest):
             self.page.press(button)
             eventually(lambda rest=rest: self.app("slow")["rollout"].get("rest") == rest, button)
 
+    def test_a_change_keeps_the_values_that_the_user_cannot_read(self):
+        self.one.cli("deploy", "hidden", "--image", "web:1", "-e", "A=1", "-e", "PW=sesame", "--", "serve", "sesame")
+        self.log_in_as("operator", "--without", "secret")
+        self.page.go("apps/default/hidden/variables")
+        self.page.set_variable("hidden/A", "2", "env A")
+        eventually(lambda: self.spec("hidden")["environment"] == {"A": "2", "PW": "sesame"}, "the change")
+        self.assertEqual(self.spec("hidden")["command"], ["serve", "sesame"])
+
     def test_a_team_changes_its_app_by_keyboard(self):
         page, team = self.page, ["--namespace", "team"]
         self.one.cli("deploy", "own", "--image", "web:1", "-e", "A=1", *team)

@@ -40,3 +40,29 @@ class ContainerText(NodeTest):
         # A new daemon has not started the container, and must decrypt its secrets again.
         node.restart()
         check("top", "plain")
+
+    def test_a_command_that_cannot_start_reveals_no_argument(self):
+        node = self.network().node("--min-healthy", "0s").start()
+        node.cli("image", "import", busybox_image(node.directory / "base.tar", "base:1"))
+        extra = {"x-hivemind": {"secret_env": {"KEY": "key"}, "expand": ["KEY"]}, "stop_grace_period": "0s"}
+        line = ["server --key $$(KEY) --password ${PW}"]
+        check = {"test": ["CMD", *line], "interval": "200ms", "retries": 1}
+        cases = {
+            "plain": {"command": line},
+            "init": {"command": line, "init": True},
+            "checked": {"command": ["/bin/sleep", "3600"], "healthcheck": check},
+            "hooked": {"command": ["/bin/sleep", "3600"], "post_start": [{"command": line}]},
+        }
+        for app, keys in cases.items():
+            files = compose("base:1", {"secrets": {"key": {"file": "key"}}}, **extra, **keys)
+            self.assertEqual(upload(node, app, archive(files | {"key": "Zq7key", ".env": "PW=Zq7word"}))[0], 202)
+
+        def read(path):
+            return str(node.http("GET", f"/v1/{path}", headers={"Hivemind-Limits": "role=viewer"})[1])
+
+        for app in cases:
+            eventually(lambda app=app: "server…" in read(f"why/app/{app}"), f"the failure of {app}")
+            self.assertNotIn("Zq7", read(f"why/app/{app}"))
+        self.assertIn("cannot start the container's command", read("logs"))
+        for path in ("logs", "findings", "apps", "tasks?all=true", "timeline", "alerts"):
+            self.assertNotIn("Zq7", read(path), path)
