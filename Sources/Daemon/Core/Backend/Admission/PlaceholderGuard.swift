@@ -17,17 +17,16 @@ extension Change {
         func isPlaceholder(_ data: String?) -> Bool {
             data == HiddenValues.placeholder || data == HiddenValues.placeholder + "\n"
         }
-        switch self {
-        case .putConfig(let body): return isPlaceholder(body.data)
-        case .putApp(let body) where body.files?.contains { isPlaceholder($0.data) } == true: return true
-        default: break
-        }
+        if case .putConfig(let body) = self { return isPlaceholder(body.data) }
         let impact: ChangeImpact = impact
+        if case .deployApp(_, let files)? = impact.access, files.contains(where: { isPlaceholder($0.data) }) {
+            return true
+        }
         if case .services(let services)? = impact.deployment { return try HiddenValues.hasPlaceholder(services) }
         switch impact.work {
         case .autoscale(_, _, let command)?: return try HiddenValues.hasPlaceholder(command)
         case .backup(_, let rule)?: return try HiddenValues.hasPlaceholder(rule)
-        default: return false
+        case .deployment?, .schedule?, .rename?, nil: return false
         }
     }
 }
