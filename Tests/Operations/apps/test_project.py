@@ -162,6 +162,22 @@ class Declarations(NodeTest):
         self.one.cli("rollback", "bank")
         self.assertEqual(self.one.api("GET", "/v1/configs/bank.motd")["data"], "old")
 
+    def test_a_rollback_keeps_a_secret_that_was_set(self):
+        safe = Project(self.one, "safe", secrets=["pin"])
+        safe.file["secrets"] = {"pin": {"file": "pin"}}
+        (safe.path.parent / "pin").write_text("old")
+        safe.up()
+        self.one.cli("secret", "set", "safe.pin", stdin="new")
+        self.assertIn("differ only in secrets", self.one.cli("rollback", "safe", code=7).stderr)
+        self.one.cli("app", "update", "safe", "--image", "web:2")
+        self.one.cli("secret", "set", "safe.pin", stdin="newest")
+        self.assertIn("`secret set` has replaced it", self.one.cli("rollback", "safe").stderr)
+        (service,) = safe.get()["services"]
+        self.assertEqual(service["spec"]["image"], "web:1")
+        secret = self.one.json("secret", "set", "safe.pin", stdin="newest")
+        self.assertTrue(secret["unchanged"])
+        self.assertEqual(service["spec"]["secrets"][0]["version"], secret["version"])
+
     def test_a_missing_backup_target_is_reported_until_it_exists(self):
         mail = self.project("mail")
         mail.extra["backups"] = {"schedule": RARELY, "to": str(mail.path.parent / "later")}
