@@ -126,7 +126,8 @@ extension Applier {
 
     private func importTable(named name: String) throws -> ImportTable? {
         var table: ImportTable? = ImportTable.byName[name]
-        if name == "configs", try StateMachine.level(db) < .level9 { table?.columns.removeAll { $0 == "sensitive" } }
+        let added: String? = ["configs": "sensitive", "web_routes": "kept_access"][name]
+        if added != nil, try StateMachine.level(db) < .level9 { table?.columns.removeAll { $0 == added } }
         return table
     }
 

@@ -45,7 +45,7 @@ import VolumeData
     }
 
     /// Their keys have no namespace. The writer names one with `counted(in:)`.
-    private static let countedKinds: Set<String> = ["container-exit", "event", "oidc_session", "oidc_used"]
+    private static let countedKinds: Set<String> = ["container-exit", "event", "oidc_session", "oidc_used", "ui_login"]
 
     /// Reads a record through a type, and returns the item that writes it again. Nil for a record of another type.
     private typealias Rewriter = (RecordID, StateView) throws -> ChangeRecords.Item?

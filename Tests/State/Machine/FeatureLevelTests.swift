@@ -80,7 +80,7 @@ import Testing
         var bytes = try Command(at: fixture.now, change: Self.raise).encoded()
         let text = String(decoding: bytes, as: UTF8.self)
         #expect(text.hasSuffix(#"{"level":\#(FeatureLevel.newest.rawValue)}"#))
-        bytes[bytes.count - 2] = UInt8(ascii: "9")
+        bytes.insert(UInt8(ascii: "0"), at: bytes.count - 1)
         #expect(throws: Command.Unknown.self) { try Command(decoding: bytes) }
     }
 
