@@ -17,4 +17,5 @@ class ImageOwners(OwnerTest):
         self.assertEqual(self.one.json("image", "ls", env=self.agency)["items"], [])
 
         self.one.cli("image", "tag", "shop-web", "shop-web", "--cluster-wide", env={"HIVEMIND_NAMESPACE": "payments"})
-        self.assertEqual(self.one.cli("run", "--rm", "shop-web", "--", "cat", "/source", env=self.agency).stdout, "main")
+        shared = self.one.cli("run", "--rm", "shop-web", "--", "cat", "/source", env=self.agency)
+        self.assertEqual(shared.stdout, "main")
