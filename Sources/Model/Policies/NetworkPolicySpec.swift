@@ -3,7 +3,7 @@
 /// Who may call an app, or one service of it. Several policies for the same add up.
 public struct NetworkPolicySpec: Hashable, Codable, Sendable {
     /// An exception only lifts the default isolation of projects and namespaces. It denies nobody.
-    public enum Exception: String, Codable, Sendable {
+    public enum Exception: String, Codable, Sendable, CaseIterable {
         case user
         /// Keeps open what was open before feature level 9.
         case upgrade

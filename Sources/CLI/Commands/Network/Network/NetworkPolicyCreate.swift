@@ -21,11 +21,11 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
 
             Without a policy, a Compose project accepts only its own networks, and other
             apps accept only their namespace. With --exception, the target also accepts the
-            listed callers, and keeps its present ones. `--to '*'` then means all apps of the
-            namespace that are not Compose projects.
+            listed callers, and keeps its present ones. `--to '*'` then means all apps of
+            the namespace that are not Compose projects.
 
-            A policy does not override the networks that a Compose file names. A caller must
-            be on one of them, or have an exception.
+            A policy does not override the networks that a Compose file names. A caller
+            must be on one of them, or have an exception.
 
             With --egress, the policy limits outgoing connections: the app or service in
             --from can connect only to the --to targets. A target is an app, a service, a

@@ -10,12 +10,12 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
         commandName: "default", abstract: "Set the default network policy of a namespace.",
         discussion: """
             The default applies to apps that have no policy. With `private`, the initial
-            setting, a Compose project accepts its own networks, and other apps accept their
-            namespace. With `allow`, those other apps accept all namespaces.
+            setting, a Compose project accepts its own networks, and other apps accept
+            their namespace. With `allow`, those other apps accept all namespaces.
 
-            With `deny`, only an app's own services, health checks and the nodes can connect
-            to it. Its published ports are closed to external clients until a policy allows
-            their address range.
+            With `deny`, only an app's own services, health checks and the nodes can
+            connect to it. Its published ports are closed to external clients until a
+            policy allows their address range.
 
             With --egress, the default applies to outgoing connections. With `deny`, a
             service can then reach only the other services of its app, DNS and its node.
