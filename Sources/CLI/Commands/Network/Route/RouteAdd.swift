@@ -150,11 +150,9 @@ package struct RouteAdd: AsyncParsableCommand {
             if reason != answer.value.reason, let hint = reason.hint { output.note("hint: \(hint)") }
         }
         if let text = answer.value.inherited?.text { output.note("note: the route inherits \(text)") }
-        if wanted.public != answer.value.spec.public {
-            output.note("warning: the daemon ignored --public; upgrade it to 0.6.0 or later")
-        } else if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
+        if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
             output.note("warning: the daemon ignored --circuit-breaker; upgrade it to 0.4.0 or later")
-        } else if wanted.level > answer.value.spec.level {
+        } else if wanted.level == .level6, answer.value.spec.level < .level6 {
             output.note("warning: the daemon ignored the tracing options; upgrade it to 0.3.0 or later")
         }
         if answer.value.traceState == .propagating {
