@@ -126,6 +126,7 @@ import Testing
     private static let isThere = access("/usr/bin/restic", X_OK) == 0
 
     private static func write(_ bytes: [UInt8], _ name: String, to repository: ResticRepository) async throws {
+        try await repository.prepare(creates: false)
         let upload = try repository.upload(name)
         try await upload.restart()
         try await upload.write(bytes)
