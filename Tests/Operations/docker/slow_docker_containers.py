@@ -10,6 +10,7 @@ from assembled_images import busybox_image, postgres_image, tar
 from docker_clients import CACHE, DOCKER, Engine, docker, docker_node, filters
 from docker_containers import SERVER, ContainerTest
 from nodes import NodeTest, eventually
+from projects import Project
 
 PROJECT = """
 name: shop
@@ -218,6 +219,15 @@ class Clients(ContainerTest):
         eventually(lambda: docker(self.host, "exec", "client", "nc", "-w", "1", address, "80", code=1), within=20)
         shared = self.docker("run", "--rm", "--network", "container:server", "box", "wget", "-qO-", "localhost")
         self.assertEqual(shared, "inside")
+
+    def test_a_container_joins_a_project_without_opening_itself(self):
+        Project(self.host, "shop", "box", command=SERVER, hostname="shop", stop_signal="SIGKILL").up()
+        self.addCleanup(self.host.discard, "app", "rm", "shop", "--yes")
+        self.docker("run", "-d", "--name", "guest", "--network", "shop_default", "box", *SERVER)
+        self.docker("run", "-d", "--name", "stranger", "box", "sleep", "600")
+        self.assertEqual(eventually(lambda: self.docker("exec", "guest", "wget", "-qO-", "web")), "shop")
+        for host in ("web.shop", self.inspect("guest")["NetworkSettings"]["Networks"]["shop_default"]["IPAddress"]):
+            self.assertIn("refused", self.failure("exec", "stranger", "wget", "-qO-", host))
 
     def test_a_port_is_taken_only_while_its_container_runs(self):
         for name in ("first", "second"):

@@ -50,6 +50,7 @@ class Traefik(NodeTest):
         files = {"/traefik": str(CACHE / "docker-tools/bin/traefik"), loader: loader}
         proxy = {
             "name": "traefik",
+            "networks": ["site_default"],
             "image": old,
             "entrypoint": ["/traefik", "--global.checkNewVersion=false", *flags],
             "ports": [{"host_port": 8000, "container_port": 8000}],

@@ -10,6 +10,7 @@ from datetime import datetime
 
 from databases import IMAGE, PORT, DatabaseCluster, Writer, bucket_server, image_archive
 from nodes import CHECKOUT, NodeTest, eventually
+from projects import Project
 
 sys.path.append(str(CHECKOUT / "Sources/Python"))
 from replica.bucket import Bucket  # noqa: E402
@@ -55,6 +56,16 @@ class BackupTest(NodeTest):
 
     def alerts(self):
         return self.cli("alert", "ls").stdout
+
+
+class BucketInProject(BackupTest):
+    def test_a_database_reaches_the_private_project_that_its_endpoint_names(self):
+        relay = f"nc -ll -p 9000 -e nc {self.server.address} 8333"
+        Project(self.nodes[0], "minio", self.nodes.import_image("sleeper"), command=relay, stop_signal="SIGKILL").up()
+        self.create("db")
+        self.back_up("db", "--endpoint", "http://minio:9000")
+        (policy,) = self.nodes[0].json("network", "policy", "ls")["items"]
+        self.assertEqual((policy["to"].removesuffix("/tcp"), policy["from"]), ("minio/web:9000", ["db/db"]))
 
 
 class Failover(BackupTest):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What was open in 0.5.0 stays open after an upgrade or a restore, until the commands of `doctor` close it."""
 
-from disasters import recovery_code, restore_command, successor
+from disasters import recovery_code, restore_command, stop_machines, successor
 from nodes import PROGRAMS, NodeTest, eventually, released
 from projects import Project
 from why.support import apply_fix
@@ -60,6 +60,7 @@ class OpenTraffic(NodeTest):
     def test_a_restored_backup(self):
         (target := self.first.directory / "backups").mkdir()
         self.first.cli("cluster", "backup", "--to", target)
+        stop_machines([self.first])
         self.real.options["programs"] = PROGRAMS
         new = successor(self.real, "new")[0]
         new.cli(*restore_command(new, target, recovery_code(self.real)))

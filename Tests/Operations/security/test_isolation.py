@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compose projects and namespaces are private by default, on one node and across nodes."""
 
+import re
+
 from nodes import Cluster, NodeTest, eventually
 from projects import Project
 from why.support import apply_fix
@@ -13,7 +15,7 @@ class Isolation(NodeTest):
 
     @classmethod
     def setUpClass(cls):
-        cls.real = cls.enterClassContext(Cluster(2, "--min-healthy", "0s", real=True))
+        cls.real = cls.enterClassContext(Cluster(2, "--min-healthy", "0s", "--ipv6", real=True))
         cls.first, cls.image = cls.real[0], cls.real.import_image("sleeper")
         cls.project("shop", far={"ports": ["8080:80"]})
         cls.project("blog")
@@ -43,7 +45,9 @@ class Isolation(NodeTest):
 
     def test_a_project_accepts_only_itself_and_its_published_ports(self):
         for task in self.first.api("GET", "/v1/tasks?app=shop")["items"]:
-            for host in (f"{task['service']}.shop", task["address"]):
+            own = self.first.cli("exec", f"shop/{task['service']}", "--", "ip", "-6", "address").stdout
+            twin = re.search(r"inet6 (fd[\w:]+)", own)[1]
+            for host in (f"{task['service']}.shop", task["address"], f"[{twin}]"):
                 with self.subTest(host):
                     answers = [self.reaches(caller, host) for caller in ("shop/web", "blog/web", "tool")]
                     self.assertEqual(answers, [True, False, False])
