@@ -169,7 +169,7 @@ struct Ruleset: Hashable, Sendable {
             ip saddr @confined ip daddr != \(node.ranges.containers) goto refuse
             ip saddr vmap @limits
             ip daddr vmap @guards
-            \(ZoneRules.entry)
+            meta nfproto ipv4 \(ZoneRules.entry)
         }
         """
     }

@@ -7,6 +7,7 @@ internal import Model
 /// programs route by the mark, whereas forwarding overwrites the priority anyway.
 enum ZoneRules {
     /// Ends the chain `guarded`. Clients outside come only through published ports.
+    /// The table for IPv4 sees IPv6 packets too, and must leave them to the other table.
     static let entry: String = "iifname \"\(LinkName.prefix)*\" oifname \"\(LinkName.prefix)*\" goto zoned"
 
     /// - Parameter published: matches a connection to a published port.
