@@ -81,6 +81,7 @@ class RouteAccess(NodeTest):
         node = self.machine()
         outside = self.keep(Repository(self.net.gateway))
         node.cli("deploy", "shop", "--image", FILES_IMAGE)
+        node.cli("route", "create", "shop.test", "--app", "shop", "--port", 8080)
         node.cli("deploy", "neighbour", "--image", FILES_IMAGE, "--namespace", "drill")
         node.cli("cluster", "backup", "--to", node.directory / "target", timeout=120)
         done = node.cli("cluster", "restore", "--app", "shop", "--into-namespace", "drill", "--yes", timeout=120)
@@ -92,5 +93,7 @@ class RouteAccess(NodeTest):
         self.assertTrue(connects("neighbour", outside.address, outside.port))
         self.assertTrue(connects("shop", "neighbour", 8080))
         self.assertFalse(connects("shop", outside.address, outside.port))
+        hosts = node.cli("exec", "shop", "--namespace", "drill", "--", "cat", "/etc/hosts").stdout
+        self.assertRegex(hosts, r"(?m)^127\.0\.0\.1\s+shop\.test$")
         node.cli(*re.search(r"`hivemind (network policy rm [^`]+)`", done.stderr)[1].split())
         eventually(lambda: connects("shop", outside.address, outside.port), "the copy to reach the outside")

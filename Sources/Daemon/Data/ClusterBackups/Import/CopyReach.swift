@@ -11,6 +11,21 @@ struct CopyReach: Sendable {
 
     /// The names `APP.NAMESPACE` of the apps that run in the original's namespace. The import rewrites only full names.
     var originals: Set<String> = []
+    /// The domains that the cluster serves for that namespace. Those of the copied apps come first.
+    var domains: [String] = []
+
+    /// The longest list that a spec may have.
+    private static let hostsMax: Int = 200
+
+    /// Points `domains` at the container itself, because no egress policy blocks the proxy of its own node.
+    func hideDomains(from spec: inout ServiceSpec) {
+        guard !domains.isEmpty, spec.isInCluster, spec.operatorName == nil else { return }
+        var options: ContainerOptions = spec.options ?? ContainerOptions()
+        let own: [ExtraHost] = (options.extraHosts ?? []).filter { !domains.contains($0.name) }
+        let hidden: [ExtraHost] = domains.map { ExtraHost(name: $0, address: "127.0.0.1") }
+        options.extraHosts = Array((own + hidden).prefix(Self.hostsMax))
+        spec.options = options
+    }
 
     /// The first text that leads to one of `originals`.
     func leadToOriginal(in texts: [Text]) -> String? {

@@ -41,7 +41,8 @@ struct ImportPlan: Sendable {
             (move, apps) = ((app.namespace, namespace), needs.apps)
             let originals: [String] = try live.read { try $0.apps() }.filter { $0.key.namespace == app.namespace }
                 .map { "\($0.key.name).\(app.namespace)" }
-            reach = CopyReach(originals: Set(originals))
+            let domains: [String] = try live.read { try Self.domains(of: needs.apps, in: app.namespace, $0) }
+            reach = CopyReach(originals: Set(originals), domains: domains)
             let policies: String = apps.sorted().map { ImportDraft.policyName("copy", $0) }.joined(separator: " ")
             report.notes = [
                 "the copy can call only apps of its namespace; to let it call the outside, run "
@@ -61,6 +62,10 @@ struct ImportPlan: Sendable {
         draft = try ImportDraft(of: old, at: path, scope: rows, nodes: nodes, home: home, now: now)
         if let undeletion { try draft.omit(volumes: undeletion.keptVolumes) }
         if rows == .everything { try draft.omit(previews: try draft.state.read { try $0.previewNamespaces() }) }
+        if let reach, !reach.domains.isEmpty {
+            try draft.editSpecs { _, spec in reach.hideDomains(from: &spec) }
+            report.notes.append("in the copy, the domains of the original's namespace resolve to 127.0.0.1")
+        }
         report.notes += draft.findings.notes
         // The path of a copy's directory belongs to the original.
         try place(move == nil ? directories : [], on: nodes, home: home)
@@ -102,6 +107,12 @@ struct ImportPlan: Sendable {
                 "the old cluster's key does not open \(count) of the values in `\(table)`: set them again")
         }
         return (commit, report)
+    }
+
+    private static func domains(of apps: Set<String>, in namespace: String, _ view: StateView) throws -> [String] {
+        let routes: [WebRouteRow] = try view.webRoutes(namespace: namespace).filter { !$0.address.isWildcard }
+        let own: Set<String> = Set(routes.filter { apps.contains($0.spec.app) }.map(\.address.domain))
+        return own.sorted() + Set(routes.map(\.address.domain)).subtracting(own).sorted()
     }
 
     /// An app that could connect to the original stays stopped, because it has the original's passwords.
