@@ -57,7 +57,10 @@ def virtual_pair(node: Node) -> Pair:
     pair = Pair(node, labels={"com.docker.compose.project": "pair"})
     with inside(node.netns):
         resolver = Resolver()
-    pair.goal = (eventually("the server resolves", lambda: resolver.addresses("server.pair.default.hive.internal"))[0], 9000)
+    pair.goal = (
+        eventually("the server resolves", lambda: resolver.addresses("server.pair.default.hive.internal"))[0],
+        9000,
+    )
     eventually("the virtual IP answers", lambda: not pair.is_refused("client"))
     return pair
 
@@ -69,7 +72,9 @@ def measure(layout: str) -> None:
         for number, (name, programs) in enumerate(PROGRAMS.items(), 20):
             (node,) = stack.enter_context(cluster(1, number, programs))
             nodes[name], pairs[name] = node, virtual_pair(node)
-            queries = list(clients.map(lambda app, node=node: put(node, layout, app, int(app < CONTAINERS)), range(APPS)))
+            queries = list(
+                clients.map(lambda app, node=node: put(node, layout, app, int(app < CONTAINERS)), range(APPS))
+            )
             for query in queries[:CONTAINERS]:
                 wait_ready(node, query)
         times = in_turns({name: pair.connection for name, pair in pairs.items()}, ROUNDS * 20)

@@ -30,7 +30,11 @@ class OpenTraffic(NodeTest):
             return node.cli("exec", caller, "--namespace", namespace, "--", *words, code=None).returncode == 0
 
         port = node.run("curl", "-sf", "--noproxy", "*", f"{node.address}:8200/hosts", code=None)
-        calls = [("blog", "default", "shop.default"), ("agent", "ops", "tool.default"), ("shop", "default", "agent.ops")]
+        calls = [
+            ("blog", "default", "shop.default"),
+            ("agent", "ops", "tool.default"),
+            ("shop", "default", "agent.ops"),
+        ]
         return [port.returncode == 0, *(reaches(*call) for call in calls)]
 
     def close_all(self, node):

@@ -65,14 +65,20 @@ class Isolation(NodeTest):
         call = ["--", "wget", "-qO", "/dev/null", "http://far.shop/hosts"]
         self.first.cli("job", "run", "copy", "--from", "shop/web", *call)
         self.first.cli("job", "run", "guest", "--image", self.image, "--network", "shop_default", *call)
-        self.assertNotEqual(self.first.cli("job", "run", "stranger", "--image", self.image, *call, code=None).returncode, 0)
+        self.assertNotEqual(
+            self.first.cli("job", "run", "stranger", "--image", self.image, *call, code=None).returncode, 0
+        )
 
     def test_a_shared_network_connects_projects_and_an_internal_one_publishes_nothing(self):
         done = self.project(
             "mail",
             {"blog_default": {"external": True}, "back": {"internal": True}},
             web={"networks": {"blog_default": {"aliases": ["smtp"]}, "back": {}}},
-            far={"networks": ["back"], "ports": ["8025:80"], "x-hivemind": {"routes": [{"domain": "mail.test", "https": "off"}]}},
+            far={
+                "networks": ["back"],
+                "ports": ["8025:80"],
+                "x-hivemind": {"routes": [{"domain": "mail.test", "https": "off"}]},
+            },
         )
         self.assertIn("not published", done.stderr)
         self.assertEqual([self.reaches("blog/far", host) for host in ("smtp", "far.mail")], [True, False])
