@@ -38,17 +38,18 @@ def put(node: Node, layout: str, number: int, replicas: int, **fields: Any) -> s
     return f"/v1/tasks?app=app-{number}&namespace={namespace(number)}"
 
 
-def wait_ready(node: Node, query: str) -> None:
-    eventually(query, lambda: any(task["ready"] for task in node.call("GET", query)["items"]), 600, pause=0.005)
+def wait_for(node: Node, query: str, field: str, value: object, pause: float = 0.1) -> None:
+    eventually(query, lambda: any(task[field] == value for task in node.call("GET", query)["items"]), 600, pause)
 
 
 def deploy(node: Node, layout: str, numbers: Iterator[int]) -> float:
-    """Milliseconds until the container of a new app is ready."""
+    """Milliseconds until the container of a new app runs. Its readiness takes seconds, which would hide any change."""
     start = time.monotonic()
-    wait_ready(node, put(node, layout, next(numbers), 1))
+    query = put(node, layout, next(numbers), 1)
+    wait_for(node, query, "state", "running", pause=0.005)
     seconds = time.monotonic() - start
     # The end of this rollout must not slow down the other node's turn.
-    time.sleep(0.5)
+    wait_for(node, query, "ready", True)
     return 1000 * seconds
 
 
@@ -76,12 +77,12 @@ def measure(layout: str) -> None:
                 clients.map(lambda app, node=node: put(node, layout, app, int(app < CONTAINERS)), range(APPS))
             )
             for query in queries[:CONTAINERS]:
-                wait_ready(node, query)
+                wait_for(node, query, "ready", True)
         times = in_turns({name: pair.connection for name, pair in pairs.items()}, ROUNDS * 20)
         what = f"{APPS:,} {layout}" if layout != "namespaces" else f"{APPS:,} apps in 200 namespaces"
         row(f"new connection to a virtual IP, {what}", "us", times["ours"], ("before", times["before"]), "≤ 1.1 x")
         times = in_turns({name: partial(deploy, node, layout, itertools.count(APPS)) for name, node in nodes.items()})
-        row(f"deploy until ready, {what}", "ms", times["ours"], ("before", times["before"]), "≤ 1.1 x")
+        row(f"deploy until running, {what}", "ms", times["ours"], ("before", times["before"]), "≤ 1.1 x")
 
 
 if __name__ == "__main__":
