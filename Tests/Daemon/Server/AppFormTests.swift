@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test func `passwords are stored as hashes that a route accepts, and an open path below it is reported`()
+    @Test func `passwords are stored as hashes that a route accepts, and a path below it inherits them`()
         async throws
     {
         try await withServer { server async throws in
@@ -62,8 +62,8 @@ import Testing
                 ("PUT", "/v1/secrets/users", #"{"data":"ann:a b:c\r\nbob:x\n","encoding":"passwords"}"#, 201),
                 ("PUT", "/v1/routes/shop.test", #"{"app":"web","port":80,"users":"users"}"#, 201),
             ])
-            let open = try await server.request("PUT", "/v1/routes/shop.test/api", body: #"{"app":"web","port":80}"#)
-            try expectEqual(open.json(WebRouteView.self).warnings?.count, 1)
+            let path = try await server.request("PUT", "/v1/routes/shop.test/api", body: #"{"app":"web","port":80}"#)
+            try expectEqual(path.json(WebRouteView.self).inherited?.usersFrom, "shop.test")
         }
     }
 

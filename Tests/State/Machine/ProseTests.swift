@@ -18,7 +18,8 @@ import Testing
         "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
         "declared_routes.path", "imports.id", "import_holds.namespace", "import_holds.import",
         "import_parts.data", "object_edits.object", "task_incidents.reason_subject", "rollouts.reason_cause",
-        "rollouts.reason_subject", "audit_records.address",
+        "rollouts.reason_subject", "audit_records.address", "web_routes.kept_access", "host_path_homes.namespace",
+        "host_path_homes.app", "host_path_homes.service", "host_path_homes.node", "host_path_homes.paths",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {
