@@ -13,7 +13,9 @@ enum HidingViews {
     private static let columns: [String: (name: String, shown: String)] = [
         "specs": ("spec", "hide(spec)"), "jobs": ("spec", "hide(spec)"), "crons": ("spec", "hide(spec)"),
         "releases": ("services", "hide(services)"), "release_notes": ("given_up", "hide(given_up)"),
-        "autoscalers": ("rule", "hide(rule)"), "volume_backups": ("rule", "hide(rule)"),
+        // This rule is stored with other keys than those of the API, so `hide` would not recognise it.
+        "autoscalers": ("rule", "json_replace(rule, '$.command', json_array(\(hidden)))"),
+        "volume_backups": ("rule", "hide(rule)"),
         "further_volume_backups": ("rule", "hide(rule)"), "alerts": ("hint", "hide_advice(hint)"),
         "configs": ("data", "iif(sensitive, \(hidden), data)"),
         "config_versions": ("data", "iif(\(isPlain), data, \(hidden))"),

@@ -104,7 +104,9 @@ class HiddenValues(NodeTest):
 
     def test_sql_sees_only_placeholders(self):
         for (table,) in self.query("SELECT name FROM sqlite_master WHERE type = 'table'"):
-            self.assertNotIn(MARK, str(self.one.http("POST", "/v1/query", {"sql": f"SELECT * FROM {table}"}, VIEWER)))
+            with self.subTest(table):
+                reply = self.one.http("POST", "/v1/query", {"sql": f"SELECT * FROM {table}"}, VIEWER)
+                self.assertNotIn(MARK, str(reply))
         for source in ("specs WHERE instr(spec, '{}')", "configs WHERE hex(data) = hex('{}')"):
             sql = "SELECT count(*) > 0 FROM " + source.format(MARK)
             self.assertEqual((self.query(sql, {}), self.query(sql)), ([[1]], [[0]]))
