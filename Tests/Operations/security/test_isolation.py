@@ -92,7 +92,9 @@ class Isolation(NodeTest):
             found = self.first.json("why", caller.split("/")[0], *flags)["findings"]
             return next((item for item in found if f"`{caller}` to port 80 of `blog/far`" in item["message"]), None)
 
-        for call in (("tool", "far.blog"), ("agent", "far.blog.default.hive.internal", "--namespace", "ops")):
+        # Nodes record only refused IPv4 calls, and BusyBox does not try IPv4 after IPv6.
+        vip = next(one["vip"] for one in self.first.json("app", "info", "blog")["services"] if one["name"] == "far")
+        for call in (("tool", vip), ("agent", vip, "--namespace", "ops")):
             apply_fix(self.first, eventually(lambda call=call: blocked(*call), "a finding"))
             eventually(lambda call=call: self.reaches(*call), "the exception")
         self.assertEqual([self.reaches("tool", "web.blog"), self.reaches("blog/web", "far")], [False, True])
