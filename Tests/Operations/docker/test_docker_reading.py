@@ -175,6 +175,7 @@ class Containers(NodeTest):
         cls.engine = Engine(cls.one.docker_socket)
         docker(cls.one, "load", "-i", image_archive())
         (cls.one.directory / "compose.yaml").write_text(SHOP)
+        cls.one.cli("image", "import", image_archive(), "--namespace", "other")
         cls.one.cli("deploy", "foreign", "--image", IMAGE, "--namespace", "other", "--volume", "theirs:/data")
         cls.one.cli("up")
 
