@@ -28,7 +28,7 @@ extension ImageStore {
         let twin = Self.twin(reference, digest)
         // Content that is here under another owner's name must not answer for a namespace.
         let key = reference.owner == nil ? digest : twin
-        let isReadable = reference.owner == nil ? true : try await image(named: twin) != nil
+        let isReadable = reference.owner == nil ? true : try await image(digest: digest, ownedLike: reference) != nil
         if isReadable {
             do { return try await storedDeclarations(of: text, digest: digest, twin: twin) } catch is ImageError {}
         }
