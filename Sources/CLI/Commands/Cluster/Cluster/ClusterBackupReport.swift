@@ -91,9 +91,12 @@ struct ClusterBackupReport {
         let rows: [[Cell]] = pieces.map { piece in
             let word: String = piece.status == .done ? done : piece.status.rawValue
             let paint: Paint = piece.status == .done ? .good : piece.status == .failed ? .bad : .plain
+            // Like the names of volumes, that of an image leaves out the default namespace.
+            let scoped: ScopedName = ScopedName(piece.name)
+            let whole: String = scoped.owner == ObjectKey.defaultNamespace ? scoped.name : piece.name
             // A complete digest would make the table wider than a terminal.
-            let parts: [String] = piece.name.split(separator: "@").map(String.init)
-            let name: String = parts.count == 2 ? "\(parts[0])@\(Format.digest(parts[1]))" : piece.name
+            let parts: [String] = whole.split(separator: "@").map(String.init)
+            let name: String = parts.count == 2 ? "\(parts[0])@\(Format.digest(parts[1]))" : whole
             return [
                 Cell(piece.noun), Cell(name), Cell(piece.bytes.map { Format.bytes($0) }),
                 Cell(Format.age(piece.at, now: now)),
