@@ -2,7 +2,7 @@
 
 /// Who may call an app, or one service of it. Several policies for the same add up.
 public struct NetworkPolicySpec: Hashable, Codable, Sendable {
-    /// An exception only lifts the default isolation of projects and namespaces. It denies nobody.
+    /// An exception only lifts the default isolation of projects and namespaces. It denies no caller.
     public enum Exception: String, Codable, Sendable, CaseIterable {
         case user
         /// Keeps open what was open before feature level 9.

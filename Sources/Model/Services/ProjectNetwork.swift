@@ -6,7 +6,7 @@ extension ServiceSpec {
 
     /// The `default` network of a Compose service that names no networks.
     ///
-    /// It follows from the label, so it also holds for stored releases and for the specs of older clients.
+    /// It follows from the label, so it also holds for stored releases.
     public var projectNetwork: String? {
         guard networks == nil, standalone == nil, isInCluster else { return nil }
         return labels[Self.projectLabel].map { "\($0)_default" }

@@ -43,12 +43,12 @@ public struct RouteInheritance {
         }
     }
 
-    /// What the proxy enforces.
+    /// The access that the proxy enforces.
     public func access(of row: WebRouteRow) throws -> RouteAccess {
         try own(row).filled(from: row.staysPublic ? RouteAccess() : inherited(by: row))
     }
 
-    /// What the route gets from others, or would get without `staysPublic`.
+    /// The access that the route inherits, or would inherit without `staysPublic`.
     public func inherited(by row: WebRouteRow) throws -> RouteAccess {
         let isChallenge: Bool = "\(row.address.path)/".hasPrefix("/.well-known/acme-challenge/")
         guard !places.isEmpty, row.spec.public != true, !isChallenge, !row.isUI else { return RouteAccess() }

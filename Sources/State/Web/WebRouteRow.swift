@@ -10,7 +10,7 @@ public struct WebRouteRow: Hashable, Sendable {
     /// Index of the last change.
     public var version: UInt64
     public var createdAt: Timestamp
-    /// What it inherited from a route that was deleted, or empty for `staysPublic`.
+    /// The access that it inherited from a deleted route, or empty for `staysPublic`.
     public var keptAccess: RouteAccess?
 
     /// An SQL condition for a row that has a login or an address list. From feature level 9 on.

@@ -8,7 +8,7 @@ public struct NetworkPolicyRequest: Hashable, Codable, Sendable {
     public var to: String
     /// `web`, `web/api`, `namespace:ops`, `10.0.0.0/8`.
     public var from: [String]
-    /// Only lifts the default isolation of projects and namespaces, and denies nobody. `to` may then be `*`.
+    /// Only lifts the default isolation of projects and namespaces, and denies no caller. `to` may then be `*`.
     public var exception: Bool?
 
     public init(to: String, from: [String], exception: Bool? = nil) {

@@ -19,7 +19,7 @@ public struct ClusterPicture: Hashable, Sendable {
     private(set) var volumes: [ObjectKey: NodeID]
     /// Of those that were moved, or are on their way.
     private(set) var moved: [ObjectKey: MovedVolume]
-    /// Of the apps that have any.
+    /// Only the apps that have written to host paths.
     private(set) var hostPaths: [ObjectKey: [HostPathHome]]
     /// UDP, of every node.
     private(set) var nodePorts: Set<UInt16>

@@ -42,7 +42,7 @@ package struct BackupPlaces: Sendable {
     {
         if let repository = try await repository(order.directory, order.bucket, volume, toWrite: true) {
             try await repository.prepare(creates: order.creates == true)
-            // An older node could not restore the files.
+            // During a rolling upgrade, a node of 0.5.0 could not restore the files.
             let takesFiles: Bool = try await seal.state.read { try $0.meta().level } >= .level9
             return takesFiles ? .files(repository, name: name) : .stream(try repository.upload(name))
         }

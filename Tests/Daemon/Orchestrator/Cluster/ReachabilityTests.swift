@@ -202,7 +202,7 @@ import Testing
         try expectEqual(Self.accepted(by: 4, Self.isolation()), ["shop", "shop", "blog", "mail"])
     }
 
-    @Test func `an exception adds callers and denies nobody`() throws {
+    @Test func `an exception adds callers and denies none`() throws {
         let rules = try Self.isolation([("shop/db:80", ["blog"]), ("shop:81", ["tool"]), ("mail", ["tool"])])
         expectEqual(Self.accepted(by: 1, rules), ["shop", "blog", "mail"])
         expectEqual(Self.accepted(by: 0, rules), ["shop", "mail"])

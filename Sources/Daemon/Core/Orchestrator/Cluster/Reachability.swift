@@ -217,7 +217,7 @@ public struct Reachability: Sendable {
         !policies.isEmpty || closedNamespaces.contains(callee.app.namespace)
     }
 
-    /// What the callee's policies leave, whatever its networks are.
+    /// The ports that the callee's policies allow, regardless of its networks.
     public func policyPassage(from caller: Member, to callee: Member) -> Passage {
         let policies: [NetworkPolicyRow] = policies(for: callee)
         return isRestricted(callee, policies) ? passage(of: caller, to: callee, naming: policies) : .open
@@ -327,7 +327,7 @@ public struct Reachability: Sendable {
         }
     }
 
-    /// What the caller's egress rules leave, whatever the callee accepts.
+    /// The ports that the caller's egress rules allow, regardless of the callee's rules.
     public func egressPassage(from caller: Member, to callee: Member) -> Passage {
         egress.passage(from: caller, as: jobs[caller.app], to: callee)
     }

@@ -59,7 +59,7 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var missingImages: [ClusterBackupPiece] = []
     /// The directories of Compose projects in the newest backup. Nil for none.
     var directories: [DirectoryBackup]?
-    /// One of the host paths that the newest backup lacks, although nobody has excluded them.
+    /// One of the host paths that the newest backup lacks, although no admin has excluded them.
     var missingPath: ClusterBackupPiece?
     /// Nil if version 0.4.0 made the newest backup.
     var apps: BackedUpApps?

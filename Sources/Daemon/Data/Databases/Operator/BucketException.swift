@@ -10,7 +10,7 @@ internal import Store
 enum BucketException {
     /// The exception that lets a database reach that server; nil if it needs none.
     ///
-    /// Only within its namespace, where whoever deploys an app can join the project's network anyway.
+    /// Only within its namespace, where any deployed app can join the project's network anyway.
     static func change(for database: ServiceRow, to repository: DatabaseRepository, _ state: StateView) throws
         -> Change?
     {

@@ -26,7 +26,7 @@ final class VolumeSnapshot: Sendable {
         init(_ worker: SnapshotWorker) { self.worker = Mutex(worker) }
     }
 
-    /// Of its `SnapshotMount`.
+    /// The root of its `SnapshotMount`.
     let root: String
     let contents: TreeSnapshot.Pass
     fileprivate let scratch: ObjectKey
