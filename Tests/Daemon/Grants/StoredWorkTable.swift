@@ -48,7 +48,7 @@ enum StoredWorkTable {
                 + "resource_large_change resource_ownership service_roles volume_origin weights_use",
             report
         ),
-        ("auto_update volume_backup_test", report),
+        ("auto_update volume_backup_test volume_snapshot_failure", report),
         ("docker-network docker-volume", data),
         ("app_project", .limited(test: "Tests/Operations/apps/test_upload.py")),
         ("template_source template_part", .limited(test: "Tests/Operations/apps/slow_templates.py")),

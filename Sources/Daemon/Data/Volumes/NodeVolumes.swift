@@ -26,7 +26,8 @@ package struct NodeVolumes: Sendable {
         freezer: any VolumeFreezing, log: Logger
     ) {
         snapshots = VolumeSnapshots(
-            node: calls.own, state: calls.state, runtime: runtime, volumes: volumes, freezer: freezer, log: log)
+            reading: VolumeReading(node: calls.own, state: calls.state, runtime: runtime, volumes: volumes),
+            alerts: SnapshotAlerts(core: restorer.core, state: calls.state, log: log), freezer: freezer, log: log)
         self.restorer = restorer
         self.calls = calls
         self.runtime = runtime

@@ -18,7 +18,7 @@ package final class VolumeRestorer: NodeLoop {
     private static let startMillisecondsMax: Int64 = 180_000
 
     private let node: NodeID
-    private let core: CoreOwner
+    let core: CoreOwner
     private let runtime: any Runtime
     private let volumes: any VolumeDriver
     private let log: Logger

@@ -122,7 +122,7 @@ public enum VolumeBackupPlan {
     static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
         var ids: Set<String> = []
         let hasLevel6 = try state.meta().level >= .level6
-        return try state.volumeBackups().compactMap { row in
+        let scheduled: [Alert] = try state.volumeBackups().compactMap { row in
             // `volume_lost` explains why a volume without its data gets no backups.
             guard let volume = try state.volume(row.volume), volume.data?.fault == nil, hasLevel6 || row.nextAt != nil
             else { return nil }
@@ -137,6 +137,7 @@ public enum VolumeBackupPlan {
             }
             return alert(row, now: now).flatMap { ids.insert($0.id).inserted ? $0 : nil }
         }
+        return scheduled + (try SnapshotFailure.alerts(state, now: now)).filter { !ids.contains($0.id) }
     }
 
     static func alert(_ row: VolumeBackupRow, now: Timestamp) -> Alert? {

@@ -52,7 +52,7 @@ enum RecordImport: Sendable {
         // The new cluster has another recovery code.
         ("recovery_confirmation", .leftOut),
         // The new cluster finds these out for itself.
-        ("declaration_failure volume_backup_test", .leftOut),
+        ("declaration_failure volume_backup_test volume_snapshot_failure", .leftOut),
         // The restore writes the backup rule when it takes the target over.
         ("cluster_backup cluster_backup_status cluster_backup_target cluster_restore cluster_restore_part", .leftOut),
     ]

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
-package import Logging
-package import Model
-package import Store
+internal import Logging
+internal import Model
+internal import Store
 internal import Synchronization
 internal import VolumeDelta
 
@@ -58,12 +58,11 @@ package struct VolumeSnapshots: Sendable {
     private(set) var reading: VolumeReading
     private let freezer: any VolumeFreezing
     private let log: Logger
+    private let alerts: SnapshotAlerts
 
-    package init(
-        node: NodeID, state: StateMachine, runtime: any Runtime, volumes: any VolumeDriver, freezer: any VolumeFreezing,
-        log: Logger
-    ) {
-        reading = VolumeReading(node: node, state: state, runtime: runtime, volumes: volumes)
+    init(reading: VolumeReading, alerts: SnapshotAlerts, freezer: any VolumeFreezing, log: Logger) {
+        self.reading = reading
+        self.alerts = alerts
         self.freezer = freezer
         self.log = log
     }
@@ -103,6 +102,7 @@ package struct VolumeSnapshots: Sendable {
                 results[plan.key] = Task.isCancelled ? .failure(CancellationError()) : .failure(failure)
             }
         }
+                if !Task.isCancelled { await alerts.record(failure, of: plan.key) }
         return results
     }
 
@@ -124,9 +124,14 @@ package struct VolumeSnapshots: Sendable {
     func review(_ source: VolumeSource) async throws -> CopyConsistency {
         if let snapshot = source.snapshot, let shared = snapshot.shared.withLock({ $0 }) {
             let losses = try await Self.blocking { _ in try shared.worker.withLock { try $0.losses() } }
-            guard let loss = losses[snapshot.position] else { return source.consistency }
+            guard let loss = losses[snapshot.position] else {
+                await alerts.record(nil, of: source.key)
+                return source.consistency
+            }
             Self.busyFiles.withLock { $0[source.key] = Set(($0[source.key] ?? []).prefix(63) + [loss.inodeNumber]) }
-            throw SnapshotPlan.failure(of: source.key, loss.reason)
+            let failure: Problem = SnapshotPlan.failure(of: source.key, loss.reason)
+            await alerts.record(failure, of: source.key)
+            throw failure
         }
         guard let containers = source.idle else { return source.consistency }
         let started: [TaskRow] = try await writers(of: source.key).filter { task in
