@@ -27,7 +27,7 @@ echo 127.0.0.1 localhost {name} >root/etc/hosts
 export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
 exec systemd-nspawn -q --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off --timezone=off \\
     -D root -M {name} --bind={directory}/lib:/var/lib --network-namespace-path=/run/netns/{netns} \\
-    --bind=/dev/fuse --capability=all --system-call-filter='@keyring bpf fanotify_init fanotify_mark' sh -c '
+    --capability=all --system-call-filter='@keyring bpf' sh -c '
         for group in /sys/fs/cgroup/*/; do mount -o remount,bind,rw $group 2>/dev/null; done
         exec /sbin/init systemd.mask=systemd-networkd.service systemd.mask=console-getty.service'
 """

@@ -49,12 +49,14 @@ import VolumeDelta
         }
     }
 
-    @Test(arguments: UInt64(1)...3)
-    func `a snapshot shows its instant, whatever changes before and after`(seed: UInt64) throws {
+    @Test(arguments: UInt64(1)...3, [false, true])
+    func `a snapshot shows its instant, whatever changes before and after`(seed: UInt64, copiesAll: Bool) throws {
         var random = SeededRandom(seed: seed)
         try Self.withDirectories { source, work in
             for round in 0..<8 {
-                let snapshot = try TreeSnapshot(of: source, in: work, descriptors: 1000)
+                let work = "\(work)/\(round)"
+                mkdir(work, 0o700)
+                let snapshot = try TreeSnapshot(of: source, in: work, descriptors: 1000, copiesAll: copiesAll)
                 for _ in 0..<12 { Self.change(source, &random) }
                 var steps = Int(random.next() % 8)
                 _ = try? snapshot.update(isFrozen: false) {
@@ -95,6 +97,22 @@ import VolumeDelta
             expectEqual(try FileManager.default.contentsOfDirectory(atPath: work).count, 2)
             expectEqual(FileManager.default.contents(atPath: "\(mount.path)/data/mapped")?.first, 2)
             expectEqual(FileManager.default.contents(atPath: "\(mount.path)/data/resting")?.count, 4096)
+        }
+    }
+
+    @Test func `a file that is older than the baseline has no guard, and is never read with newer content`() throws {
+        try Self.withDirectories { source, work in
+            for name in ["changed", "same"] { try Data(count: 4096).write(to: URL(filePath: "\(source)/\(name)")) }
+            Thread.sleep(forTimeInterval: 1.2)
+            let baseline = try TreeSnapshot(of: source, in: work, descriptors: 9).update(isFrozen: true) {}
+                .settledBefore
+            let snapshot = try TreeSnapshot(of: source, in: work, baseline: baseline, descriptors: 9)
+            try snapshot.update(isFrozen: true) {}
+            let mount = try snapshot.mount()
+            defer { withExtendedLifetime((snapshot, mount)) {} }
+            try Data([1]).write(to: URL(filePath: "\(source)/changed"))
+            expectEqual(FileManager.default.contents(atPath: "\(mount.path)/data/same")?.count, 4096)
+            expectEqual(FileManager.default.contents(atPath: "\(mount.path)/data/changed"), nil)
         }
     }
 

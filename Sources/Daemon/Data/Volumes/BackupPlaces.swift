@@ -41,7 +41,10 @@ package struct BackupPlaces: Sendable {
         -> BackupDestination
     {
         if let repository = try await repository(order.directory, order.bucket, volume, toWrite: true) {
-            try await repository.prepare(creates: order.creates == true)
+            // The check costs a start of restic. It protects the app from a hook or a snapshot that would be in vain.
+            if order.creates == true || order.before != nil || !BackupBaselines.has(volume, in: repository) {
+                try await repository.prepare(creates: order.creates == true)
+            }
             // During a rolling upgrade, a node of 0.5.0 could not restore the files.
             let takesFiles: Bool = try await seal.state.read { try $0.meta().level } >= .level9
             return takesFiles ? .files(repository, name: name) : .stream(try repository.upload(name))

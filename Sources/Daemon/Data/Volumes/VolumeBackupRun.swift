@@ -48,7 +48,11 @@ struct VolumeBackupRun: Sendable {
             try await permit()
             do {
                 if let before = order.before, let user { try await run(before, in: user) }
-                let source = try await shared.source(for: .init(key: key, freeze: order.freeze))
+                var request: VolumeSnapshots.Request = .init(key: key, freeze: order.freeze)
+                if case .files(let repository, _) = destination {
+                    request.baseline = BackupBaselines.take(key, in: repository)
+                }
+                let source = try await shared.source(for: request)
                 try await checkData(of: key, is: data)
                 result = .success(try await copy(source, to: destination, count: count))
             } catch { result = .failure(error) }

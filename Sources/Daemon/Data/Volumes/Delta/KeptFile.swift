@@ -41,15 +41,17 @@ final class KeptFile: Sendable {
     private static let waitLimit: Duration = .seconds(10)
 
     let inode: Inode
+    /// The name of its copy.
+    let number: Int
     private let scratch: OpenFile
     private let state: Mutex<State>
 
-    init(_ status: FileStatus, at place: Place, scratch: OpenFile) {
-        (inode, self.scratch) = (status.inode, scratch)
+    init(_ status: FileStatus, number: Int, at place: Place, scratch: OpenFile) {
+        (inode, self.number, self.scratch) = (status.inode, number, scratch)
         state = Mutex(State(place: place, status: status))
     }
 
-    private var copyName: String { "\(inode.device)-\(inode.number)" }
+    private var copyName: String { "\(number)" }
     var hasStamp: Bool { state.withLock { $0.stamp != 0 } }
     var isAtRest: Bool { state.withLock { $0.stamp != 0 && $0.protection == .guarded } }
 
@@ -62,6 +64,9 @@ final class KeptFile: Sendable {
         state.withLock { $0.isCurrent && $0.stamp == status.stamp && $0.status.size == status.size }
     }
 
+    /// Relies on the ctime alone, without opening the file.
+    func watch() { state.withLock { ($0.stamp, $0.isCurrent) = ($0.status.stamp, true) } }
+
     /// Does nothing if it has been opened again since `file`.
     func move(_ file: OpenFile, to place: Place) {
         state.withLock { if case .open(let own) = $0.place, own === file { $0.place = place } }
@@ -69,20 +74,20 @@ final class KeptFile: Sendable {
 
     /// Guards the file, or copies it if a program has it open for writing.
     /// - Parameters:
-    ///   - isBusy: copies it in any case.
+    ///   - writes: nil copies it in any case, like `isBusy`.
     ///   - check: throws to cancel the work.
     /// - Returns: the time that a freeze would have saved.
     func examine(
-        _ file: OpenFile, _ status: FileStatus, with writes: WriteGuard, isBusy: Bool, isFrozen: Bool,
+        _ file: OpenFile, _ status: FileStatus, with writes: WriteGuard?, isBusy: Bool, isFrozen: Bool,
         check: @escaping () throws -> Void
     ) throws -> Duration {
         try state.withLock { state in
             try unguard(&state, writes)
             (state.place, state.status, state.isCurrent, state.cause) = (.open(file), status, false, nil)
             state.stamp = status.settledStamp
-            let isBusy: Bool = isBusy || state.isBusy
+            let isBusy: Bool = isBusy || state.isBusy || writes == nil
             var writeback: Duration = .zero
-            if !isBusy, writes.begin(file) {
+            if !isBusy, writes?.begin(file) == true {
                 (state.protection, state.leaseNumber) = (.guarded, file.raw)
             } else {
                 // Writes to a mapped page that is already dirty leave the ctime as it is, until a writeback.
@@ -125,7 +130,7 @@ final class KeptFile: Sendable {
     }
 
     /// Ends the protection of a file that has been read, or that is not worth a descriptor.
-    func release(_ writes: WriteGuard) throws {
+    func release(_ writes: WriteGuard?) throws {
         try state.withLock { state in
             try unguard(&state, writes)
             try dropCopy(&state)
@@ -177,8 +182,8 @@ final class KeptFile: Sendable {
         state.protection = .copied
     }
 
-    private func unguard(_ state: inout State, _ writes: WriteGuard) throws {
-        if state.protection == .guarded, let file = try open(state.place) { writes.end(file) }
+    private func unguard(_ state: inout State, _ writes: WriteGuard?) throws {
+        if state.protection == .guarded, let file = try open(state.place) { writes?.end(file) }
         (state.protection, state.leaseNumber) = (.watched, -1)
     }
 

@@ -206,7 +206,9 @@ struct FileStatus {
     var stamp: Int { raw.st_ctim.tv_sec &* 1_000_000_000 &+ raw.st_ctim.tv_nsec }
 
     /// Zero if the stamp is so recent that another change could get the same one. Some file systems count whole seconds.
-    var settledStamp: Int { (Self.now &- stamp).magnitude > 1_100_000_000 ? stamp : 0 }
+    var settledStamp: Int { (Self.now &- stamp).magnitude > Self.settleNanoseconds ? stamp : 0 }
+
+    static let settleNanoseconds: Int = 1_100_000_000
 
     static var now: Int {
         var now: timespec = timespec()

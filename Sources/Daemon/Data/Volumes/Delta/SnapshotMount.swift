@@ -18,20 +18,30 @@ package final class SnapshotMount {
     package static let entry: String = "data"
 
     private let root: OpenFile
-    private let server: Server
+    private let server: Server?
 
     /// Other processes of root can use it while this object exists.
     package var path: String { "/proc/\(getpid())/fd/\(root.raw)" }
-    package var loss: Loss? { server.loss.withLock { $0 } }
+    package var loss: Loss? { server?.loss.withLock { $0 } }
+
+    static var isAvailable: Bool { (try? connect()) != nil }
+
+    /// Shows a directory of copies instead.
+    init(_ directory: OpenFile) { (root, server) = (directory, nil) }
 
     init(_ tree: TreeSnapshot.Node, _ writes: WriteGuard, hasAttributes: Bool, trustsTimes: Bool) throws {
+        let (device, root): (OpenFile, OpenFile) = try Self.connect()
+        let server: Server = Server(device, tree, writes, hasAttributes: hasAttributes, trustsTimes: trustsTimes)
+        (self.root, self.server) = (root, server)
+        let status: Int32 = PlainThread.start { server.run() }
+        guard status == 0 else { throw DeltaError("serve the snapshot", number: status) }
+    }
+
+    private static func connect() throws -> (device: OpenFile, root: OpenFile) {
         let device: OpenFile = OpenFile(owning: try checked(open("/dev/fuse", O_RDWR | O_CLOEXEC), "open /dev/fuse"))
         let raw: Int32 = hm_mount_fuse(device.raw)
         guard raw >= 0 else { throw DeltaError("mount the snapshot with FUSE", number: -raw) }
-        root = OpenFile(owning: raw)
-        server = Server(device, tree, writes, hasAttributes: hasAttributes, trustsTimes: trustsTimes)
-        let status: Int32 = PlainThread.start { [server] in server.run() }
-        guard status == 0 else { throw DeltaError("serve the snapshot", number: status) }
+        return (device, OpenFile(owning: raw))
     }
 }
 

@@ -10,9 +10,10 @@ package struct SnapshotWorker: Sendable {
         var source: String
         var directory: String
         var busy: Set<UInt>
+        var baseline: Int
 
-        package init(source: String, directory: String, busy: Set<UInt>) {
-            (self.source, self.directory, self.busy) = (source, directory, busy)
+        package init(source: String, directory: String, busy: Set<UInt>, baseline: Int) {
+            (self.source, self.directory, self.busy, self.baseline) = (source, directory, busy, baseline)
         }
     }
 
@@ -30,7 +31,8 @@ package struct SnapshotWorker: Sendable {
         package func run(_ daemon: WorkerLink, files: [Int32]) throws {
             let descriptors: Int = sysconf(Int32(_SC_OPEN_MAX)) * 3 / 4 / volumes.count
             let trees: [TreeSnapshot] = try volumes.map {
-                try TreeSnapshot(of: $0.source, in: $0.directory, busy: $0.busy, descriptors: descriptors)
+                try TreeSnapshot(
+                    of: $0.source, in: $0.directory, busy: $0.busy, baseline: $0.baseline, descriptors: descriptors)
             }
             var mounts: [SnapshotMount] = []
             while true {

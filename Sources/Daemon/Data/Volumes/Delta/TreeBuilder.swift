@@ -18,7 +18,7 @@ enum TreeBuilder {
                 case S_IFLNK: symlinkat(entry.linkTarget.terminated, parent.raw, name.terminated)
                 default: mknodat(parent.raw, name.terminated, entry.type | 0o600, entry.numbers.device)
                 }
-            try checked(result, "create a file from the standby copy")
+            try checked(result, "create a file from its copy")
         }
         // Afterwards, because new files would change the times of their directory and inherit its default ACL.
         for (path, entry) in sorted.reversed() {

@@ -19,6 +19,8 @@ package final class TreeSnapshot {
         package var regularFiles: Int = 0
         package var directories: Int = 0
         package var bytes: Int64 = 0
+        /// If a file's ctime is earlier than this, every later write changes it.
+        package var settledBefore: Int = 0
     }
 
     /// One name. `@unchecked Sendable`: it does not change once the snapshot is mounted.
@@ -40,6 +42,8 @@ package final class TreeSnapshot {
     }
 
     private static let depthMax: Int = 1_000
+    /// A larger file is guarded in spite of the baseline, because it costs more to lose than to open.
+    private static let unguardedBytesMax: Int = 4 << 20
     /// Each open file pins about 2 KiB of the kernel's memory. Further files at rest are only watched.
     private static let openMax: Int = sysconf(Int32(_SC_PHYS_PAGES)) * Int(getpagesize()) / 16_384
 
@@ -47,7 +51,10 @@ package final class TreeSnapshot {
     private let root: Node
     private let scratch: OpenFile
     private let busy: Set<UInt>
-    private let writes: WriteGuard
+    private let baseline: Int
+    /// Nil on a node without FUSE or fanotify, such as a system container. All files are copied there.
+    private let writes: WriteGuard?
+    private var files: [Inode: KeptFile] = [:]
     private let batchMax: Int
     /// The files that this process has open.
     private var batch: [(KeptFile, OpenFile)] = []
@@ -61,18 +68,24 @@ package final class TreeSnapshot {
     /// - Parameters:
     ///   - directory: for the copies, preferably on the file system of `source`.
     ///   - busy: the inode numbers of files to copy even if no program has them open.
+    ///   - baseline: the `settledBefore` of a snapshot whose files the reader has. It will not read the older ones.
     ///   - descriptors: how many files this process may keep open for it.
-    package init(of source: String, in directory: String, busy: Set<UInt> = [], descriptors: Int) throws {
+    ///   - copiesAll: does without FUSE and fanotify, even if the node has them.
+    package init(
+        of source: String, in directory: String, busy: Set<UInt> = [], baseline: Int = 0, descriptors: Int,
+        copiesAll: Bool = false
+    ) throws {
         guard let resolved = realpath(source, nil) else { throw DeltaError("open `\(source)`", number: errno) }
         defer { free(resolved) }
         let parts: [Substring] = String(cString: resolved).split(separator: "/")
         parent = try OpenFile(directory: "/\(parts.dropLast().joined(separator: "/"))")
         root = Node(Array((parts.last ?? ".").utf8).terminated, in: nil)
         (scratch, self.busy, batchMax) = (try OpenFile(directory: directory), busy, descriptors)
-        writes = try WriteGuard()
+        writes = !copiesAll && SnapshotMount.isAvailable ? try? WriteGuard() : nil
+        self.baseline = writes != nil && baseline < FileStatus.now ? baseline : 0
     }
 
-    deinit { writes.stop() }
+    deinit { writes?.stop() }
 
     /// A pass that throws can be repeated.
     /// - Parameters:
@@ -82,6 +95,7 @@ package final class TreeSnapshot {
     package func update(isFrozen: Bool, check: @escaping () throws -> Void) throws -> Pass {
         let start: ContinuousClock.Instant = .now
         (pass, frozenAt, self.check) = (Pass(), isFrozen ? FileStatus.now : nil, check)
+        if hm_is_in_memory(parent.raw) == 0 { pass.settledBefore = FileStatus.now - FileStatus.settleNanoseconds }
         guard try visit(root, in: parent, depth: 0) else { throw DeltaError(.volumeFailed, "its files are gone") }
         pass.work += ContinuousClock.now - start
         return pass
@@ -89,8 +103,25 @@ package final class TreeSnapshot {
 
     /// Call it after the last pass.
     package func mount() throws -> SnapshotMount {
-        try SnapshotMount(
+        guard let writes else { return SnapshotMount(try arrangeCopies()) }
+        return try SnapshotMount(
             root, writes, hasAttributes: hasAttributes, trustsTimes: hm_is_in_memory(parent.raw) == 0)
+    }
+
+    /// Gives the copies their names and metadata, in a real directory.
+    private func arrangeCopies() throws -> OpenFile {
+        var entries: [[UInt8]: TreeEntry] = [Array(".".utf8): TreeEntry(try scratch.status())]
+        func add(_ node: Node, at path: [UInt8]) {
+            entries[path] = node.entry
+            entries[path]?.numbers.object = node.content?.number ?? 0
+            for child in node.children { add(child, at: path + "/".utf8 + child.nameBytes) }
+        }
+        add(root, at: Array("./\(SnapshotMount.entry)".utf8))
+        let tree: OpenFile = try scratch.ensureDirectory("tree")
+        try TreeBuilder.build(entries, objects: scratch, in: tree)
+        // Readers would take the first names for hard links.
+        for file in files.values { try scratch.remove("\(file.number)") }
+        return tree
     }
 
     /// - Returns: false if the name is gone, or is a socket.
@@ -124,6 +155,7 @@ package final class TreeSnapshot {
             if !isCurrent || node.content?.isCurrent(status) != true {
                 guard try examine(node, in: directory) else { return noteVanished() }
             }
+            if node.content?.hasStamp != true { pass.settledBefore = min(pass.settledBefore, status.stamp) }
             pass.regularFiles += 1
             pass.bytes += Int64(status.size)
         }
@@ -140,21 +172,30 @@ package final class TreeSnapshot {
 
     private func examine(_ node: Node, in directory: OpenFile) throws -> Bool {
         let status: FileStatus = node.status
-        let known: KeptFile? = writes.files.withLock { $0[status.inode] }
+        let known: KeptFile? = files[status.inode]
         node.content = known
         if known?.isCurrent(status) == true { return true }
         pass.hasChanges = true
+        if known == nil, status.stamp < baseline, status.size <= Self.unguardedBytesMax {
+            let content: KeptFile = KeptFile(
+                status, number: files.count, at: .path(node.path, below: parent), scratch: scratch)
+            content.watch()
+            (files[status.inode], node.content) = (content, content)
+            return true
+        }
         guard let file = try directory.openRegular(node.nameBytes, status.inode) else { return false }
-        let content: KeptFile = known ?? KeptFile(status, at: .open(file), scratch: scratch)
-        writes.files.withLock { $0[status.inode] = content }
+        let content: KeptFile = known ?? KeptFile(status, number: files.count, at: .open(file), scratch: scratch)
+        files[status.inode] = content
+        writes?.files.withLock { $0[status.inode] = content }
         node.content = content
         pass.work -= try content.examine(
             file, status, with: writes, isBusy: busy.contains(status.inode.number), isFrozen: frozenAt != nil,
             check: check)
         if frozenAt != nil, try file.status().stamp != status.stamp { pass.isDisturbed = true }
         opened += 1
-        if opened > Self.openMax, known == nil, content.isAtRest {
-            try content.release(writes)
+        let isSurplus: Bool = opened > Self.openMax && known == nil && content.isAtRest
+        if isSurplus { try content.release(writes) }
+        if isSurplus || writes == nil {
             content.move(file, to: .path(node.path, below: parent))
         } else {
             batch.append((content, file))

@@ -9,6 +9,7 @@ internal import Synchronization
 /// A read lease shows that no program can write to a file, and holds up `truncate`. It would hold up `open` too, but
 /// make it fail with O_NONBLOCK, so fanotify reports each `open` first. The kernel ends both if this process dies.
 final class WriteGuard: Sendable {
+    /// The files that it has guarded.
     let files: Mutex<[Inode: KeptFile]> = Mutex([:])
     private let events: OpenFile
     /// The thread that gets the signals of the leases; negative if it has failed.

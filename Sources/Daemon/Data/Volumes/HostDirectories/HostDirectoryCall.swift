@@ -30,12 +30,13 @@ extension NodeVolumes {
         case .backUp(let key, let name, let host, let access):
             let snapshots: VolumeSnapshots = snapshots.ofHostDirectories
             return VolumeWork { count in
-                let source: VolumeSource = try await snapshots.take(.init(key: key))
+                let repository: ResticRepository = try access.repository()
+                let baseline: Int = BackupBaselines.take(key, in: repository)
+                let source: VolumeSource = try await snapshots.take(.init(key: key, baseline: baseline))
                 let result: Result<Int64, any Error>
                 do {
                     result = .success(
-                        try await access.repository().backUp(
-                            source, of: snapshots, as: name, host: host, progress: count))
+                        try await repository.backUp(source, of: snapshots, as: name, host: host, progress: count))
                 } catch { result = .failure(error) }
                 await snapshots.discard(source)
                 return "\(try result.get())"

@@ -46,6 +46,7 @@ extension ResticRepository {
             if !Task.isCancelled { _ = try await snapshots.review(source) }
             throw error
         }
+        BackupBaselines.keep(source, in: self)
         return last?.totalBytesProcessed ?? 0
     }
 

@@ -12,6 +12,7 @@ struct SnapshotPlan: Sendable {
     var isManaged: Bool = false
     /// Another volume of the same task, which is not copied at the same instant.
     var separate: ObjectKey?
+    var baseline: Int = 0
 
     /// The lease of a database's primary lasts 9 s.
     var freezeLimit: Duration { isManaged ? .seconds(3) : .seconds(10) }

@@ -48,6 +48,8 @@ package struct VolumeSnapshots: Sendable {
     struct Request: Sendable {
         var key: ObjectKey
         var freeze: Bool?
+        /// See `BackupBaselines`.
+        var baseline: Int = 0
     }
 
     /// For each volume, the inodes that have spoiled its snapshots. The next ones copy them ahead of the freeze.
@@ -56,9 +58,9 @@ package struct VolumeSnapshots: Sendable {
     private static let attemptsMax: Int = 4
 
     private(set) var reading: VolumeReading
+    private let alerts: SnapshotAlerts
     private let freezer: any VolumeFreezing
     private let log: Logger
-    private let alerts: SnapshotAlerts
 
     init(reading: VolumeReading, alerts: SnapshotAlerts, freezer: any VolumeFreezing, log: Logger) {
         self.reading = reading
@@ -100,9 +102,9 @@ package struct VolumeSnapshots: Sendable {
             for plan in plans {
                 let failure: Problem = SnapshotPlan.failure(of: plan.key, VolumeCopy.fault(error))
                 results[plan.key] = Task.isCancelled ? .failure(CancellationError()) : .failure(failure)
+                if !Task.isCancelled { await alerts.record(failure, of: plan.key) }
             }
         }
-                if !Task.isCancelled { await alerts.record(failure, of: plan.key) }
         return results
     }
 
@@ -171,7 +173,7 @@ package struct VolumeSnapshots: Sendable {
             key: key,
             writer: tasks.first.map { $0.app.name == $0.service ? $0.service : "\($0.app.name)/\($0.service)" },
             isManaged: tasks.contains { $0.spec.operatorName != nil },
-            separate: others.subtracting(all.map(\.key)).min())
+            separate: others.subtracting(all.map(\.key)).min(), baseline: all.first { $0.key == key }?.baseline ?? 0)
     }
 
     // MARK: - The snapshot
@@ -180,8 +182,8 @@ package struct VolumeSnapshots: Sendable {
         var volumes: [SnapshotWorker.Volume] = []
         for (plan, key) in zip(plans, scratch) {
             let (source, target) = (try await reading.path(of: plan.key), try await reading.volumes.ensure(key).path)
-            volumes.append(
-                .init(source: source, directory: target, busy: Self.busyFiles.withLock { $0[plan.key] ?? [] }))
+            let busy: Set<UInt> = Self.busyFiles.withLock { $0[plan.key] ?? [] }
+            volumes.append(.init(source: source, directory: target, busy: busy, baseline: plan.baseline))
         }
         let worker = try await Self.blocking { [volumes, share = plans.first?.key.namespace] _ in
             try SnapshotWorker(volumes, share: share)
