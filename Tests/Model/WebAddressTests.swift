@@ -24,6 +24,14 @@ import Testing
         #expect(throws: Problem.self) { try WebAddress(text) }
     }
 
+    @Test(arguments: [
+        ("Bücher.test", "xn--bcher-kva.test"), ("пример.рф", "xn--e1afmkfd.xn--p1ai"), ("bu\u{308}cher.test", "xn--…"),
+    ])
+    func `the error for an international domain has its Punycode form`(text: String, form: String) {
+        let problem: Problem? = #expect(throws: Problem.self) { try WebAddress(text) }
+        expectEqual(problem?.detail.hasSuffix("`\(form)`"), true)
+    }
+
     @Test(
         arguments: [
             ("a.example#X-Canary=always", "a.example#x-canary=always"),

@@ -76,7 +76,7 @@ public struct WebAddress: Hashable, Sendable, CustomStringConvertible {
         if ["authority", "account"].contains(domain) { return "is reserved: use \(domain).internal" }
         if domain.contains(":") { return "must not have a port: routes use the HTTP and HTTPS ports of the nodes" }
         guard domain.utf8.allSatisfy({ $0 < 0x80 }) else {
-            return "contains non-ASCII characters: use its Punycode form, `xn--…`"
+            return "contains non-ASCII characters: use its Punycode form, `\(Punycode.domain(domain) ?? "xn--…")`"
         }
         guard domain.utf8.count <= 253 else { return "has \(domain.utf8.count) characters, more than 253" }
         let labels = domain.split(separator: ".", omittingEmptySubsequences: false)
