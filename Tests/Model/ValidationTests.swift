@@ -64,6 +64,7 @@ import Testing
         ("mounts", { $0.mounts = [MountSpec(source: .bind("data"), target: "/data")] }),
         ("mounts", { $0.mounts = [MountSpec(source: .tmpfs(sizeBytes: 1), target: "/t")] }),
         ("mounts", { $0.mounts = [MountSpec(source: .tmpfs(sizeBytes: nil), target: "/")] }),
+        ("mounts", { $0.mounts = [MountSpec(source: .bind("/srv"), target: "/proc")] }),
         (
             "mounts",
             {

@@ -196,6 +196,14 @@ extension Validation {
         return String(clean)
     }
 
+    /// runc accepts the host's `/proc`, and replacements for the files that LXCFS provides.
+    private static func isAllowedInProc(_ mount: MountSpec) -> Bool {
+        guard let source = mount.hostPath else { return false }
+        if mount.target == "/proc" { return source.splitBytes(at: "/").last == "proc" }
+        let files: [String] = ["cpuinfo", "diskstats", "loadavg", "meminfo", "net/dev", "stat", "swaps", "uptime"]
+        return files.contains { mount.target == "/proc/\($0)" }
+    }
+
     private static func mounts(_ mounts: [MountSpec], _ field: String, _ faults: inout SpecFaults) -> [MountSpec] {
         if mounts.count > 100 { faults.add(field, "has \(mounts.count) entries, more than 100") }
         var targets: Set<String> = []
@@ -204,8 +212,9 @@ extension Validation {
         for mount in mounts.prefix(100) {
             var mount = mount
             mount.target = absolute(mount.target, field, &faults)
-            if mount.target == "/" || mount.target == "/proc" || mount.target.hasPrefix("/proc/") {
-                faults.add(field, "cannot mount at \(shown(mount.target))")
+            if mount.target == "/" || mount.target.isWithin(directory: "/proc") && !isAllowedInProc(mount) {
+                faults.add(
+                    field, "cannot mount at \(shown(mount.target))", hint: "use another target, such as /host/proc")
             }
             if !targets.insert(mount.target).inserted {
                 faults.add(field, "two mounts have the target \(shown(mount.target))")
