@@ -156,12 +156,14 @@ struct RegistryClientTests {
         expectEqual(given.withLock { $0 }, 3)
     }
 
-    @Test
-    func `a blob that breaks off is resumed and each byte comes once`() async throws {
+    @Test(arguments: [206, 400, 403, 416, 503])
+    func `a blob that breaks off is resumed and each byte comes once`(rangeStatus: Int) async throws {
+        let hasBroken = Mutex(false)
         let blob = (0..<5_000_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
         let server = try HTTPTestServer { request, connection in
             let from = request.headers["range"].flatMap { Int($0.dropFirst(6).dropLast()) } ?? 0
-            let end = from == 0 ? 2_000_000 : blob.count
+            if from > 0, rangeStatus != 206 { return connection.answer(rangeStatus, [:], []) }
+            let end = hasBroken.withLock { exchange(&$0, with: true) } ? blob.count : 2_000_000
             connection.send(
                 "HTTP/1.1 \(from == 0 ? 200 : 206) X\r\nContent-Length: \(blob.count - from)\r\n\r\n")
             connection.send(Array(blob[from..<end]))
@@ -172,8 +174,8 @@ struct RegistryClientTests {
         let got = Mutex<[UInt8]>([])
         try await client.blob(descriptor, of: reference) { bytes throws(ImageError) in got.withLock { $0 += bytes } }
         expectEqual(got.withLock { $0 }, blob)
-        expectEqual(server.requests.count, 2)
-        expectEqual(server.requests.last?.headers["range"]?.hasPrefix("bytes="), true)
+        expectEqual(
+            server.requests.map { $0.headers["range"] != nil }, [false, true] + (rangeStatus == 206 ? [] : [false]))
     }
 
     @Test

@@ -168,7 +168,9 @@ package struct HubClient: Sendable {
                             + "download",
                         hint: "try again later", isTransient: true)
                 }
-                throw question.refusal(stream.status, code: code, retryAfterSeconds: wish)
+                // CDNs reject a range with other statuses than 416.
+                let isRange: Bool = headers["Range"] != nil && [400, 405, 412, 501].contains(stream.status)
+                throw question.refusal(isRange ? 416 : stream.status, code: code, retryAfterSeconds: wish)
             }
             guard let next = stream.headers["Location"].flatMap({ HubAddress.next($0, from: url) }) else {
                 throw HubFault(

@@ -289,8 +289,10 @@ final class RegistryClient: Sendable {
                 do throws(HTTPError) {
                     let stream = try await http.stream(request)
                     let isLate = Self.firstByte(of: stream, asked: offset) > offset
-                    guard offset > 0, isLate || [416, 501].contains(stream.status) else { return stream }
-                    // The server cannot send this range.
+                    // The gate answers 401 with a new token, and 429 asks for fewer requests.
+                    let isRejected: Bool = ![200, 206, 401, 429].contains(stream.status)
+                    guard offset > 0, isLate || isRejected else { return stream }
+                    // Servers and CDNs reject a range with all kinds of statuses.
                     request.headers["Range"] = nil
                     return try await http.stream(request)
                 } catch { throw self.unreachable(error, reference, source) }
