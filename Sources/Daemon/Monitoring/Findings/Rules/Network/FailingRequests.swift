@@ -54,7 +54,7 @@ enum FailingRequests {
         let burst: [Request] = Array(requests.suffix(5))
         guard route.row.spec.https != .off, burst.count == 5, burst[4].at - burst[0].at < 1_000,
             facts.now - burst[4].at < Facts.recentMilliseconds, burst.allSatisfy({ $0.target == burst[0].target }),
-            requests.allSatisfy({ [301, 307, 308].contains($0.status) })
+            requests.allSatisfy({ [301, 302, 303, 307, 308].contains($0.status) })
         else { return nil }
         return Finding(
             "redirect_loop", facts.object(of: task),
