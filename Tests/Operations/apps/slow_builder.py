@@ -46,12 +46,19 @@ class OneBuilder(DockerfileTest):
             self.build(context)
         self.assertEqual(self.read("app:1", "/note").strip(), "2401")
 
-    def test_two_folders_with_equal_names_sizes_and_times_do_not_share_files(self):
-        for text in ("a", "b"):
-            context = self.context({"app/Dockerfile": "FROM base:1\nCOPY note /", "app/note": text}) / "app"
+    def test_files_with_equal_names_sizes_and_times_are_not_confused(self):
+        first, second = (self.context({"app/Dockerfile": "FROM base:1\nCOPY note /"}) / "app" for _ in range(2))
+        for context, text in ((first, "a"), (second, "b"), (second, "c")):
+            (context / "note").write_text(text)
             os.utime(context / "note", (1, 1))
             self.build(context)
             self.assertEqual(self.read("app:1", "/note"), text)
+
+    def test_large_user_ids_build_and_warnings_have_no_colour_in_a_pipe(self):
+        step = "RUN touch /a && chown 1400000001:4294967294 /a && stat -c %u /a >/note"
+        log = self.build(self.context({"Dockerfile": f"FROM base:1 as last\n{step}"})).stderr
+        self.assertRegex(log, r"\n 1 warning found")
+        self.assertEqual(self.read("app:1", "/note"), "1400000001\n")
 
     def test_a_containerignore_keeps_files_out(self):
         files = {"Containerfile": "FROM base:1\nCOPY . /app\nRUN ls /app >/note", ".containerignore": "*\n!a", "a": ""}

@@ -74,7 +74,11 @@ struct BuildxRun: Sendable {
                 return nil
             }
             group.addTask {
-                for await bytes in lines { try await log(String(decoding: bytes, as: UTF8.self)) }
+                for await bytes in lines {
+                    // Buildx colours its warnings even without a terminal.
+                    let text: String = String(decoding: bytes, as: UTF8.self).replacingBytes("\u{1B}[33m", with: "")
+                    try await log(text.replacingBytes("\u{1B}[0m", with: ""))
+                }
                 return nil
             }
             group.addTask {

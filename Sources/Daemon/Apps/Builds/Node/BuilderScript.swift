@@ -24,6 +24,7 @@ enum BuilderScript {
         if [ "${1:-}" != inside ]; then
             # Only this part is the node's root. It reads nothing that a build can write.
             # The node's IDs that the build's users and groups map to. Neither systemd nor the runner assigns them.
+            # Company directories assign large IDs, which map to the node's IDs from 2^31 on.
             first=1912602624 count=218103808
             exec 8</cache
             flock -w 30 8 || fail "another builder still uses the cache"
@@ -31,7 +32,11 @@ enum BuilderScript {
             unshare --user sleep 0 || fail "the kernel of the node does not allow user namespaces"
             unshare --user sleep 30 </dev/null >/dev/null 8<&- &
             while [ "$(readlink /proc/$!/ns/user)" = "$(readlink /proc/self/ns/user)" ]; do sleep 0.005; done
-            for map in uid_map gid_map; do echo "0 $first $count" >/proc/$!/$map; done
+            for map in uid_map gid_map; do
+                # The kernel takes a map in one write.
+                printf '%s\n' "0 $first $count" "$count 2147483648 1929379840" "4294901760 4076863488 65535" |
+                    dd of=/proc/$!/$map bs=4096 iflag=fullblock status=none
+            done
             exec 9</proc/$!/ns/user
             kill $!
             exec nsenter --user=/proc/self/fd/9 unshare --mount "$0" inside

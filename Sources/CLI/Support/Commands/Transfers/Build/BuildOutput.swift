@@ -20,7 +20,8 @@ final class BuildOutput: Sendable {
             for byte in bytes {
                 if byte != 10 { line.append(byte) }
                 guard byte == 10 || line.count >= 1 << 16, !line.isEmpty else { continue }
-                terminal.writeError(Array("\(String(decoding: line, as: UTF8.self).printable)\n".utf8))
+                let text: String = String(decoding: line, as: UTF8.self).onTerminal(usesColor: false)
+                terminal.writeError(Array("\(text)\n".utf8))
                 line = []
             }
         }
