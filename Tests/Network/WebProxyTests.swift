@@ -62,8 +62,13 @@ extension RealNetwork {
             }
             #expect(try await ask(node, "named.example", "/").contains("introduced \(TestNode.outsideAddress)"))
             #expect(try await ask(node, "raw.example", "/poison").contains("502 "))
+            for client in ["--http1.1", "--http2-prior-knowledge"] {
+                // Over HTTP/1.1, the second request reuses the connection.
+                let path: String = client == "--http1.1" ? "/{ok,poison}" : "/poison"
+                #expect(try await ask(node, "raw.example", path, [client, "-d", ""]).contains("502 "), "\(client)")
+            }
             let seen = try await ask(node, "raw.example", "/seen")
-            expectEqual(seen.ranges(of: "/poison").count, 1, "what reached an app is not sent again: \(seen)")
+            expectEqual(seen.ranges(of: "/poison").count, 3, "what reached an app is not sent again: \(seen)")
         }
 
         @Test func `requests are told apart by headers and shared by weight, and a front says who asks`() async throws {

@@ -2,13 +2,11 @@
 
 /// The rules by which the web proxy rejects large bodies. Pure.
 ///
-/// A Lua filter counts a body without `Content-Length` while it passes. HAProxy has such filters from version 2.5 on.
-/// Without them, such a request must fit into the proxy's buffer.
+/// A Lua filter counts a body without `Content-Length` while it passes.
+/// Without `ProxyScripts`, such a request must fit into the proxy's buffer.
 enum ProxyBodyLimit {
-    static let scriptFile: String = "body-limit.lua"
     /// Of a request with its line and headers. Well below the buffer: one that fills it has more, and may not be over.
     private static let heldBytesMax: Int = ProxyConfiguration.headerBytesMax * 5 / 4
-    private static let hasFilter: String = "HIVEMIND_BODY_FILTER"
     private static let isStreamed: String = "{ var(txn.streamed) -m found }"
 
     /// Only an error aborts a request from a filter's callback. HAProxy answers it with 400, which `lines` turns into 413.
@@ -44,15 +42,6 @@ enum ProxyBodyLimit {
 
         """
 
-    /// For the section `global`.
-    static func loadingLines(directory: String) -> [String] {
-        [
-            "    .if version_atleast(2.5)", "    .if feature(LUA)",
-            "    lua-load-per-thread \(directory)/\(scriptFile)", "    setenv \(hasFilter) 1", "    .endif",
-            "    .endif",
-        ]
-    }
-
     /// - Parameter passesGRPC: gRPC calls have no limit, because a stream may last for days.
     static func lines(bytesMax: Int64, passesGRPC: Bool) -> [String] {
         var lines: [String] = [
@@ -74,7 +63,7 @@ enum ProxyBodyLimit {
         let fitsBuffer: Bool = bytesMax <= heldBytesMax
         if fitsBuffer { lines += buffering }
         lines += [
-            "    .if defined(\(hasFilter))",
+            "    .if defined(\(ProxyScripts.hasFilters))",
             "    filter lua.body_limit \(bytesMax)",
             "    http-error status 400 content-type text/plain string \"the request is invalid or too large\\n\"",
             "    http-after-response set-status 413 if { var(txn.too_large) -m found }",

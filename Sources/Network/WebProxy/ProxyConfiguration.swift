@@ -53,8 +53,8 @@ struct ProxyConfiguration: Hashable, Sendable {
     var files: [(name: String, content: [UInt8])] {
         var files: [(name: String, content: [UInt8])] = [
             (Self.file, Array(text.utf8)), ("exact.map", map { !$0.isWildcard }), ("wildcard.map", map(\.isWildcard)),
+            (ProxyScripts.file, Array(ProxyScripts.text.utf8)),
         ]
-        if limitsBodies { files.append((ProxyBodyLimit.scriptFile, Array(ProxyBodyLimit.script.utf8))) }
         guard servesHTTPS else { return files }
         var list = ""
         for (domain, certificate) in table.certificates.sorted(by: { $0.key < $1.key }) {
@@ -66,7 +66,6 @@ struct ProxyConfiguration: Hashable, Sendable {
         return files
     }
 
-    private var limitsBodies: Bool { table.targets.contains { $0.spec.bodyBytesMax != nil } }
     private var servesHTTPS: Bool { httpsPort != nil && !table.certificates.isEmpty }
 
     private func map(_ isIn: (WebAddress) -> Bool) -> [UInt8] {
@@ -139,10 +138,9 @@ struct ProxyConfiguration: Hashable, Sendable {
     private func body(hasEmptySeats: Bool) -> String {
         let logins = ProxyLogins(table.targets)
         let root: String? = ProxyDaemon.root(table, directory: directory)
-        let scripts: [String] = limitsBodies ? ProxyBodyLimit.loadingLines(directory: directory) : []
         return
             ([
-                scripts.map { "\($0)\n" }.joined(),
+                (ProxyScripts.lines(directory: directory) + [Self.logLine]).map { "\($0)\n" }.joined(),
                 root.map { "    chroot \($0)\n" } ?? "",
                 """
                     stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
@@ -181,6 +179,10 @@ struct ProxyConfiguration: Hashable, Sendable {
             ] + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }).joined()
     }
 
+    /// It is global, so that scripts can write there too.
+    private static let logLine: String =
+        "    log fd@\(ProxyRequests.descriptor) len \(ProxyRequestLine.bytesMax) format raw local0"
+
     /// Over HTTP/2, HAProxy resets a stream that it answers before the body has arrived, and some clients then discard the
     /// answer. This waits for as much of the body as the buffer holds.
     private static let awaitingBody: String =
@@ -211,7 +213,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             lines.append("\(bind(httpsPort)) ssl crt-list \(directory)/certificates.list alpn h2,http/1.1")
         }
         lines += [
-            "    log fd@\(ProxyRequests.descriptor) len \(ProxyRequestLine.bytesMax) format raw local0",
+            "    log global",
             "    log-format \"\(logFormat)\"",
             // Who connects and says nothing has asked nothing.
             "    option dontlognull",
@@ -247,6 +249,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             "    http-request del-header X-Forwarded-Prefix",
             "    http-request set-header X-Forwarded-Proto %[var(txn.scheme)]",
         ]
+        lines += ProxyLostAnswer.frontendLines
         lines += lookUp("txn.asked")
         // `allow` skips the remaining rules of this section only. Put a rule for all requests above it.
         lines += ["    http-request allow if \(ProxyPath.isNormal)", "    http-request unset-var(txn.backend)"]
@@ -274,7 +277,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         let servers =
             ProxySeats.areUsed(by: target)
             ? ProxySeats.all(of: target, isEmpty: hasEmptySeats) : ProxyServer.all(of: target)
-        var lines = ["backend \(name)"]
+        var lines = ["backend \(name)"] + ProxyLostAnswer.backendLines(isHTTP2: spec.http2 == true)
         if let rate = target.traceSampleRate { lines += ProxyTracing.backendLines(sampleRate: rate) }
         if spec.logQueries == true { lines.append("    http-request set-var(txn.asked) pathq") }
         let mayAnswer: [Bool] = [

@@ -22,6 +22,7 @@ enum ProxyDaemon {
         let rules: [String] = [
             // Login links and tokens are in URLs, and the audit log has the requests that matter.
             "    http-request set-log-level silent",
+            "    http-request unset-var(txn.asked)",
             "    http-request return status 503 content-type text/plain string "
                 + "\"the web UI needs HTTPS, which this node does not serve yet\\n\" "
                 + "unless { var(txn.scheme) -m str https }",

@@ -9,7 +9,7 @@ struct ProxyRequestLine: Hashable, Sendable {
     /// Atomic in a pipe, whoever else writes.
     static let bytesMax = 4_000
 
-    private static let mark = "request"
+    static let mark = "request"
     static let format = [
         mark, "%[date(0,ms)]", "%Ta", "%ST", "%ts%[var(txn.bounced)]", "%B", "%U", "%b", "%bi:%bp", "%si:%sp", "%ci",
         "%HM",
