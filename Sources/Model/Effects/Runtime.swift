@@ -16,6 +16,9 @@ public protocol Runtime: Sendable {
     /// The digest that the registry, or a mirror, has for a tag now. Stored images do not count, and nothing is pulled.
     func registryDigest(of reference: String) async throws -> String
 
+    /// The digest of the image that each architecture runs. It reads one manifest, from a node or else from the registry.
+    func platformDigests(of reference: String, digest: String) async throws -> [String: String]
+
     /// Fetches and unpacks the image unless it is complete here already, from other sources that have it or its registry.
     /// - Parameter digest: what `resolve` gave; the content is checked against it.
     func pull(image reference: String, digest: String) async throws
@@ -148,6 +151,10 @@ public protocol Runtime: Sendable {
 extension Runtime {
     public func discardPartialPulls(all: Bool) async throws -> Int64 { 0 }
     public func cachedManifest(_ reference: String) -> [UInt8]? { nil }
+
+    public func platformDigests(of reference: String, digest: String) async throws -> [String: String] {
+        [NodePlatform.ownArchitecture: digest]
+    }
 
     /// Imports the images under the names that the archive gives them.
     public func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {

@@ -254,14 +254,23 @@ public final class ContainerdRuntime: Runtime {
     }
 
     public func registryDigest(of text: String) async throws -> String {
+        try await askRegistry(about: text) { [images] in try await images.registry.digest(of: $0) }
+    }
+
+    public func platformDigests(of text: String, digest: String) async throws -> [String: String] {
+        try await askRegistry(about: text) { [images] in try await images.platformDigests(of: $0, digest: digest) }
+    }
+
+    private func askRegistry<Answer: Sendable>(
+        about text: String, _ question: @escaping @Sendable (ImageReference) async throws -> Answer
+    ) async throws -> Answer {
         let reference = try ImageReference(text)
-        let registry = images.registry
         return try await withDeadline(
             .seconds(15),
             ImageError(
                 .registryUnreachable, "registry \(reference.registry) did not respond within 15 s",
                 hint: "check the network", isTransient: true)
-        ) { try await registry.digest(of: reference) }
+        ) { try await question(reference) }
     }
 
     public func pull(image reference: String, digest: String) async throws {

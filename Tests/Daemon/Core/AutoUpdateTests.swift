@@ -47,12 +47,21 @@ import Testing
         #expect(ServiceSpec(name: "store", image: "team/custom:1", mounts: [mount]).isDatabase)
     }
 
+    @Test func `a route fails an update when it answers worse than before for 20 seconds`() {
+        var watch = RouteWatch()
+        let rounds: [(second: Int64, web: Int)] = [(0, 1), (15, 2), (16, 0), (35, 1), (36, 1)]
+        let failures: [String?] = rounds.map { second, web in
+            let now = Timestamp(milliseconds: second * 1000)
+            return watch.failure(in: ["web": web, "grpc": 1, "new": 0], before: ["web": 2, "grpc": 1], now: now)
+        }
+        expectEqual(failures, [nil, nil, nil, nil, "web"])
+    }
+
     @Test func `services that share an image get one release, and a rollback lasts`() async throws {
         try await withSimulatedNode { node in
             let app = ObjectKey(name: "shop")
-            let services = [
-                Self.service("web", "web:1"), Self.service("worker", "web:1"), Self.service("db", "redis:7"),
-            ]
+            let worker = ServiceSpec(name: "worker", image: "web:1")
+            let services = [Self.service("web", "web:1"), worker, Self.service("db", "redis:7")]
             try await node.deploy("shop", services)
             let bad = node.publishNewDigest(of: "web:1")
             node.publishNewDigest(of: "redis:7")

@@ -18,6 +18,7 @@ from nodes import NodeTest, eventually, free_port, temporary_directory
 
 OCI = "application/vnd.oci.image"
 SERVE = "trap exit TERM; httpd -f -p 8080 -h /www & wait"
+PLATFORMS = ("amd64", "arm64")
 EVERY_MINUTE = "* * * * *"
 
 
@@ -75,11 +76,11 @@ class Registry:
         self.send("PUT", f"/v2/{name}/manifests/{tag or digest_of(data)}", data, document["mediaType"])
         return {"mediaType": document["mediaType"], "digest": digest_of(data), "size": len(data)}
 
-    def publish(self, name, version, works=True, has_index=False):
-        """Points NAME:latest to an image that serves `version` on port 8080, or that crashes. Returns its digest."""
+    def publish(self, name, version, command=SERVE, platforms=()):
+        """Points NAME:latest to an image that serves `version` on port 8080. Returns its digest."""
         layers = [self.base, tar({"www": None, "www/index.html": version.encode()})]
         config = self.config | {"rootfs": {"type": "layers", "diff_ids": [digest_of(layer) for layer in layers]}}
-        config["config"] = config["config"] | {"Cmd": ["/bin/sh", "-c", SERVE if works else "exit 1"]}
+        config["config"] = config["config"] | {"Cmd": ["/bin/sh", "-c", command]}
         blobs = [self.upload(name, gzip.compress(layer, 1, mtime=0), f"{OCI}.layer.v1.tar+gzip") for layer in layers]
 
         def image(architecture, tag=None):
@@ -88,9 +89,9 @@ class Registry:
             found = self.put(name, {"mediaType": f"{OCI}.manifest.v1+json", **parts}, tag)
             return found | {"platform": {"os": "linux", "architecture": architecture}}
 
-        if not has_index:
+        if not platforms:
             return image(config["architecture"], "latest")["digest"]
-        index = {"mediaType": f"{OCI}.index.v1+json", "manifests": [image("amd64"), image("arm64")]}
+        index = {"mediaType": f"{OCI}.index.v1+json", "manifests": [image(platform) for platform in platforms]}
         return self.put(name, index, "latest")["digest"]
 
     def image(self, name):

@@ -7,7 +7,7 @@ from assembled_images import busybox_image
 from git_servers import Repository
 from nodes import Cluster, eventually
 
-from apps.image_updates import UpdateTest
+from apps.image_updates import PLATFORMS, SERVE, UpdateTest
 
 
 class Updates(UpdateTest):
@@ -30,10 +30,10 @@ class Updates(UpdateTest):
 
     def test_a_good_image_stays_and_a_bad_one_is_not_tried_again(self):
         first = {name: self.registry.publish(name, "1") for name in ("web", "api", "postgres")}
-        services = {name: self.service(name) for name in first} | {"worker": self.service("web")}
+        services = {name: self.service(name) for name in first} | {"worker": self.service("web", None)}
         self.assertIn("because it is a database", self.up("shop", services).stderr)
-        good = self.registry.publish("web", "2", has_index=True)
-        bad = self.registry.publish("api", "2", works=False)
+        good = self.registry.publish("web", "2", platforms=PLATFORMS)
+        bad = self.registry.publish("api", "2", "exit 1")
         self.registry.publish("postgres", "2")
         # One release for each image, in the order of the services.
         eventually(lambda: self.digests("shop")["web"] == good, "the update", within=240)
@@ -65,6 +65,19 @@ class Updates(UpdateTest):
         self.up("shop", services, "--pull", "always")
         self.assertEqual(self.digests("shop")["api"], fixed)
         self.one.cli("app", "delete", "shop", "--yes")
+
+    def test_an_update_that_breaks_a_route_is_rolled_back(self):
+        commands = {"moved": SERVE.replace("8080", "81"), "busy": "nc -ll -p 8080 -e echo 'HTTP/1.0 503 Busy\n'"}
+        for app, command in (commands | {"fine": SERVE}).items():
+            self.registry.publish(app, "1")
+            self.up(app, {"web": self.service(app)})
+            self.one.cli("route", "create", f"{app}.test", "--app", app, "--port", "8080")
+            self.registry.publish(app, "2", command)
+        self.released("fine", 2)
+        for app in commands:
+            self.released(app, 2, "rolled_back")
+            self.assertIn(f"`{app}.test` stopped working", self.app(app)["rollout"]["reason"]["message"])
+        self.one.cli("app", "delete", "fine", *commands, "--yes")
 
     def test_only_running_apps_with_images_from_a_registry_are_updated(self):
         for name in ("stopped", "imported", "fromgit"):
@@ -145,7 +158,7 @@ class Failover(UpdateTest):
         first = {name: self.registry.publish(name, "1") for name in ("web", "api")}
         for name in first:
             self.up(name, {name: self.service(name)})
-        self.registry.publish("api", "2", works=False)
+        self.registry.publish("api", "2", "exit 1")
         self.released("api", 2, "rolled_back")
         former = self.nodes.leader()
         former.kill()

@@ -58,7 +58,18 @@ public struct AppPicture: Hashable, Sendable {
     /// The last failures of tasks that have restarted several times, newest first.
     public var incidents: [TaskID: [TaskIncident]] = [:]
     /// A task proves a release good once it has answered for so long.
-    public var minHealthyMilliseconds = Rollout.minHealthyMillisecondsStandard
+    public var minHealthyMilliseconds: Int64 {
+        get { isAutomaticUpdate ? max(configuredMinHealthy, Self.updateWatchMilliseconds) : configuredMinHealthy }
+        set { configuredMinHealthy = newValue }
+    }
+    private var configuredMinHealthy: Int64 = Rollout.minHealthyMillisecondsStandard
+    /// The running rollout is an automatic update of an app with routes.
+    public var isAutomaticUpdate: Bool = false
+
+    /// The start of the author of an automatic update.
+    public static let updateAuthor: String = "auto_update ("
+    /// No user watches an automatic update, so the leader needs this time to test the app's routes.
+    public static let updateWatchMilliseconds: Int64 = 30_000
 
     public init(
         app: AppRow, services: [ServiceRow], tasks: [TaskRow], rollout: RolloutRow?, down: Set<NodeID> = [],
@@ -141,6 +152,12 @@ public struct AppPicture: Hashable, Sendable {
         if let rollout, rollout.state == .running {
             health = try state.health(app: key)
             if !rollout.rollingBack {
+                if services.contains(where: { $0.spec.automation?.autoUpdate != nil }),
+                    try state.releases(of: key, number: rollout.release).first?.author?.hasPrefix(Self.updateAuthor)
+                        == true
+                {
+                    isAutomaticUpdate = try services.contains { try WebPlan.hasRoute(to: $0, state) }
+                }
                 guide = try state.rolloutGuide(of: key).flatMap { $0.rollout == rollout.id ? $0 : nil }
                 if guide != nil || !openCommands.isEmpty || quiet.contains(where: { $0.keptUntil == nil }) {
                     // What has given its traffic away is made up for no more.

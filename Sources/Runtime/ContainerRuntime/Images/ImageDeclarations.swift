@@ -78,6 +78,22 @@ extension ImageStore {
         return ImageDeclarations(config, architectures: (others.map(\.architecture) + [platform.architecture]).sorted())
     }
 
+    /// See `Runtime.platformDigests`. An image without an index counts for every architecture.
+    func platformDigests(of reference: ImageReference, digest: String) async throws -> [String: String] {
+        var bytes: [UInt8]? = registry.documents.find(digest, of: reference)?.bytes
+        if bytes == nil, try await image(digest: digest, ownedLike: reference) != nil {
+            bytes = try await content.read(digest, bytesMax: ImageLimits.manifestBytesMax)
+        }
+        if bytes == nil {
+            let survey: ImageSurvey = await elsewhere(Self.twin(reference, digest))
+            let origin = ImageOrigin(reference, survey, registry: registry, elsewhere: elsewhere, log: log)
+            bytes = try await origin.manifest(digest).bytes
+        }
+        let named: [ImageOfIndex] =
+            (try? JSON.decode(ManifestIndex.self, from: Data(bytes ?? []))).map(Self.images) ?? []
+        return Dictionary(uniqueKeysWithValues: named.isEmpty ? NodePlatform.architectures.map { ($0, digest) } : named)
+    }
+
     private typealias ImageOfIndex = (architecture: String, digest: String)
 
     private static func images(in index: ManifestIndex) -> [ImageOfIndex] {

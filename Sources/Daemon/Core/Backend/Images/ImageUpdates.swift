@@ -13,39 +13,63 @@ extension ImageChoice {
         /// With its owner.
         package var image: String
         package var digest: String
+        /// The last digest that was rolled back.
+        package var rolledBack: String?
 
         /// Nil unless the container's image is a tag that a registry may move.
         package init?(_ container: ServiceSpec) {
-            guard let digest = container.imageDigest, let reference = try? ImageReference(container.storedImage),
-                reference.digest == nil, !reference.registry.hasSuffix(NameTable.zone)
-            else { return nil }
+            guard let digest = container.imageDigest, container.imageTag != nil else { return nil }
             self.image = container.storedImage
             self.digest = digest
         }
     }
 
-    /// Sends one `HEAD` request, which registries do not count as a pull.
-    /// - Returns: nil if the tag has not moved, and for an image that did not come from the registry.
+    /// Sends one `HEAD` request, which registries do not count as a pull, and one `GET` if the tag has moved.
+    /// - Returns: nil if the tag has no other image for the nodes' platforms, and for an image that did not come from the
+    ///   registry. `pin.rolledBack` if the tag has that image again.
     package func newerDigest(than pin: Pin, in namespace: String) async throws -> String? {
         // An unrelated image may have the same name as a built or imported one.
         let local = try await localCopies(of: pin)
         let pushed = local.compactMap(\.pushedDigest)
         guard local.isEmpty || !pushed.isEmpty else { return nil }
-        let latest = try await HTTPClient.$share.withValue(HTTPClient.share ?? "updates of \(namespace)") {
-            try await backend.effects.runtime.registryDigest(of: pin.image)
+        return try await HTTPClient.$share.withValue(HTTPClient.share ?? "updates of \(namespace)") {
+            let latest: String = try await backend.effects.runtime.registryDigest(of: pin.image)
+            // A push leaves out the other platforms of an index, which changes the digest.
+            if latest == pin.digest || pushed.contains(latest) { return nil }
+            return latest == pin.rolledBack ? latest : try await comparePlatforms(of: latest, with: pin)
         }
-        // A push leaves out the other platforms of an index, which changes the digest.
-        return latest == pin.digest || pushed.contains(latest) ? nil : latest
+    }
+
+    /// An index also changes with its attestations, and with the images of platforms that no node has.
+    private func comparePlatforms(of latest: String, with pin: Pin) async throws -> String? {
+        let runtime: any Runtime = backend.effects.runtime
+        let nodes: Set<String> = try await architectureChoice().nodes
+        let images: [String: String] = try await runtime.platformDigests(of: pin.image, digest: latest)
+            .filter { nodes.isEmpty || nodes.contains($0.key) }
+        func isSame(as digest: String) async -> Bool {
+            // The registry may have deleted the older index.
+            let older: [String: String]? = try? await runtime.platformDigests(of: pin.image, digest: digest)
+            return images.allSatisfy { older?[$0.key] == $0.value }
+        }
+        if await isSame(as: pin.digest) { return nil }
+        if let rolledBack = pin.rolledBack, await isSame(as: rolledBack) { return rolledBack }
+        return latest
     }
 
     /// The nodes keep an image under its tag after an update has replaced it, or after it was rolled back. A deploy that
     /// takes the stored image must not undo the update or the rollback.
-    /// - Returns: `stored`, or else the image that the service runs.
-    func keepingUpdate(of running: ServiceSpec, in app: ObjectKey, over stored: ResolvedImage) async throws
-        -> ResolvedImage
-    {
-        guard let pin = Pin(running), pin.digest != stored.digest else { return stored }
-        let history = try await backend.reader.read { try $0.digestHistory(of: running.name, in: app) }
+    /// - Parameter container: a service, or a container of its pod.
+    /// - Returns: `stored`, or else the image that the app runs under the container's tag.
+    func keepingUpdate(
+        of container: ServiceSpec, in app: ObjectKey, among present: [ServiceSpec], over stored: ResolvedImage
+    ) async throws -> ResolvedImage {
+        guard let tag = container.imageTag,
+            let owner = present.first(where: { $0.automation?.autoUpdate != nil && $0.imageTags.contains(tag) }),
+            let running = (present.filter { $0.name == container.name } + owner.containers)
+                .first(where: { $0.imageTag == tag }),
+            let pin = Pin(running), pin.digest != stored.digest
+        else { return stored }
+        let history = try await backend.reader.read { try $0.digestHistory(of: owner.name, in: app) }
         let isRolledBack = history.rolledBack.contains(stored.digest)
         guard isRolledBack || history.deployed.contains(stored.digest) else { return stored }
         var other = pin
@@ -57,7 +81,7 @@ extension ImageChoice {
         if isRolledBack {
             kept.doubt = Reason(
                 .digestMismatch,
-                "service `\(running.name)` keeps its image, because the newer `\(running.image)` was rolled back",
+                "service `\(container.name)` keeps its image, because the newer `\(running.image)` was rolled back",
                 hint: "to try it again: hivemind up --pull always")
         }
         return kept
@@ -87,4 +111,16 @@ extension ImageChoice {
         }
         return found.filter { $0.importedAt != nil }
     }
+}
+
+extension ServiceSpec {
+    /// The image in full, which is the same for all its spellings. Nil unless a registry may move it.
+    package var imageTag: String? {
+        guard let reference = try? ImageReference(storedImage), reference.digest == nil,
+            !reference.registry.hasSuffix(NameTable.zone)
+        else { return nil }
+        return reference.description
+    }
+
+    package var imageTags: Set<String> { Set(containers.compactMap(\.imageTag)) }
 }

@@ -22,8 +22,8 @@ extension ImageChoice {
             if stored == nil, pull[service.name] == .never { throw Self.neverPulled(service.image) }
             let running = present.first { $0.name == service.name && $0.storedImage == service.storedImage }
             images[service.name] = Self.chosenImage(stored, running: running)
-            if service.automation?.autoUpdate != nil, let running, let image = images[service.name] {
-                images[service.name] = try await keepingUpdate(of: running, in: app, over: image)
+            if let image = images[service.name] {
+                images[service.name] = try await keepingUpdate(of: service, in: app, among: present, over: image)
             }
         }
         return images

@@ -16,6 +16,8 @@ package struct UpdateRecord: Hashable, Codable, Sendable {
     package var rolledBack: [String] = []
     /// The release of the last update.
     package var release: Int?
+    /// How well each route of the app answered before that release, as `RouteWatch` ranks it.
+    package var routes: [String: Int]?
     /// The error of the last attempt, and the start of this series of errors.
     package var failure: Reason?
     package var failingSince: Timestamp?

@@ -15,6 +15,8 @@ package struct UpdateCheck: DeployHook {
                     "\(subject), because it is a database; `hivemind image outdated` reports its newer images")
             } else if service.containers.allSatisfy({ $0.image.contains("@") }) {
                 RequestContext.current?.warn("\(subject), because its image is pinned to a digest")
+            } else if let database = service.database(among: spec.services) {
+                RequestContext.current?.warn("\(subject), because the database `\(database.name)` has the same image")
             }
         }
         return spec

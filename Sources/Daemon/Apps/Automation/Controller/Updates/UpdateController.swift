@@ -11,6 +11,7 @@ package struct UpdateController: Controller {
     package struct Memory: Sendable {
         /// Set after a failure, so that other writes to the app do not repeat the requests to its registry.
         fileprivate var retryAt: Timestamp?
+        fileprivate var watch: RouteWatch = RouteWatch()
     }
 
     package static let name: String = "auto_updates"
@@ -39,12 +40,15 @@ package struct UpdateController: Controller {
 
     package func reconcile(_ app: ObjectKey, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
         var run = try await UpdateRun(of: app, backend)
+        if try await run.watchRoutes(with: &memory.watch) { return .after(.seconds(1)) }
+        memory.watch = RouteWatch()
         // The end of a rollout is an event of its app, which starts the next run.
         if !run.isWaiting, run.now >= memory.retryAt ?? run.now {
             try await run.updateDueServices()
             memory.retryAt = run.retryAt
         }
         try await run.save()
+        if run.hasDeployed { return .after(.seconds(1)) }
         guard let next = run.nextCheck else { return .done }
         let wait = max(next, memory.retryAt ?? next) - Clock.now()
         return .after(.milliseconds(max(wait, run.isWaiting ? 30_000 : 0)))

@@ -34,6 +34,14 @@ final class OutdatedReport: Sendable {
         case unknown(Reason)
     }
 
+    private struct Subject: Sendable {
+        var row: ServiceRow
+        var place: Int
+        var pin: ImageChoice.Pin
+        /// The service whose schedule updates this image; `row` if there is none.
+        var owner: ServiceRow
+    }
+
     private static let answersMax: Int = 10_000
     /// Many images of a registry that hangs must not keep the others from being reported.
     private static let timeLimit: Duration = .seconds(60)
@@ -47,39 +55,50 @@ final class OutdatedReport: Sendable {
 
     /// - Parameter namespace: nil for all, as is `app`.
     func list(namespace: String?, app: String?, maxAge: Duration) async throws -> OutdatedImages {
-        let services = try await backend.state.read { view in
-            try view.services(namespace: namespace, app: app).filter { row in
-                try !row.removed && view.job(row.app) == nil && view.app(row.app)?.deleting == false
-            }
-        }
-        let pins = services.flatMap(\.spec.containers).compactMap(ImageChoice.Pin.init)
+        let subjects = try await backend.state.read { try Self.subjects(namespace: namespace, app: app, $0) }
         let end = ContinuousClock.now + Self.timeLimit
-        let found = try await ImageQuestions.answers(to: pins) { [self] pin in
+        let found = try await ImageQuestions.answers(to: subjects.map(\.pin)) { [self] pin in
             try await answer(for: pin, in: namespace, maxAge: maxAge, by: end)
         }
         return try await backend.state.read { [grants = backend.grants] view in
             var list = OutdatedImages(index: try view.meta().appliedIndex)
-            for row in services {
-                for (place, container) in row.spec.containers.enumerated() {
-                    guard let pin = ImageChoice.Pin(container), let answer = found[pin] else { continue }
-                    switch answer {
-                    case .current: break
-                    case .newer(let latest):
-                        var item = OutdatedImage(
-                            app: row.app, service: row.name, image: container.image, digest: pin.digest,
-                            latestDigest: latest)
-                        if place > 0 { item.container = container.name }
-                        try Self.addUpdate(to: &item, of: row, grants, view)
-                        list.items.append(item)
-                    case .unknown(let reason):
-                        let item = UncheckedImage(
-                            app: row.app, service: row.name, image: container.image, reason: reason)
-                        list.unchecked = (list.unchecked ?? []) + [item]
-                    }
+            for subject in subjects {
+                let (row, container) = (subject.row, subject.row.spec.containers[subject.place])
+                switch found[subject.pin] {
+                case .current, nil: break
+                case .newer(let latest):
+                    var item = OutdatedImage(
+                        app: row.app, service: row.name, image: container.image, digest: subject.pin.digest,
+                        latestDigest: latest)
+                    if subject.place > 0 { item.container = container.name }
+                    try Self.addUpdate(to: &item, of: subject.owner, grants, view)
+                    list.items.append(item)
+                case .unknown(let reason):
+                    let item = UncheckedImage(app: row.app, service: row.name, image: container.image, reason: reason)
+                    list.unchecked = (list.unchecked ?? []) + [item]
                 }
             }
             return list
         }
+    }
+
+    private static func subjects(namespace: String?, app: String?, _ view: StateView) throws -> [Subject] {
+        let services: [ServiceRow] = try view.services(namespace: namespace, app: app).filter { row in
+            try !row.removed && view.job(row.app) == nil && view.app(row.app)?.deleting == false
+        }
+        let scheduled = Dictionary(grouping: services.filter { $0.spec.automation?.autoUpdate != nil }, by: \.app)
+        var subjects: [Subject] = []
+        for row in services {
+            for (place, container) in row.spec.containers.enumerated() {
+                guard let tag = container.imageTag, var pin = ImageChoice.Pin(container) else { continue }
+                let owners: [ServiceRow] = (scheduled[row.app] ?? []).filter { $0.spec.imageTags.contains(tag) }
+                let owner: ServiceRow = owners.first { $0.name == row.name } ?? owners.first ?? row
+                pin.rolledBack = try view.get(UpdateRecord.records, ObjectPart(row.app, owner.name))?.value.rolledBack
+                    .last
+                subjects.append(Subject(row: row, place: place, pin: pin, owner: owner))
+            }
+        }
+        return subjects
     }
 
     private static func addUpdate(to item: inout OutdatedImage, of row: ServiceRow, _ grants: Grants, _ view: StateView)

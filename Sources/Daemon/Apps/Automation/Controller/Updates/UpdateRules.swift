@@ -50,6 +50,11 @@ extension ServiceSpec {
         operatorName != nil || runsDatabaseServer
             || containers.contains { Self.otherDatabases.contains($0.imageBaseName) }
     }
+
+    /// A database that an update of this service would change too.
+    func database(among services: [ServiceSpec]) -> ServiceSpec? {
+        services.first { $0.isDatabase && !$0.imageTags.isDisjoint(with: imageTags) }
+    }
 }
 
 extension StateView {
@@ -65,6 +70,8 @@ extension Grants {
     func hold(on service: ServiceRow, in view: StateView) throws -> OutdatedImage.Hold? {
         if service.spec.isDatabase { return .database }
         guard service.spec.automation?.autoUpdate != nil else { return nil }
+        let present: [ServiceSpec] = try view.services(of: service.app).filter { !$0.removed }.map(\.spec)
+        if service.spec.database(among: present) != nil { return .database }
         if try view.hasStoppedParts(service.app) { return .stopped }
         do { try check(CoreWork(service.app, .update(service.spec)), in: view) } catch let problem as Problem
             where problem.code == .forbidden

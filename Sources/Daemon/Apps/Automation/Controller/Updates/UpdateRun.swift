@@ -6,6 +6,7 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import HTTPAPI
 internal import Model
+internal import Orchestrator
 internal import Store
 
 /// One run of `UpdateController` for an app. It creates at most one release.
@@ -21,13 +22,20 @@ struct UpdateRun: Sendable {
     private struct Snapshot: Sendable {
         var version: UInt64 = 0
         var isWaiting: Bool = false
+        /// Nil unless it is running.
+        var rollout: RolloutRow?
+        /// Those with a schedule.
         var services: [Service] = []
+        var allServices: [ServiceSpec] = []
+        /// The digests, by service.
+        var rolledBack: [String: [String]] = [:]
         var stored: [StoredRecord<ObjectPart, UpdateRecord>] = []
     }
 
     let now: Timestamp = Clock.now()
     /// When to continue after a failure.
     private(set) var retryAt: Timestamp?
+    private(set) var hasDeployed: Bool = false
 
     private let app: ObjectKey
     private let backend: NodeBackend
@@ -40,13 +48,13 @@ struct UpdateRun: Sendable {
     }
 
     /// An update must not replace a release that is still rolling out, or start an app that is being restored.
-    var isWaiting: Bool { snapshot.isWaiting }
+    var isWaiting: Bool { snapshot.isWaiting || hasDeployed }
 
     /// Nil if no service has a schedule.
     var nextCheck: Timestamp? { snapshot.services.compactMap { $0.record.nextCheck(now: now) }.min() }
 
-    /// Services with the same images change together, because they may depend on having the same version. Each other
-    /// image gets its own release, so that a bad image does not hold back a good one.
+    /// All services with an image change together, with or without a schedule, because they may depend on having the same
+    /// version. Each other image gets its own release, so that a bad image does not hold back a good one.
     mutating func updateDueServices() async throws {
         var groups: [[String]: [Int]] = [:]
         for (index, service) in snapshot.services.enumerated() where service.record.isDue(now: now) {
@@ -56,7 +64,7 @@ struct UpdateRun: Sendable {
                 snapshot.services[index].record.finishCheck(at: now)
             }
         }
-        for group in groups.values.sorted(by: { $0[0] < $1[0] }) where !snapshot.isWaiting {
+        for group in groups.values.sorted(by: { $0[0] < $1[0] }) where !isWaiting {
             do {
                 try await update(group)
                 for index in group { snapshot.services[index].record.finishCheck(at: now) }
@@ -86,20 +94,49 @@ struct UpdateRun: Sendable {
         if !items.isEmpty { try await backend.write(.changeRecords(ChangeRecords(items))) }
     }
 
+    /// Fails the running update if a route that worked before has stopped working.
+    /// - Returns: whether an update is being watched.
+    func watchRoutes(with watch: inout RouteWatch) async throws -> Bool {
+        guard let rollout = snapshot.rollout, !rollout.rollingBack,
+            let before = snapshot.services.first(where: { $0.record.release == rollout.release })?.record.routes
+        else { return false }
+        let probes: [String: RouteWatch.Probe] = try await backend.state.read { [app] view in
+            guard let picture = try AppPicture(view, app), picture.hasAllServicesUp, picture.guide?.pausedAt == nil
+            else { return [:] }
+            return try RouteWatch.probes(of: app, in: view)
+        }
+        let answers: [String: Int] = await RouteWatch.answers(to: probes)
+        if let key = watch.failure(in: answers, before: before, now: now), let probe = probes[key] {
+            let reason: Reason = RouteWatch.reason(for: probe, answer: answers[key])
+            try await backend.write(.endRollout(EndRollout(id: rollout.id, outcome: .failed(reason, task: nil))))
+        }
+        return true
+    }
+
     private mutating func update(_ group: [Int]) async throws {
-        let pins = group.flatMap { snapshot.services[$0].spec.containers }.compactMap(ImageChoice.Pin.init)
+        let owner: ServiceSpec = snapshot.services[group[0]].spec
+        let tags: Set<String> = owner.imageTags
+        let members: [ServiceSpec] = snapshot.allServices.filter { !$0.imageTags.isDisjoint(with: tags) }
+        let rolledBack: [String] = members.flatMap { snapshot.rolledBack[$0.name] ?? [] }
+        func pin(_ container: ServiceSpec) -> ImageChoice.Pin? {
+            guard let tag = container.imageTag, tags.contains(tag), var pin = ImageChoice.Pin(container) else {
+                return nil
+            }
+            pin.rolledBack = rolledBack.last
+            return pin
+        }
+        let pins: [ImageChoice.Pin] = members.flatMap(\.containers).compactMap(pin)
         let newer = try await ImageQuestions.answers(to: pins) { [backend, app] pin in
             try await ImageChoice(backend).newerDigest(than: pin, in: app.namespace)
         }
         var digests: [String: String] = [:]
-        var changed: [Int: ServiceSpec] = [:]
-        for index in group {
-            let service = snapshot.services[index]
-            var spec = service.spec
-            for (place, container) in service.spec.containers.enumerated() {
-                guard let pin = ImageChoice.Pin(container), let latest = newer[pin] ?? nil,
-                    !service.record.rolledBack.contains(latest)
-                else { continue }
+        var changed: [ServiceSpec] = []
+        for member in members {
+            var spec: ServiceSpec = member
+            for (place, container) in member.containers.enumerated() {
+                guard let pin = pin(container), let latest = newer[pin] ?? nil, !rolledBack.contains(latest) else {
+                    continue
+                }
                 digests[container.image] = latest
                 // The deploy resolves an image that has no digest.
                 if place == 0 {
@@ -107,13 +144,18 @@ struct UpdateRun: Sendable {
                 } else {
                     spec.pod?.containers?[place - 1].spec.imageDigest = nil
                 }
-                changed[index] = spec
             }
+            if spec != member { changed.append(spec) }
         }
-        guard let first = changed.keys.min() else { return }
-        let release = try await deploy(Array(changed.values), with: digests, as: snapshot.services[first].spec)
-        for index in changed.keys { snapshot.services[index].record.release = release }
-        snapshot.isWaiting = true
+        guard !changed.isEmpty else { return }
+        let probes = try await backend.state.read { [app] in try RouteWatch.probes(of: app, in: $0) }
+        let routes: [String: Int] = await RouteWatch.answers(to: probes)
+        let release: Int = try await deploy(changed, with: digests, as: owner)
+        for index in group {
+            snapshot.services[index].record.release = release
+            snapshot.services[index].record.routes = routes.isEmpty ? nil : routes
+        }
+        hasDeployed = true
     }
 
     /// - Parameter owner: its grant covers all services with the same images.
@@ -127,7 +169,7 @@ struct UpdateRun: Sendable {
         let work = try await backend.state.read { [app] in try CoreWork(app, .update(owner)).work(in: $0) }
         let audit: @Sendable (Caller) -> Act = { [app] caller in
             var act = Act(by: caller, what: "deploy", kind: .app, namespace: app.namespace, name: app.name)
-            act.actor = Act.capped("auto_update (\(caller.label))")
+            act.actor = Act.capped("\(AppPicture.updateAuthor)\(caller.label))")
             return act
         }
         return try await backend.perform(as: work, audit: audit) { [backend, app] in
@@ -153,14 +195,18 @@ struct UpdateRun: Sendable {
         }
         guard let row = try view.app(app), !row.deleting else { return snapshot }
         snapshot.version = row.version
-        snapshot.isWaiting =
-            try view.rollout(app: app)?.state == .running || view.namespacesHeldByImport().contains(app.namespace)
+        snapshot.rollout = try view.rollout(app: app).flatMap { $0.state == .running ? $0 : nil }
+        snapshot.isWaiting = try snapshot.rollout != nil || view.namespacesHeldByImport().contains(app.namespace)
         let releases = try view.releases(of: app)
         for service in try view.services(of: app) where !service.removed {
-            guard let schedule = service.spec.automation?.autoUpdate else { continue }
             let old = snapshot.stored.first { $0.key.part == service.name }?.value
+            let rolledBack: [String] = DigestHistory(of: service.name, in: releases, earlier: old?.rolledBack ?? [])
+                .rolledBack
+            snapshot.allServices.append(service.deployed)
+            snapshot.rolledBack[service.name] = rolledBack
+            guard let schedule = service.spec.automation?.autoUpdate else { continue }
             var record = UpdateRecord.following(schedule, after: old, now: now)
-            record.rolledBack = DigestHistory(of: service.name, in: releases, earlier: record.rolledBack).rolledBack
+            record.rolledBack = rolledBack
             let hold = try record.isDue(now: now) ? grants.hold(on: service, in: view) : nil
             snapshot.services.append(Service(spec: service.deployed, hold: hold, record: record))
         }
