@@ -9,6 +9,7 @@ let targets: [Target] = [
     c("CLinux", "Base/CLinux"),
     c("CCurl", "Base/CCurl", links: ["dl"]),
     c("CUnpack", "Base/CUnpack", links: ["z", "dl"]),
+    c("CRE2", "Base/CRE2", links: [":libre2.a"]),
     c("CBuildStamp", "Base/CBuildStamp"),
     c("CCrashReports", "Base/CCrashReports"),
     c("CICUData", "Base/CICUData"),
@@ -39,7 +40,7 @@ let targets: [Target] = [
     module("HTTPClient", "Base/HTTPClient", [.optimized], uses: "CCurl Programs"),
 
     // Specs, validation and the API that clients and the daemon share.
-    module("Model", "Model", [.optimized], uses: "BaseText"),
+    module("Model", "Model", [.optimized], uses: "BaseText CRE2"),
     module("BackupFormat", "Model/BackupFormat", uses: "Model Crypto"),
     module("APIModel", "API/Core", [.optimized], uses: "Model"),
     module("APIClient", "API/Client", [.optimized, .loose], uses: "APIModel HTTPClient Crypto"),

@@ -43,14 +43,10 @@ extension FuzzTarget {
         FuzzTarget("cron", kib: 64) { _ = try Schedule($0[0]).next(after: now, in: accepted(ZoneRule($0[1]))) },
         FuzzTarget("log-filter", kib: 64) { input in
             _ = try? LogSelection.Target(input[2][...])
-            var matcher: LineMatcher = LineMatcher(try LinePattern(input[0]))
-            _ = matcher.matches(Array(input[1].utf8)[...])
+            _ = try LinePattern(input[0]).matches(input[1])
         },
         FuzzTarget("job-progress", kib: 64) { try accepted(JobProgress($0.text)) },
-        FuzzTarget("metric-query", kib: 4) { input in
-            var selection: LabelSelection = LabelSelection(try MetricExpression(input.text).matchers)
-            _ = selection.contains(["app": "web"])
-        },
+        FuzzTarget("metric-query", kib: 4) { _ = try MetricExpression($0.text).selects(["app": "web"]) },
         FuzzTarget("metric-range", kib: 1) { input in
             _ = try MetricSpan(from: Int64(input[0]), to: Int64(input[1]), step: Int64(input[2]), now: 1_800_000_000)
                 .end

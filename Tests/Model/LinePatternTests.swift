@@ -4,11 +4,6 @@ import Model
 import Testing
 
 @Suite struct LinePatternTests {
-    private static func matches(_ pattern: String, _ line: String) throws -> Bool {
-        var matcher = LineMatcher(try LinePattern(pattern))
-        return matcher.matches(Array(line.utf8)[...])
-    }
-
     @Test(
         arguments: [
             ("error", "an error here", true), ("error", "an eror here", false), ("", "", true), ("^a", "ba", false),
@@ -22,31 +17,18 @@ import Testing
             ("(?i)ErRor", "an eRRor", true), ("(?i)[a-c]x", "BX", true), ("(a*)*b", "aaac", false),
             ("a.*?b", "a--b", true),
             ("[[:digit:]]x", "4x", true), ("(a|b|)c", "c", true), ("Grüße", "Viele Grüße", true),
+            (#"a\{,2}{,}"#, "a{,2}{,}", true), (#"\e\[\€\\e"#, "\u{1B}[€\\e", true), ("^a.b$", "a\0b", true),
         ] as [(String, String, Bool)])
     func `an expression means what it does elsewhere`(pattern: String, line: String, isFound: Bool) throws {
-        try expectEqual(Self.matches(pattern, line), isFound)
+        try expectEqual(LinePattern(pattern).matches(line), isFound)
     }
 
     @Test(arguments: [
         "(", ")", "a)", "[a", "*", "a|*", #"a\"#, #"(a)\1"#, "(?=a)", "a{3,2}", "a{9999}", "((a{900}){900}){900}",
-        "((()){1000}){1000}", #"\q"#, "[b-a]", String(repeating: "(", count: 400), String(repeating: "a", count: 1001),
+        #"\pL{9}"#, #"\q"#, "[b-a]", String(repeating: "(", count: 400), String(repeating: "a", count: 1001),
     ])
     func `what is not an expression, or too large, is refused with advice`(pattern: String) {
         let flaw = #expect(throws: LinePattern.Flaw.self) { try LinePattern(pattern) }
         expectEqual(flaw?.hint.isEmpty, false)
-    }
-
-    /// More states than are remembered.
-    @Test func `an expression that is in many places at once still ends and is right`() throws {
-        let pattern = "a" + String(repeating: "[ab]", count: 12) + "$"
-        var matcher = LineMatcher(try LinePattern(pattern))
-        var line: [UInt8] = [], number: UInt32 = 1
-        for _ in 0..<20_000 {
-            number = number &* 1_664_525 &+ 1_013_904_223
-            line.append(number >> 31 == 0 ? UInt8(ascii: "a") : UInt8(ascii: "b"))
-        }
-        for length in (line.count - 50)..<line.count {
-            expectEqual(matcher.matches(line[..<length]), (line[length - 13] == UInt8(ascii: "a")))
-        }
     }
 }

@@ -12,8 +12,6 @@ final class TaskLogReader {
     /// A reader that does not follow ends at the first line written after it began: it must not race a busy writer.
     private let until: Timestamp?
     private let begun: Timestamp
-    private var matcher: LineMatcher?
-    private var scope: LineMatcher?
     private var descriptor: Int32 = -1
     private var file = TaskLogFile(attempt: 0, age: 0)
     private var inode: UInt64 = 0
@@ -38,8 +36,6 @@ final class TaskLogReader {
         self.query = query
         begun = now
         until = query.follow || query.isEnding ? query.until : min(now, query.until ?? now)
-        matcher = query.pattern.map { LineMatcher($0) }
-        scope = query.scope.map { LineMatcher($0) }
     }
 
     deinit { closeFile() }
@@ -188,13 +184,12 @@ final class TaskLogReader {
     }
 
     private func append(_ line: TaskLogJoiner.Line, to lines: inout [TaskLogLine]) {
-        if scope != nil {
-            guard scope?.matches(line.text) ?? true else { return }
-            let text = line.text.firstIndex(of: UInt8(ascii: "\t")).map { line.text[($0 + 1)...] } ?? line.text
-            guard matcher?.matches(text) ?? true else { return }
-        } else {
-            guard matcher?.matches(line.text) ?? true else { return }
+        var text: ArraySlice<UInt8> = line.text
+        if let scope = query.scope {
+            guard scope.matches(String(decoding: text, as: UTF8.self)) else { return }
+            if let tab = text.firstIndex(of: UInt8(ascii: "\t")) { text = text[(tab + 1)...] }
         }
+        if let pattern = query.pattern, !pattern.matches(String(decoding: text, as: UTF8.self)) { return }
         if skip > 0 {
             skip -= 1
         } else if query.since.map({ line.at >= $0 }) ?? true {

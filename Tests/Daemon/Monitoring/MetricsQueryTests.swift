@@ -57,9 +57,9 @@ import Testing
     }
 
     @Test func `patterns are about whole labels`() throws {
-        var selection = LabelSelection(try MetricExpression(#"cpu_percent{app=~"we.|db",service!~"x.*"}"#).matchers)
-        #expect(selection.contains(["app": "web", "service": "a"]) && selection.contains(["app": "db"]))
-        #expect(!selection.contains(["app": "webs"]) && !selection.contains(["app": "web", "service": "xy"]))
+        let query = try MetricExpression(#"cpu_percent{app=~"we.|db",service!~"x.*"}"#)
+        #expect(query.selects(["app": "web", "service": "a"]) && query.selects(["app": "db"]))
+        #expect(!query.selects(["app": "webs"]) && !query.selects(["app": "web", "service": "xy"]))
     }
 
     @Test func `a target is an app, a service, a replica, a task or a node`() throws {

@@ -191,6 +191,7 @@ class Notices(ReleaseTest):
             "Kirill Simonov",
             "WIDE Project",
             "Unicode",
+            "The RE2 Authors",
         ):
             self.assertIn(words, text)
 

@@ -52,8 +52,8 @@ def has_effects(path: str) -> bool:
 
 
 def may_hold_vectors_across_await(path: str) -> bool:
-    """The two exempt files are synchronous and keep their vectors in arrays."""
-    return path.startswith("Sources/") and not path.endswith(("/LinePattern.swift", "/MetricFrames.swift"))
+    """The exempt file is synchronous and keeps its vectors in arrays."""
+    return path.startswith("Sources/") and not path.endswith("/MetricFrames.swift")
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,7 @@
 
 /// A regular expression that is matched without backtracking (Thompson, 1968), so `(a+)+$` takes linear time.
 ///
-/// `LinePattern` has the syntax of grep and works on the bytes of one line. Schemas need Unicode classes and line ends.
+/// RE2, which `LinePattern` uses, rejects large counts and needs too much memory for repeated Unicode classes.
 struct SchemaPattern: Sendable {
     private enum Step: Sendable {
         case scalar(ScalarClass, then: Int)

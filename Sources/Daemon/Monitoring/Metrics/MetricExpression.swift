@@ -198,22 +198,12 @@ package struct MetricExpression: Hashable, Codable, Sendable {
     }
 }
 
-/// Chooses subjects by their labels; remembers what patterns learn.
-struct LabelSelection: Sendable {
-    private var matchers: [(matcher: MetricExpression.Matcher, pattern: LineMatcher?)]
-
-    init(_ matchers: [MetricExpression.Matcher]) {
-        self.matchers = matchers.map { ($0, $0.pattern.map { LineMatcher($0) }) }
-    }
-
-    /// A label that is not there is empty.
-    mutating func contains(_ labels: [String: String]) -> Bool {
-        for index in matchers.indices {
-            let matcher = matchers[index].matcher
-            let value = labels[matcher.label] ?? ""
-            let isThere = matchers[index].pattern?.matches(Array(value.utf8)[...]) ?? (value == matcher.text)
-            if isThere == matcher.isNot { return false }
+extension MetricExpression {
+    /// A missing label counts as empty.
+    func selects(_ labels: [String: String]) -> Bool {
+        matchers.allSatisfy { matcher in
+            let value: String = labels[matcher.label] ?? ""
+            return (matcher.pattern?.matches(value) ?? (value == matcher.text)) != matcher.isNot
         }
-        return true
     }
 }

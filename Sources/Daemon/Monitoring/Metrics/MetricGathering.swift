@@ -30,7 +30,6 @@ struct MetricGathering {
 
     private let query: MetricQuery
     private let node: String
-    private var selection: LabelSelection
     private var bins: [Bins] = []
     private var known: [MetricSubject: [Course]] = [:]
     /// By the numbers of the present file.
@@ -41,7 +40,6 @@ struct MetricGathering {
     init(_ query: MetricQuery, node: String) {
         self.query = query
         self.node = node
-        selection = LabelSelection(query.expression.matchers)
     }
 
     mutating func beginFile() { courses = [] }
@@ -81,7 +79,7 @@ struct MetricGathering {
         let metrics = query.expression.metrics.filter { $0.kind == subject.kind }
         guard !metrics.isEmpty, query.target?.matches(subject, node: node) ?? true else { return [] }
         let labels = subject.labels(node: node)
-        guard selection.contains(labels) else { return [] }
+        guard query.expression.selects(labels) else { return [] }
         return metrics.map { metric in
             if let excess = query.excess(bins.count + 1) {
                 problem = excess

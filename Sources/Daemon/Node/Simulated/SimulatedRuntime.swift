@@ -537,8 +537,6 @@ package final class SimulatedRuntime: Runtime {
 extension TaskLogQuery {
     fileprivate func wants(_ line: TaskLogLine) -> Bool {
         guard since.map({ line.at >= $0 }) ?? true, until.map({ line.at <= $0 }) ?? true else { return false }
-        guard let pattern else { return true }
-        var matcher = LineMatcher(pattern)
-        return matcher.matches(Array(line.text.utf8)[...])
+        return pattern?.matches(line.text) ?? true
     }
 }

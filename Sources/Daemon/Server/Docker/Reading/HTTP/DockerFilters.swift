@@ -49,14 +49,14 @@ package struct DockerFilters: Sendable {
 
     /// The test for a key whose values are regular expressions, such as `name`. It passes everything if the key is absent.
     package func pattern(_ key: String) throws -> (String) -> Bool {
-        var matchers: [LineMatcher] = []
+        var patterns: [LinePattern] = []
         for text in self[key] {
             if text.isEmpty { return { _ in true } }
-            do { matchers.append(LineMatcher(try LinePattern(text))) } catch {
+            do { patterns.append(try LinePattern(text)) } catch {
                 throw DockerError(400, "invalid filter '\(key)=\(text.prefix(100))': \(error.message)")
             }
         }
-        return { text in matchers.isEmpty || matchers.indices.contains { matchers[$0].matches(Array(text.utf8)[...]) } }
+        return { text in patterns.isEmpty || patterns.contains { $0.matches(text) } }
     }
 
     package func flag(_ key: String) throws -> Bool? {
