@@ -60,6 +60,13 @@ public struct Image {
             let plugins = Files.parent(try Files.resolve(library)) + "/libmariadb3/plugin"
             if Files.isDirectory(plugins) { try addTree(plugins, as: plugins) }
         }
+        // iconv loads a module for each `--encoding`.
+        for library in try Host.libraries(named: ["libc.so.6"]) {
+            let modules: String = Files.parent(try Files.resolve(library)) + "/gconv"
+            let wanted: [String] = ["/gconv-modules", "/UTF-", "/CP125"]
+            guard Files.isDirectory(modules) else { continue }
+            try addTree(modules, as: modules) { path in !wanted.contains(where: path.containsBytes) }
+        }
         var layer = Layer()
         try layer.addProgram("/proc/self/exe", named: "hops")
         try append(layer)

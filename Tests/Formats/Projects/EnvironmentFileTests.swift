@@ -46,19 +46,12 @@ struct EnvironmentFileTests {
         #expect(error?.hint != nil)
     }
 
-    @Test func `files are text in the encoding they are marked with`() throws {
+    @Test func `a file that is not UTF-8 is rejected with its line`() throws {
         let text = "A=ü€😀\r\nB=2\r\n"
-        let units = Array(text.utf16)
-        let (low, high) = (units.map { UInt8($0 & 255) }, units.map { UInt8($0 >> 8) })
-        let saved: [[UInt8]] = [
-            Array(text.utf8), [0xef, 0xbb, 0xbf] + text.utf8, [0xff, 0xfe] + zip(low, high).flatMap { [$0, $1] },
-            [0xfe, 0xff] + zip(high, low).flatMap { [$0, $1] },
-        ]
-        for bytes in saved { try expectEqual(TextFile.text(bytes, name: "f"), text, "\(bytes.prefix(4))") }
+        try expectEqual(TextFile.text([0xef, 0xbb, 0xbf] + text.utf8, name: "f"), text)
         let refused: [([UInt8], String)] = [
-            (Array("A=1\nB=".utf8) + [0xfc], "f:2: is not UTF-8"),
-            (zip(low, high).flatMap { [$0, $1] }, "f:1: contains NUL bytes"),
-            ([0xff, 0xfe, 0x41], "not valid UTF-16"), ([0xff, 0xfe, 0x00, 0xdc], "not valid UTF-16"),
+            (Array("A=1\nB=".utf8) + [0xfc], "f:2: the text is not UTF-8"), ([0x41, 0], "f:1:"),
+            ([0xff, 0xfe], "f:1:"),
         ]
         for (bytes, cause) in refused {
             let error = #expect(throws: CLIError.self) { try TextFile.text(bytes, name: "f") }

@@ -138,7 +138,7 @@ class PythonFunctionTest(HopsTest):
         source = '@udf(str, mode="python")\ndef city(x): return "Köln"'
         self.assertIn("not UTF-8", self.fails("tf", "create", "--file", self.write("f.py", source.encode("cp1252"))))
         self.assertEqual(
-            self.json("tf", "create", "--file", self.write("f.py", source.encode("utf-16")))["sourceCode"], source
+            self.json("tf", "create", "--file", self.write("f.py", source.encode("utf-8-sig")))["sourceCode"], source
         )
         self.assertEqual(
             self.json("tf", "create", "--code", source.replace("\n", "\\n"), "--version=2")["sourceCode"], source

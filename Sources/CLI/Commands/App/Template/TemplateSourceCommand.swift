@@ -7,6 +7,7 @@ internal import Compose
 internal import Console
 internal import FeatureAPI
 internal import Model
+internal import Parse
 internal import Projects
 
 struct TemplateSourceCommand: ParsableCommand {
@@ -28,7 +29,7 @@ struct TemplateSourceCommand: ParsableCommand {
             case .directory: request.files = try TemplateReader.files(in: path)
             case .file:
                 request.files = [
-                    PathText.name(of: path): String(decoding: try LocalFiles.real.read(path), as: UTF8.self)
+                    PathText.name(of: path): try TextFile.text(try LocalFiles.real.read(path), name: path)
                 ]
             }
         } catch let problem as Problem {

@@ -3,6 +3,7 @@ internal import APIClient
 internal import ArgumentParser
 internal import Console
 internal import Model
+internal import Parse
 
 struct ClusterCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -115,7 +116,7 @@ struct ClusterCreate: AsyncParsableCommand {
             servesDNS: serveDns, encrypts: !noEncrypt, email: email, acmeDirectory: acmeDirectory,
             addresses: advertise.compactMap { IPv4Address($0) }, peerPort: ports.peerPort, apiPort: ports.apiPort)
         if let acmeCaFile {
-            let text = String(decoding: try terminal.readFile(.file(acmeCaFile)), as: UTF8.self)
+            let text = try TextFile.text(try terminal.readFile(.file(acmeCaFile)), name: acmeCaFile)
             guard text.split(whereSeparator: \.isNewline).contains("-----BEGIN CERTIFICATE-----") else {
                 throw CLIError.usage("`\(acmeCaFile)` contains no certificate", hint: "pass a file in the PEM format")
             }

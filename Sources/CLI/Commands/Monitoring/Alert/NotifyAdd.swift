@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import Console
 internal import Model
+internal import Parse
 
 struct NotifyAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -54,7 +55,7 @@ struct NotifyAdd: AsyncParsableCommand {
             var text = url
             if url == "-" {
                 text =
-                    String(decoding: try output.terminal.readSecret("URL", from: .standardInput), as: UTF8.self)
+                    try TextFile.text(try output.terminal.readSecret("URL", from: .standardInput), name: "the URL")
                     .split(whereSeparator: \.isWhitespace).first.map(String.init) ?? ""
             }
             request = NotifyRequest(kind: kind, url: Secret(text))

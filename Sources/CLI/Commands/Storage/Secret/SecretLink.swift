@@ -6,6 +6,7 @@ internal import CommandSupport
 internal import Console
 internal import FeatureAPI
 internal import Model
+internal import Parse
 
 struct SecretLink: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -131,10 +132,10 @@ struct SecretLink: AsyncParsableCommand {
         request.refresh = every
         request.credentials = try credentialsFile.map { path in
             let bytes = try terminal.readSecret("credentials", from: InputSource(argument: path), isMultiline: true)
-            return Secret(String(decoding: bytes, as: UTF8.self))
+            return Secret(try TextFile.text(bytes, name: path))
         }
         request.ca = try caFile.map {
-            String(decoding: try terminal.readFile(InputSource(argument: $0)), as: UTF8.self)
+            try TextFile.text(try terminal.readFile(InputSource(argument: $0)), name: $0)
         }
         return request
     }
