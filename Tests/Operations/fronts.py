@@ -118,18 +118,25 @@ class Up:
 
     def run(self, files, *flags, **options):
         self.write(files)
-        return self.node.cli("up", "-f", self.folder / "compose.yaml", "--build", *flags, timeout=400, **options)
+        return self.node.cli("up", self.folder, "-p", APP, *flags, timeout=400, **options)
+
+    def attempt(self, files):
+        """Returns whether the deploy has succeeded, and its text."""
+        done = self.run(files, code=None)
+        return done.returncode == 0, flat(done)
 
     def plan(self, files):
         return flat(self.run(files, "--dry-run"))
 
     def deploy(self, files):
-        return flat(self.run(files))
+        has_succeeded, text = self.attempt(files)
+        assert has_succeeded, text
+        return text
 
     def refusal(self, files):
-        done = self.run(files, code=None)
-        assert done.returncode != 0, flat(done)
-        return flat(done)
+        has_succeeded, text = self.attempt(files)
+        assert not has_succeeded, text
+        return text
 
     def roll_back(self):
         self.node.cli("rollback", APP, timeout=400)
@@ -151,16 +158,13 @@ class API(Up):
     def send(self, files):
         return put(self.node, files)
 
-    def deploy(self, files):
-        status, app = self.send(files)
-        assert status == 202, app
+    def attempt(self, files):
+        status, reply = self.send(files)
+        assert status < 500, reply
+        if status >= 400:
+            return False, " ".join(reply["detail"].split())
         finish(self.node)
-        return self.losses(app)
-
-    def refusal(self, files):
-        status, problem = self.send(files)
-        assert 400 <= status < 500, problem
-        return " ".join(problem["detail"].split())
+        return True, self.losses(reply)
 
     def roll_back(self):
         self.node.api("POST", f"{PATH}/rollback")

@@ -38,6 +38,14 @@ package enum Dockerfile {
         return names.sorted()
     }
 
+    /// The names that `ARG` declares.
+    package static func arguments(in text: String) -> [String] {
+        let words: [String] = instructions(in: text).filter { $0.first?.uppercased() == "ARG" }.flatMap {
+            $0.dropFirst()
+        }
+        return Set(words.compactMap { $0.splitBytes(at: "=").first }).sorted()
+    }
+
     /// The name and value of each flag, and of each field of a mount.
     private static func options(of words: [String]) -> [[String]] {
         words.dropFirst().prefix { $0.hasPrefix("--") }

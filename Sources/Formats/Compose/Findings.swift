@@ -96,7 +96,10 @@ struct Findings: Sendable {
 
     @inline(never) mutating func add(_ other: Findings) {
         faults = Array((faults + other.faults).prefix(ComposeError.faultsMax))
-        remarks += other.remarks.prefix(max(0, Self.remarksMax - remarks.count))
+        // A file of variables is read once for each use.
+        for remark in other.remarks where remarks.count < Self.remarksMax && !remarks.contains(remark) {
+            remarks.append(remark)
+        }
         for use in other.uses { uses.add(use) }
         blanks += other.blanks
     }

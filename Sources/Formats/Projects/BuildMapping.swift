@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import Compose
+internal import Dockerfiles
 package import FeatureAPI
 internal import Model
 
@@ -18,15 +19,14 @@ struct BuildMapping: Sendable {
 
     /// An image comes before those that use it as a context.
     private(set) var builds: [ImageBuild] = []
-    /// The images with `pull_policy: build`.
-    private(set) var rebuilt: Set<String> = []
     private(set) var findings: [KeyFinding] = []
     private var visited: Set<String> = []
     private let project: Project
-    private let files: LocalFiles
+    private let ground: ProjectPlan.Ground
+    private var files: LocalFiles { ground.files }
 
-    init(_ project: Project, files: LocalFiles) {
-        (self.project, self.files) = (project, files)
+    init(_ project: Project, on ground: ProjectPlan.Ground) {
+        (self.project, self.ground) = (project, ground)
         for service in project.services { add(service, users: []) }
     }
 
@@ -61,6 +61,7 @@ struct BuildMapping: Sendable {
             pulls: values["pull"]?.bool == true, tags: given.tags.filter { $0 != image(of: service) })
         build.file = given.dockerfile.map { $0.hasPrefix("/") || build.isRemote ? $0 : "\(given.context)/\($0)" }
         build.dockerfileText = given.inlineDockerfile
+        if project.keepsSettings { addDeclaredArguments(to: &build, service) }
         addLimits(values, to: &build, service)
         addSecrets(values, to: &build, service)
         for (name, value) in values["additional_contexts"]?.map?.entries ?? [] {
@@ -73,8 +74,23 @@ struct BuildMapping: Sendable {
         for key in values.keys where values[key]?.bool != false {
             if let message = Self.ignored[key] { say(.changed, key, message, service) }
         }
-        if service.pullPolicy == "build" { rebuilt.insert(build.image) }
         if !builds.contains(build) { builds.append(build) }
+    }
+
+    /// No file can pass build arguments to a lone Dockerfile, so each `ARG` gets the app's variable of that name.
+    private mutating func addDeclaredArguments(to build: inout ImageBuild, _ service: Project.Service) {
+        var values: [String: String] = ground.keptService(service.name)?.environment ?? [:]
+        for name in ground.clearedVariables { values[name] = nil }
+        for variable in service.environment { values[variable.name] = variable.value }
+        // The build reports a Dockerfile that cannot be read.
+        let text: String = String(decoding: build.file.flatMap { try? files.read($0) } ?? [], as: UTF8.self)
+        for name in Dockerfile.arguments(in: text) {
+            guard let value: String = values[name] else { continue }
+            if value == HiddenValues.placeholder {
+                say(.refused, "args", "this token cannot read `\(name)`; pass it with --env-file", service)
+            }
+            build.arguments.append("\(name)=\(value)")
+        }
     }
 
     private mutating func context(_ text: String, of service: Project.Service, users: [String]) -> String? {

@@ -7,7 +7,8 @@ internal import Glibc
 /// Files of this machine that a Compose file names.
 package struct LocalFiles: Sendable {
     package var access: FileAccess
-    /// Paths below a directory of all its files; nil when there are more than the number.
+    /// Paths below a directory of all its files, also through links. Nil when there are more than the number, or a link
+    /// leaves the directory.
     package var list: @Sendable (_ path: String, _ most: Int) -> [String]?
     /// Tells a file from another one that has taken its name; nil where nobody knows.
     package var number: @Sendable (_ path: String) -> UInt64? = { _ in nil }
@@ -69,7 +70,8 @@ package struct LocalFiles: Sendable {
             }),
         list: { path, most in
             var files: [String] = []
-            return collect(path, "", most, into: &files) ? files.sorted() : nil
+            var links: Int = most
+            return collect(path, "", most, links: &links, into: &files) ? files.sorted() : nil
         },
         number: { path in
             var info = stat()
@@ -80,15 +82,24 @@ package struct LocalFiles: Sendable {
             return stat(path, &info) == 0 && info.st_mode & S_IXUSR != 0
         })
 
-    /// - Returns: false when there are more than `most`, or a directory cannot be read.
-    private static func collect(_ root: String, _ below: String, _ most: Int, into files: inout [String]) -> Bool {
+    /// - Parameter links: the number that may still be followed, which ends a loop.
+    /// - Returns: false when there are more than `most`, a directory cannot be read, or a link cannot be followed.
+    private static func collect(
+        _ root: String, _ below: String, _ most: Int, links: inout Int, into files: inout [String]
+    ) -> Bool {
         guard let names = try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(below)") else { return false }
         for name in names {
             let path = below.isEmpty ? name : "\(below)/\(name)"
             var info = stat()
             guard lstat("\(root)/\(path)", &info) == 0 else { continue }
+            if info.st_mode & S_IFMT == S_IFLNK {
+                links -= 1
+                // In a container, a link that leaves the directory would point to the image's files, and not to ours.
+                guard links >= 0, ConfinedFiles.isInside("\(root)/\(path)", root), stat("\(root)/\(path)", &info) == 0
+                else { return false }
+            }
             switch info.st_mode & S_IFMT {
-            case S_IFDIR: guard collect(root, path, most, into: &files) else { return false }
+            case S_IFDIR: guard collect(root, path, most, links: &links, into: &files) else { return false }
             case S_IFREG: files.append(path)
             default: continue
             }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import APIModel
 internal import BaseText
 package import Compose
 internal import Dockerfiles
@@ -9,32 +10,60 @@ internal import Model
 package enum LoneDockerfile {
     static let composeNames: [String] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"]
     fileprivate static let key: String = "x-only-dockerfile"
+    /// The key's value in a file that is not the user's, and so cannot state all settings.
+    fileprivate static let keepsSettings: String = "keep-settings"
     private static let portsMax: Int = 8
 
     /// Nil if the directory has no Dockerfile.
-    /// - Parameter variables: the `.env` text of a git source or an upload. The container gets all of them, because no
-    ///   file could pass them on.
-    static func composeText(in directory: String, _ access: FileAccess, variables: String = "") -> String? {
+    /// - Parameters:
+    ///   - names: the variables of a git source or an upload. The container gets all of them, because no file could
+    ///     pass them on.
+    ///   - files: those of `--env-file`, for the same reason.
+    static func composeText(in directory: String, _ access: FileAccess, names: [String] = [], files: [String] = [])
+        -> String?
+    {
         guard let name = Dockerfile.defaultNames.first(where: { access.kind("\(directory)/\($0)") == .file }) else {
             return nil
         }
         // The build reports a Dockerfile that cannot be read.
         let text = String(decoding: (try? access.read("\(directory)/\(name)")) ?? [], as: UTF8.self)
         let ports = ownPorts(in: text).map { "\"127.0.0.1::\($0)\"" }.joined(separator: ", ")
-        let names = Set(VariableFile.split(variables).definitions.map(\.name).filter(canSubstitute)).sorted()
-        let environment = names.map { "\"\($0)\": \"${\($0)}\"" }.joined(separator: ", ")
+        let environment = Set(names.filter(canSubstitute)).sorted().map { "\"\($0)\": \"${\($0)}\"" }
+        let paths = files.map { "'\($0.replacingBytes("'", with: "''").replacingBytes("$", with: "$$"))'" }
         return """
-            \(key): true
+            \(key): \(keepsSettings)
             services:
               web:
                 build: {context: ., dockerfile: \(name)}
-                pull_policy: build
                 restart: always
                 ports: [\(ports)]
                 labels: {\(ServiceSpec.publishExposedLabel): "true"}
 
-            """ + (names.isEmpty ? "" : "    environment: {\(environment)}\n")
+            """ + (environment.isEmpty ? "" : "    environment: {\(environment.joined(separator: ", "))}\n")
+                + (paths.isEmpty ? "" : "    env_file: [\(paths.joined(separator: ", "))]\n")
     }
+
+    /// Changes only the fields in which `new` differs from `old`, so that the app keeps all other settings.
+    /// - Parameter old: the service before an edit of the file; nil for a deploy of the folder.
+    static func patch(
+        from old: ServiceSpec?, to new: ServiceSpec, over deployed: ServiceSpec, isScaled: Bool,
+        _ ground: ProjectPlan.Ground
+    ) throws -> ServicePatch {
+        var (base, wanted): (ServiceSpec, ServiceSpec) = (old ?? ServiceSpec(name: new.name, image: ""), new)
+        if old == nil {
+            base.restart = new.restart
+            // The ports of `EXPOSE` follow the Dockerfile, unless the user has published them.
+            let own: [PortSpec] = deployed.ports.filter { $0.hostPort != nil || $0.hostAddress != loopback }
+            wanted.ports = own + new.ports.filter { !own.map(\.containerPort).contains($0.containerPort) }
+            base.ports = deployed.ports
+        }
+        if isScaled { base.replicas = deployed.replicas }
+        for (name, value) in ground.setVariables { (base.environment[name], wanted.environment[name]) = (nil, value) }
+        for name in ground.clearedVariables where wanted.environment[name] == nil { base.environment[name] = "" }
+        return try ServicePatch(from: base, to: wanted)
+    }
+
+    private static let loopback: IPAddress? = IPAddress("127.0.0.1")
 
     private static func canSubstitute(_ name: String) -> Bool {
         name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
@@ -66,6 +95,16 @@ extension Project {
     /// A user may have saved the implied file, and added services to it.
     package var isLoneDockerfile: Bool { extensions[LoneDockerfile.key] != nil && services.count == 1 }
 
+    /// The cluster has the settings of such a project.
+    var keepsSettings: Bool {
+        isLoneDockerfile && extensions[LoneDockerfile.key]?.text == LoneDockerfile.keepsSettings
+    }
+
+    /// For a file that the user may save, which then states all settings.
+    package mutating func forgetImpliedFile() {
+        if keepsSettings { values.put(LoneDockerfile.key, nil, at: services[0].place) }
+    }
+
     /// A Compose file that was deleted or renamed by mistake must not take the app's other services and settings along.
     /// - Parameter deployed: the services of the app.
     func checkLoneDockerfile(over deployed: [ServiceSpec]) throws(CLIError) {
@@ -88,13 +127,18 @@ extension ComposeRequest {
         let usual = directories.flatMap { directory in
             LoneDockerfile.composeNames.map { PathText.absolute($0, from: directory) }
         }
+        let given: [String] = environmentFiles.map { PathText.absolute($0, from: currentDirectory) }
         guard files.isEmpty, !usual.contains(where: { real.kind($0) == .file }),
-            let text = LoneDockerfile.composeText(in: start, real)
+            let text = LoneDockerfile.composeText(in: start, real, files: given)
         else { return real }
+        // The reader opens each file of variables twice, and a pipe has its content only once.
+        var texts: [String: [UInt8]] = [usual[0]: Array(text.utf8)]
+        for path in given { texts[path] = try? real.read(path) }
         return FileAccess(
             kind: { $0 == usual[0] ? .file : real.kind($0) },
-            read: { (path: String) throws(FileAccess.Failure) -> [UInt8] in
-                path == usual[0] ? Array(text.utf8) : try real.read(path)
+            read: { [texts] (path: String) throws(FileAccess.Failure) -> [UInt8] in
+                if let bytes: [UInt8] = texts[path] { return bytes }
+                return try real.read(path)
             })
     }
 }

@@ -204,7 +204,7 @@ struct MountMapping: Sendable {
             let first = isInUse ? "run `hivemind app stop \(app)` so that the copy misses no write, " : ""
             return (
                 .refused,
-                "the directory is unreadable or too large for a release (\(Self.filesMax) files, each up to "
+                "the directory is unreadable, has a link that leaves it, or is too large for a release (\(Self.filesMax) files, each up to "
                     + "\(Self.textBytesMax >> 10) KiB of text or \(Validation.secretBytesMax >> 10) KiB of other data); "
                     + "\(first)copy it into a volume, then deploy again: `\(command)`"
             )
@@ -213,7 +213,7 @@ struct MountMapping: Sendable {
         append(.volume(name), mount)
         return (
             .changed,
-            "volume `\(name)` is mounted instead; the directory is too large for a release, so changes to it are not "
+            "volume `\(name)` is mounted instead; the directory is too large for a release or has a link that leaves it, so changes to it are not "
                 + "deployed. To replace all files in the volume, run `\(command) --stop`"
         )
     }

@@ -32,6 +32,14 @@ package struct ProjectPlan: Sendable {
         var usesStoredSecrets: Bool = false
         /// For an edit of a kept project.
         var deployed: DeployedParts = DeployedParts()
+        /// The variables that an edit sets, and those that the user has removed.
+        var setVariables: [String: String] = [:]
+        var clearedVariables: Set<String> = []
+
+        /// The deployed service of a lone Dockerfile.
+        func keptService(_ name: String) -> ServiceSpec? {
+            present.first { $0.name == name && $0.publishesExposedPorts }
+        }
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
             self.isThisMachine = isThisMachine
@@ -69,8 +77,6 @@ package struct ProjectPlan: Sendable {
     package private(set) var unreadFiles: [GivenFile] = []
     /// Images that are made of the project's own directories.
     package private(set) var builds: [ImageBuild] = []
-    /// Those of them that are built each time.
-    package private(set) var rebuilt: Set<String> = []
     /// By service.
     package private(set) var pull: [String: PullPolicy] = [:]
     /// Directories of this machine that are mounted and not there yet.
@@ -137,8 +143,8 @@ package struct ProjectPlan: Sendable {
                 of: service)
         }
         if ground.absent == nil {
-            let images: BuildMapping = BuildMapping(project, files: ground.files)
-            (builds, rebuilt) = (images.builds, images.rebuilt)
+            let images: BuildMapping = BuildMapping(project, on: ground)
+            builds = images.builds
             findings += images.findings
         }
         takeLinks(of: project.services, names)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 package import APIModel
+internal import BaseText
 package import Compose
 internal import Crypto
 internal import FoundationEssentials
@@ -12,7 +13,7 @@ package struct ProjectRelease: Sendable {
     /// The findings, the builds and the directories to create.
     package let plan: ProjectPlan
     /// Every file has its content, whatever its size.
-    package let request: PutAppRequest
+    package private(set) var request: PutAppRequest
     /// The deployed services that stay as they are, because they belong to another profile or were not chosen.
     package let kept: Set<String>
     private let missingVolumes: [String]
@@ -53,9 +54,49 @@ package struct ProjectRelease: Sendable {
             AppFile(kind: $0.kind, name: $0.name, data: $0.content, shared: $0.isShared ? true : nil)
         }
         request.files = files.isEmpty ? nil : files
+        let unset: [UnsetVariable] = project.unsetVariables(of: own, besides: ground.clearedVariables)
+        request.unset = unset.isEmpty ? nil : unset
+        if project.keepsSettings, let new = services.first, let deployed = ground.keptService(new.name) {
+            do {
+                let patch: ServicePatch = try LoneDockerfile.patch(
+                    from: ground.deployed.loneService, to: new, over: deployed, isScaled: !chosen.replicas.isEmpty,
+                    ground)
+                (request.services, request.patches) = ([], [patch])
+            } catch { throw CLIError(.general, "cannot compare the settings of `\(new.name)`: \(error)") }
+        }
         (self.plan, self.request, kept) = (plan, request, Set(rest.map(\.name)))
         missingVolumes = plan.externalVolumes.filter { name in
             !ground.volumes.contains { ReplicaVolumes.stands(name, for: $0) }
+        }
+    }
+
+    /// Lets the services with these built images keep the digests that they run. After a rollback, the tag of such an
+    /// image points to a later build.
+    package mutating func keepRunning(_ images: Set<String>, on ground: ProjectPlan.Ground) {
+        let running: [ServiceSpec] = ground.present.filter { images.contains($0.image) && $0.operatorName == nil }
+        for (index, patch) in (request.patches ?? []).enumerated()
+        where running.contains(where: { $0.name == patch.service }) {
+            guard case .object(var fields) = patch.fields else { continue }
+            fields["image"] = nil
+            request.patches?[index].fields = .object(fields)
+        }
+        for (index, sent) in request.services.enumerated() where request.pull?[sent.name] != .always {
+            let same: [ServiceSpec] = running.filter { $0.image == sent.image }
+            guard let old: ServiceSpec = same.first(where: { $0.name == sent.name }), old.imageDigest != nil else {
+                // A new service gets the image that the others run.
+                if let digest: String = same.first?.imageDigest {
+                    request.built = (request.built ?? [:]).merging([sent.image: digest]) { $1 }
+                }
+                continue
+            }
+            request.services[index].imageDigest = old.imageDigest
+            request.services[index].imageArchitectures = old.imageArchitectures
+            // The daemon does not look up an image with a digest, so it would not add the image's volumes.
+            let volumes: [MountSpec] = old.mounts.filter {
+                ImageVolumes.made($0, service: sent.name, app: plan.app, formerly: ground.formerNames)
+            }
+            request.services[index].mounts += ImageVolumes.mounts(
+                volumes.map(\.target), for: sent, of: plan.app, kept: volumes)
         }
     }
 

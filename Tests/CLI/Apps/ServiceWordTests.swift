@@ -109,12 +109,11 @@ struct ServiceWordTests {
             let result = await hivemind(
                 ["up", "db", "--scale", "db=2"], daemon: daemon, options: options)
             expectEqual(result.status, 0, "\(result)")
-            let written = try #require(try daemon.written.first?.services)
-            expectEqual(Set(written.map(\.name)), ["front", "db", "mail", "old"])
-            expectEqual(written.first { $0.name == "db" }?.replicas, 2)
-            expectEqual(written.first { $0.name == "mail" }, app.services[2].spec)
-            let put = daemon.requests.first { $0.method == "PUT" }
-            expectEqual(put?.headers["If-Match"], "\"41\"")
+            let written = try #require(try daemon.written.first)
+            let all = try written.services(of: "web", over: CurrentApp.specs(of: app))
+            expectEqual(Set(all.map(\.name)), ["front", "db", "mail", "old"])
+            expectEqual(all.first { $0.name == "db" }?.replicas, 2)
+            expectEqual(all.first { $0.name == "mail" }?.environment["LEVEL"], "debug")
         }
     }
 
@@ -126,7 +125,9 @@ struct ServiceWordTests {
             let result = await hivemind(["up", "db"], daemon: same, options: options)
             #expect(result.status == 0 && same.log.contains("POST /v1/apps/web/start?service=db"), "\(result)")
             #expect(try same.written.isEmpty)
-            let changed = daemon(app)
+            var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
+            plan.changes = [SpecChange(service: "db", field: "replicas", from: "1", to: "2")]
+            let changed = daemon(app).on("POST /v1/apps/web/plan", .ok(plan))
             let refused = await hivemind(["up", "db", "--scale", "db=2"], daemon: changed, options: options)
             #expect(refused.status == 7 && refused.err.contains("`hivemind stop web/mail`"), "\(refused)")
             #expect(try changed.written.isEmpty)

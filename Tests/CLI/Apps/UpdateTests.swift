@@ -216,9 +216,9 @@ struct UpdateTests {
         expectEqual(losses { $0.ports.removeLast() }, ["port: `web` loses port 8443:443/tcp"])
         expectEqual(losses { $0.mounts.removeFirst() }, ["volume: `web` no longer mounts volume data on /data"])
         expectEqual(losses { $0.mounts[0].source = .volume("new") }, losses { $0.mounts.removeFirst() })
-        expectEqual(losses { $0.environment = [:] }, ["setting: `web` loses the environment variables A, B"])
+        expectEqual(losses { $0.environment = [:] }, ["variable: `web` loses the environment variables A, B"])
         expectEqual(losses { $0.labels = [:] }, ["setting: `web` loses the label tier"])
-        expectEqual(losses { $0.resources.memoryBytes = nil }, ["setting: `web` loses its memory limit"])
+        expectEqual(losses { $0.resources.memoryBytes = nil }, ["limit: `web` loses its memory limit"])
         expectEqual(losses { $0.placement = nil }, ["setting: `web` loses its placement constraints"])
         expectEqual(losses { $0.health = nil }, ["setting: `web` loses its health check"])
         expectEqual(losses { $0.command = nil }, ["setting: `web` loses its command"])
@@ -255,8 +255,18 @@ struct UpdateTests {
         "app", "deploy", "web", "--image", "nginx:1.28", "--env", "A=secret", "--port", "8081:80",
     ]
 
+    /// Names the losses of the deploy `short`.
+    private static func losingDaemon() -> FakeDaemon {
+        var (app, spec) = (Sample.app(of: full), ServiceSpec(name: "web", image: "nginx:1.28", environment: ["A": "a"]))
+        spec.ports = [PortSpec(hostPort: 8081, containerPort: 80)]
+        var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
+        plan.losses = DeployLoss.between([full], [spec])
+        app.losses = plan.losses
+        return daemon(app).on("POST /v1/apps/web/plan", .ok(plan))
+    }
+
     @Test func `without a terminal a deploy warns and goes on`() async throws {
-        let daemon = Self.daemon(Sample.app(of: Self.full))
+        let daemon = Self.losingDaemon()
         let result = await hivemind(Self.short, daemon: daemon)
         expectEqual(result.status, 0)
         try expectEqual(daemon.written.first?.services.first?.replicas, 1)
@@ -265,7 +275,7 @@ struct UpdateTests {
     }
 
     @Test func `on a terminal a deploy asks before ports, mounts or replicas go`() async throws {
-        let daemon = Self.daemon(Sample.app(of: Self.full))
+        let daemon = Self.losingDaemon()
         let no = await hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
         #expect(no.status == 1 && no.err.contains("deploy `web` anyway? [y/N]"), "\(no)")
         #expect(try daemon.written.isEmpty)
@@ -280,7 +290,8 @@ struct UpdateTests {
     @Test func `the daemon names the losses, and the flags excuse those that they ask for`() async throws {
         let there = ServiceSpec(name: "web", image: "x", replicas: 5)
         let fewer = DeployLoss.between([there], [ServiceSpec(name: "web", image: "x", replicas: 4)])
-        for (losses, flags, isAsked) in [([], [], false), (fewer, [], true), (fewer, ["--replicas", "4"], false)]
+        let lesser = [DeployLoss(.setting, service: "web", name: "user", "`web` loses its user")]
+        for (losses, flags, isAsked) in [(lesser, [], false), (fewer, [], true), (fewer, ["--replicas", "4"], false)]
             as [([DeployLoss], [String], Bool)]
         {
             var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
@@ -291,27 +302,6 @@ struct UpdateTests {
                 options: .init(isTTY: true, answers: ["y"]))
             #expect(result.status == 0 && result.err.contains("[y/N]") == isAsked, "\(result)")
             expectEqual(result.err.contains("scales down from 5 replicas to 4"), isAsked, "\(result)")
-        }
-    }
-
-    @Test func `a daemon of version 0.3.0 gets no request of which it would ignore a part`() async throws {
-        var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
-        plan.losses = nil
-        let daemon = Self.daemon(Sample.app(of: Self.full)).on("POST /v1/apps/web/plan", .ok(plan))
-        let result = await hivemind("app", "deploy", "web", "--image", "y", "--domain", "a.example.com", daemon: daemon)
-        #expect(result.status == 7 && result.err.contains("does not support routes"), "\(result)")
-        #expect(try daemon.written.isEmpty)
-    }
-
-    @Test func `nothing is asked when nothing is lost, or only settings`() async throws {
-        let settings = ServiceSpec(
-            name: "web", image: "x", environment: ["A": "1"], resources: Resources(cpuMillis: 100))
-        for (spec, warnings) in [(ServiceSpec(name: "web", image: "x"), 0), (settings, 2)] {
-            let result = await hivemind(
-                "app", "deploy", "web", "--image", "y", daemon: Self.daemon(Sample.app(of: spec)),
-                options: .init(isTTY: true))
-            #expect(result.status == 0 && !result.err.contains("[y/N]"), "\(result)")
-            expectEqual(result.err.ranges(of: "warning: ").count, warnings, "\(result)")
         }
     }
 

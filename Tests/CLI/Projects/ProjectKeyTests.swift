@@ -122,7 +122,7 @@ import Testing
             "if_not_present": .missing, "never": .never, "always": .always, "every_12h": .always, "build": .missing,
         ]
         for (word, policy) in words { try expectEqual(Self.plan("pull_policy: \(word)").pull, ["a": policy]) }
-        try expectEqual(Self.plan("pull_policy: build, build: .").rebuilt, ["a"])
+        try expectEqual(Self.plan("pull_policy: build, build: .").builds.count, 1)
     }
 
     @Test func `a share of the processor is a limit, in either form`() throws {

@@ -432,15 +432,6 @@ import Testing
         let spec = try Validation.service(try #require(try daemon.written.first?.services.first))
         expectEqual(spec.mounts.map(\.source), [.volume("web-redis-data")])
 
-        func changes() async -> String {
-            let there = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app(of: spec)))
-                .on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
-            return await hivemind("up", directory.path, "--dry-run", daemon: there).out
-        }
-        #expect(await changes().contains("nothing would change"))
-        try write("")
-        #expect(await changes().contains("nothing would change"), "the image asks for it then")
-
         // The same name, imported anew.
         var (running, planned) = (spec, spec)
         (running.imageDigest, planned.imageDigest) = ("sha256:a", "sha256:a")

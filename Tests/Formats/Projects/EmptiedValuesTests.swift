@@ -9,47 +9,57 @@ import Testing
 
 @testable import Projects
 
-/// The running service has `KEY=db://ana:sesame@db`, and the command `serve --key sesame`.
+/// Deploys a project with the variable `PASS`, and then again without it.
 @Suite struct EmptiedValuesTests {
-    /// - Returns: the message of the refusal.
-    private func refusal(_ keys: String, cleared: Set<String> = []) async throws -> String? {
-        try await withTemporaryDirectory { directory in
-            var job = ProjectJob(app: ObjectKey(name: "shop"), origin: .commit, directory: directory.path)
-            try FileManager.default.createDirectory(atPath: job.folder, withIntermediateDirectories: true)
+    /// - Parameter first: the keys of the first deploy, if they differ.
+    /// - Returns: the variable that the rejection names.
+    private func rejected(_ keys: String, after first: String? = nil, _ change: (inout ProjectJob) -> Void = { _ in })
+        async throws -> String?
+    {
+        let directory = try TemporaryDirectory("emptied")
+        defer { directory.remove() }
+        var job = ProjectJob(app: ObjectKey(name: "shop"), origin: .commit, directory: directory.path)
+        try FileManager.default.createDirectory(atPath: job.folder, withIntermediateDirectories: true)
+        func request(_ keys: String) throws -> PutAppRequest {
+            let top = "x-key: &key ${PASS}\nconfigs: {c: {content: 'a=${PASS}'}}\nsecrets: {s: {environment: URL}}\n"
             let files = [
-                "compose.yaml": "x-key: &key ${ANCHORED}\nx-other: ${OTHER}\nservices:\n  web: {image: web, \(keys)}",
-                ".env": "BLANK=\nURL=db://${INNER}@db", "web.env": "KEY=${IN_FILE}",
+                "compose.yaml":
+                    "\(keys.contains("*key") || keys.contains("s: [") ? top : "")services: {web: {image: web, \(keys)}}",
+                ".env": keys.contains("URL") ? "URL=db://${PASS}@db" : "", "web.env": "KEY=${PASS}", "bare.env": "PASS",
+                "Dockerfile": "FROM a",
             ]
             for (path, text) in files { try Data(text.utf8).write(to: URL(filePath: "\(job.folder)/\(path)")) }
-            var running = ServiceSpec(name: "web", image: "web")
-            running.environment = ["KEY": "db://ana:sesame@db"]
-            running.command = ["serve", "--key", "sesame"]
-            job.cluster.services = [running]
-            job.clearedVariables = cleared
-            do { _ = try ReceivedProject.translate(job) } catch let problem as Problem { return problem.detail }
-            return nil
+            return try ReceivedProject.translate(job).request
         }
+        job.variables = ["PASS": "sesame"]
+        let old = try request(first ?? keys)
+        job.variables = [:]
+        change(&job)
+        let new = try request(keys)
+        do { try EmptiedValues(present: old.services, last: old.project).check(new, services: new.services) } catch {
+            return error.subject?.name
+        }
+        return nil
     }
 
     @Test(arguments: [
-        ("environment: {KEY: '${GONE}'}", "GONE"), ("environment: ['KEY=$GONE']", "GONE"),
-        ("environment: {KEY: '${GONE:-}'}", "GONE"), ("environment: {KEY: '${BLANK}'}", "BLANK"),
-        ("environment: {KEY: 'db://ana:${GONE:-}@db'}", "GONE"), ("environment: {KEY: 'db://bo:${GONE}@db2'}", "GONE"),
-        ("environment: [KEY]", "KEY"), ("environment: {KEY: *key}", "ANCHORED"),
-        ("environment: {KEY: '${URL}'}", "INNER"), ("env_file: web.env", "IN_FILE"),
-        ("command: 'serve --key ${GONE}'", "GONE"),
+        "environment: {KEY: '${PASS}'}", "environment: ['KEY=$PASS']", "environment: [PASS]", "env_file: bare.env",
+        "environment: {KEY: 'db://ana:${PASS}@db'}", "environment: {KEY: *key}", "environment: {KEY: '${URL}'}",
+        "env_file: web.env", "command: 'serve --key ${PASS}'", "build: {args: [PASS]}", "build: {args: {A: $URL}}",
+        "healthcheck: {test: 'ping ${PASS}'}", "labels: {a: $PASS}", "configs: [c]",
     ])
-    func `a missing variable may empty a running value only after its removal`(keys: String, name: String) async throws
-    {
-        try await expectEqual(refusal(keys)?.contains("the variable `\(name)` is unset or empty"), true)
-        try await expectEqual(refusal(keys, cleared: [name]), nil)
+    func `an unset variable may empty a value only if it is empty or removed`(keys: String) async throws {
+        try await expectEqual(rejected(keys), "PASS")
+        try await expectEqual(rejected(keys) { $0.clearedVariables = ["PASS"] }, nil)
+        try await expectEqual(rejected(keys) { $0.variables = ["PASS": ""] }, nil)
     }
 
     @Test(arguments: [
-        "environment: {KEY: '', NEW: '${GONE}'}", "environment: {KEY: short, NEW: '${GONE}'}", "environment: {A: b}",
-        "environment: {KEY: '${GONE:-short}'}", "environment: {KEY: 'other${GONE:-}'}", "command: serve",
+        ("environment: {KEY: '${PASS}'}", "PASS"), ("command: 'serve $PASS'", "PASS"),
+        ("environment: {KEY: '', NEW: '${PASS}'}", nil), ("environment: {A: b}", nil),
+        ("environment: {KEY: '${PASS:-}'}", nil), ("environment: {KEY: '${PASS:-a}'}", nil), ("command: serve", nil),
     ])
-    func `the file itself may change, empty or delete a value`(keys: String) async throws {
-        try await expectEqual(refusal(keys), nil)
+    func `the file itself may change, empty or delete a value`(keys: String, variable: String?) async throws {
+        try await expectEqual(rejected(keys, after: "environment: {KEY: sesame}, command: serve sesame"), variable)
     }
 }

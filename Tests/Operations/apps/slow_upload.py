@@ -58,13 +58,14 @@ class UploadedBuilds(BuildTest):
         self.assertEqual(send(project(step), limited), "planted own\n")
         self.assertEqual(send(project(step, secrets=["key"]), self.limits), "own\n")
 
-        # `up` finds an image under its tag, and builds again only before the image gets its first secret.
+        # `up` does not trust an image that it finds under the tag.
         self.cli("rm", "shop", "--yes")
         self.cli("image", "tag", "base:1", "web:1")
         self.repo.push(project(step, secrets=["key"]))
-        for is_built in (True, False):
-            output = self.cli("up", self.repo.work, "-p", "shop", timeout=300).stderr
-            self.assertEqual((self.read("/mark"), "building web:1" in output), ("own\n", is_built))
+        for flags in ([], ["--no-build"]):
+            self.cli("up", self.repo.work, "-p", "shop", *flags, timeout=300)
+            self.assertEqual(self.read("/mark"), "own\n")
+            self.cli("image", "tag", "base:1", "web:1")
 
     def test_a_long_build_does_not_replace_a_later_deploy(self):
         self.pack("RUN sleep 8")

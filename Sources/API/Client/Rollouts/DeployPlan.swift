@@ -24,10 +24,7 @@ package struct DeployPlan: Sendable {
         -> Answer<AppPlanView>
     {
         let query: [(String, String?)] = [("plan", id), ("exact_size", isExactSize ? "true" : nil)]
-        let answer: Answer<AppPlanView> = try await client.call(
-            AppAPI.plan, app, query: query, body: request, timeout: timeout)
-        if answer.value.losses == nil { try request.rejectForOlderDaemon() }
-        return answer
+        return try await client.call(AppAPI.plan, app, query: query, body: request, timeout: timeout)
     }
 
     /// The same plan, but a missing image or too little capacity is an error, as in the deploy.
@@ -56,31 +53,7 @@ package struct DeployPlan: Sendable {
             guard id == nil, error.exit == .notFound, isUnknownPath else {
                 throw await ImageProblem.deployError(error, app: app, client: client)
             }
-            if request.newerFeature != nil, await client.featureLevel() ?? .newest < .level7 {
-                try request.rejectForOlderDaemon()
-            }
             return nil
         }
-    }
-}
-
-extension PutAppRequest {
-    /// A part of the request that an older daemon would drop in silence, in words.
-    package var newerFeature: String? {
-        if recreate != nil { return "--force-recreate" }
-        if domains != nil || services.contains(where: { $0.routes?.isEmpty == false }) { return "routes in a deploy" }
-        return services.first { service in
-            var spec: ServiceSpec = service
-            spec.forgetMountOrigins()
-            spec.routes = nil
-            return spec.level > .level6
-        }.map { "some settings of service `\($0.name)`" }
-    }
-
-    package func rejectForOlderDaemon() throws(CLIError) {
-        guard let newerFeature else { return }
-        throw CLIError(
-            .conflict, "the daemon is older than this CLI and does not support \(newerFeature): nothing was deployed",
-            hint: "upgrade the daemon, or use a CLI of its version; `hivemind version` shows both versions")
     }
 }

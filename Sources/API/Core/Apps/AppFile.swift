@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 public import Model
 
 /// A secret or config that is deployed with an app. Without `data` and `staged`, its content is the newest that the cluster has.
@@ -48,17 +47,4 @@ public struct StagedFileView: Hashable, Codable, Sendable {
     public var staged: UInt64?
 
     public init(staged: UInt64?) { self.staged = staged }
-}
-
-extension PutAppRequest {
-    /// The routes in `given`, sorted. Entries in another form count only for the id of a plan.
-    public var routes: [(address: WebAddress, spec: WebRouteSpec)] {
-        let prefix = "route/"
-        return (given ?? [:]).sorted { $0.key < $1.key }.compactMap { name, text in
-            guard name.hasPrefix(prefix), let address = try? WebAddress(String(name.dropFirst(prefix.count))),
-                let spec = try? JSON.decode(WebRouteSpec.self, from: Data(text.utf8))
-            else { return nil }
-            return (address, spec)
-        }
-    }
 }

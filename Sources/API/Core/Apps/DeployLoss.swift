@@ -6,7 +6,7 @@ public import Model
 public struct DeployLoss: Hashable, Codable, Sendable {
     /// In the order in which losses are listed.
     public enum Kind: String, Hashable, Codable, Sendable, CaseIterable {
-        case database, service, volume, backup, standby, schedule, autoscaling, route, port, replicas
+        case database, service, volume, backup, standby, schedule, autoscaling, route, port, replicas, variable, limit
         /// Any other field that returns to its default.
         case setting
 
@@ -49,7 +49,27 @@ public struct DeployLoss: Hashable, Codable, Sendable {
                 losses.append(DeployLoss(.service, service: before.name, name: before.name, text))
             }
         }
-        return sorted(losses)
+        return sorted(losses + access(from: old, to: new))
+    }
+
+    /// A route that stays can lose its login or its address list, also to another one from a file.
+    private static func access(from old: [ServiceSpec], to new: [ServiceSpec]) -> [DeployLoss] {
+        let routes: [DeclaredRoute] = new.flatMap { $0.routes ?? [] }
+        var losses: [DeployLoss] = []
+        for service in old {
+            for before in service.routes ?? [] {
+                guard let after: WebRouteSpec = routes.first(where: { $0.address == before.address })?.spec
+                else { continue }
+                if before.spec.users != after.users, after.users == nil || before.keepsUsers == true {
+                    losses.append(DeployLoss(.route, service, before.address, "loses the login of \(before.address)"))
+                }
+                if before.spec.allow != after.allow, after.allow == nil || before.keepsAllow == true {
+                    losses.append(
+                        DeployLoss(.route, service, before.address, "loses the address list of \(before.address)"))
+                }
+            }
+        }
+        return losses
     }
 
     public static func sorted(_ losses: [DeployLoss]) -> [DeployLoss] {
@@ -152,19 +172,21 @@ public struct DeployLoss: Hashable, Codable, Sendable {
         var losses: [DeployLoss] = []
         // A variable may move into a secret or a config.
         let variables: [String] = FileKind.allCases.flatMap { new[$0] }.compactMap(\.variable) + new.environment.keys
-        for (noun, before, after) in [
-            ("environment variable", old.environment, Set(variables)), ("label", old.labels, Set(new.labels.keys)),
+        for (kind, noun, before, after) in [
+            (Kind.variable, "environment variable", old.environment, Set(variables)),
+            (.setting, "label", old.labels, Set(new.labels.keys)),
         ] {
             let lost: [String] = before.keys.filter { !after.contains($0) }.sorted()
             guard !lost.isEmpty else { continue }
             let names: String = lost.joined(separator: ", ")
-            losses.append(DeployLoss(.setting, old, names, "loses the \(noun)\(lost.count == 1 ? "" : "s") \(names)"))
+            losses.append(DeployLoss(kind, old, names, "loses the \(noun)\(lost.count == 1 ? "" : "s") \(names)"))
         }
         for kind in FileKind.allCases {
             for file in old[kind] where !new[kind].contains(where: { $0.name == file.name && $0.isPlaced(like: file) })
             {
                 let place: String = file.variable.map { "in environment variable \($0)" } ?? "on \(file.target ?? "")"
-                losses.append(DeployLoss(.setting, old, file.name, "loses the \(kind.rawValue) \(file.name) \(place)"))
+                let loss: Kind = file.variable.map(variables.contains) == false ? .variable : .setting
+                losses.append(DeployLoss(loss, old, file.name, "loses the \(kind.rawValue) \(file.name) \(place)"))
             }
         }
         for name in old.otherContainers.map(\.spec.name)
@@ -173,9 +195,11 @@ public struct DeployLoss: Hashable, Codable, Sendable {
         }
         let fields: [String] =
             reset(old, new, ServiceSpec(name: old.name, image: old.image))
-            + reset(old.resources, new.resources, Resources())
             + reset(old.placement ?? Placement(), new.placement ?? Placement(), Placement())
             + reset(old.options ?? ContainerOptions(), new.options ?? ContainerOptions(), ContainerOptions())
+        losses += reset(old.resources, new.resources, Resources()).map {
+            DeployLoss(.limit, old, $0, "loses its \($0)")
+        }
         return losses + fields.map { DeployLoss(.setting, old, $0, "loses its \($0)") }
     }
 

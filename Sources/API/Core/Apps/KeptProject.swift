@@ -37,6 +37,10 @@ public struct KeptProject: Hashable, Codable, Sendable {
     public var profiles: [String] = []
     /// Routes in addition to those of the files, as `DOMAIN[=SERVICE[:PORT]]`.
     public var domains: [String] = []
+    /// Those of `domains` that a git source has set. Its next commit replaces them, while the others stay.
+    public var sourceDomains: [String]?
+    /// The `PutAppRequest.mark` of each secret as the project last had it, by name. No reply contains them.
+    public var secretMarks: [String: String]?
     /// True if only some of its services were deployed.
     public var partial: Bool?
     /// True if the variables come from a git source, whose values no reply contains.

@@ -31,8 +31,9 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var project: KeptProject?
     /// The digests of the images that were built for this deploy, by name. Services run these, even if a name has moved on.
     public var built: [String: String]?
-    /// Images that the client could build, but takes as they are stored. See `Problem.Cause.untrustedImage`.
-    public var reused: [String]?
+    /// The variables that the project uses without a default, and that are unset. The deploy is rejected if that would
+    /// empty a value of the app.
+    public var unset: [UnsetVariable]?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services
@@ -46,9 +47,17 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     }
 }
 
-extension Problem.Cause {
-    /// A reused image would get its first secret, and a token without `secret` may have stored it. Build it again.
-    public static let untrustedImage: Problem.Cause = Problem.Cause(rawValue: "untrusted_image")
+/// One use of an unset variable in a Compose project.
+public struct UnsetVariable: Hashable, Codable, Sendable {
+    public var name: String
+    public var service: String?
+    /// The value that lacks it: `command`, `entrypoint` or `environment/NAME` of the service, or `variable/NAME` or
+    /// `secret/NAME` of the project. Nil for any other place.
+    public var value: String?
+
+    public init(_ name: String, service: String? = nil, value: String? = nil) {
+        (self.name, self.service, self.value) = (name, service, value)
+    }
 }
 
 /// `POST /v1/apps/{name}/scale`

@@ -51,7 +51,7 @@ package struct ProjectJob: Codable, Sendable {
     package var notes: [String] = []
     /// For an archive: the ID of a plan must cover the files that are built.
     package var comparesFiles: Bool = false
-    /// For a commit: the variables that a user has removed or emptied. Only these may empty a value of the running app.
+    /// The variables that a user has removed from a git source or in an edit. These may empty a value of the running app.
     package var clearedVariables: Set<String> = []
     /// Set for a preview of a git branch.
     package var previewDomain: String?

@@ -7,6 +7,12 @@ internal import Replication
 internal import Store
 internal import Synchronization
 
+enum BuildLogCall: NodeCall {
+    case buildLog(ObjectKey, id: String?, after: Int)
+
+    struct Answer: Codable, Sendable { var log: BuildLogView? }
+}
+
 /// The output of the builds of one deploy. It stays in the memory of the node that builds, so that clients can follow it.
 final class BuildLog: Sendable {
     private struct State {
@@ -70,7 +76,7 @@ final class BuildLog: Sendable {
             id.map { $0.hasPrefix("\(node.id.raw).") } ?? (node.liveness == .ready || node.id == backend.calls.own)
         }
         let answers = await backend.calls.answers(
-            to: ProjectCall.buildLog(app, id: id, after: after), of: nodes, deadline: .seconds(2))
+            to: BuildLogCall.buildLog(app, id: id, after: after), of: nodes, deadline: .seconds(2))
         let logs: [BuildLogView] = answers.compactMap { (try? $0.answer.get())?.log }
         guard let log: BuildLogView = logs.max(by: { $0.startedAt < $1.startedAt }) else {
             throw Problem(

@@ -23,12 +23,11 @@ package enum ProjectRoutes {
 
     /// Lets other nodes ask this one for a build log, and to decrypt a kept project.
     package static func register(_ backend: NodeBackend) {
-        backend.calls.register(ProjectCall.self) { call, member in
+        ProjectSeal(backend).register()
+        backend.calls.register(BuildLogCall.self) { call, _ in
             switch call {
-            case .openProject(let app, let release):
-                ProjectCall.Answer(text: try await KeptProjects(backend: backend).open(app, release, for: member))
             case .buildLog(let app, let id, let after):
-                ProjectCall.Answer(log: BuildLog.latest(of: app, on: backend)?.view(after: after, of: id))
+                BuildLogCall.Answer(log: BuildLog.latest(of: app, on: backend)?.view(after: after, of: id))
             }
         }
     }
@@ -115,6 +114,10 @@ package enum ProjectRoutes {
         var job: ProjectJob = ProjectJob(app: app, origin: .edit, directory: "")
         (job.kept, job.edit, job.label) = (kept.project, try edit.applied(to: kept.project), "editor")
         job.domains = job.edit?.domains ?? []
+        for variable in edit.variables ?? [] {
+            job.variables[variable.name] = variable.value?.text
+            if variable.value == nil { job.clearedVariables.insert(variable.name) }
+        }
         try Problem.at("domains", ProjectDomain.all(job.domains))
         let limits: AuthorLimits = try AuthorLimits(
             stored, on: request.caller, subject: "the Compose files of app `\(app)`",

@@ -104,10 +104,11 @@ struct ModelLoader {
 
     /// `environment: [NAME]` takes the value of that variable.
     private mutating func noteNamesWithoutValue(in file: Value, _ variables: ProjectVariables) {
-        for (_, service) in file["services"]?.map?.entries ?? [] {
+        for (key, service) in file["services"]?.map?.entries ?? [] {
             let pairs: [Mapping] = [service["environment"]?.map, service["build"]?["args"]?.map].compactMap(\.self)
             for (name, value) in pairs.flatMap(\.entries) where value.isNull && !name.isEmpty {
                 findings.uses.add(VariableUse(name: name, isSet: variables[name] != nil))
+                if variables[name] == nil { findings.add(blanks: [name], in: "", at: Trail("services", key, name)) }
             }
         }
     }

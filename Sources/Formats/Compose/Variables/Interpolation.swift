@@ -23,8 +23,8 @@ struct Interpolation {
     /// Names that were taken as empty since they are nowhere set.
     private(set) var unset: [String] = []
     private(set) var uses: [VariableUse] = []
-    /// The variables that added nothing to the last expanded text.
-    private(set) var blanks: [BlankUse] = []
+    /// The unset variables without a default in the last expanded text.
+    private(set) var blanks: [String] = []
     private var unsetBefore: Set<String> = []
     private static let depthMax = 50
 
@@ -87,12 +87,10 @@ struct Interpolation {
                 requirement: rest.first == UInt8(ascii: "?") ? operand : nil, isSet: value != nil))
         switch rest.popFirst() {
         case UInt8(ascii: "-"):
-            let result: [UInt8] = if let value { try bytes(value) } else { try expand(rest, depth: depth + 1) }
-            if result.isEmpty { blanks.append(BlankUse(variable: Self.text(name), hasFallback: true)) }
-            return result
+            if let value { return try bytes(value) }
+            return try expand(rest, depth: depth + 1)
         case UInt8(ascii: "+"): return value == nil ? [] : try expand(rest, depth: depth + 1)
         case UInt8(ascii: "?"):
-            if value == "" { blanks.append(BlankUse(variable: Self.text(name), hasFallback: false)) }
             if let value { return try bytes(value) }
             throw .required(name: Self.text(name), reason: Self.text(try expand(rest, depth: depth + 1)[...]))
         default: throw .invalid("${\(Self.text(expression))}")
@@ -109,8 +107,8 @@ struct Interpolation {
         let name = Self.text(name)
         let value: String? = lookup(name)
         uses.add(VariableUse(name: name, isSet: value != nil))
-        if value ?? "" == "" { blanks.append(BlankUse(variable: name, hasFallback: false)) }
         if let value { return value }
+        blanks.append(name)
         if unsetBefore.insert(name).inserted { unset.append(name) }
         return ""
     }

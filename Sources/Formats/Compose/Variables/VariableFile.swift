@@ -106,7 +106,12 @@ package struct VariableFile {
             position += 1
             return readValue(of: name)
         case nil, "\n":
-            if let value = lookup(name) ?? earlier(name) { set(name, value) }
+            references.append(name)
+            if let value = lookup(name) ?? earlier(name) {
+                set(name, value)
+            } else {
+                findings.add(blanks: [name], in: "", at: Trail(name))
+            }
             return true
         default:
             fail(

@@ -15,7 +15,7 @@ struct ValueBuilder {
     /// What has an anchor is built once: uses share it, so a file that multiplies itself costs no memory.
     private var anchored: [ObjectIdentifier: (value: Value, size: Int)] = [:]
     /// Those of each anchored scalar, which count again under the key of every alias.
-    private var anchoredBlanks: [ObjectIdentifier: [BlankUse]] = [:]
+    private var anchoredBlanks: [ObjectIdentifier: [String]] = [:]
     /// Unset variables that there is a remark of.
     private var noted = 0
 
@@ -131,7 +131,7 @@ struct ValueBuilder {
         do throws(Interpolation.Failure) {
             let expanded = try interpolation?.expand(written) ?? written
             noteUnset(at: place)
-            let blanks: [BlankUse] = interpolation?.blanks ?? []
+            let blanks: [String] = interpolation?.blanks ?? []
             findings.add(blanks: blanks, in: expanded, at: trail)
             if let anchor = scalar.anchor { anchoredBlanks[ObjectIdentifier(anchor)] = blanks }
             return .text(expanded)

@@ -23,6 +23,8 @@ struct DeployedParts: Sendable {
     }
 
     private(set) var binds: [Bind: Mounted] = [:]
+    /// The service of a lone Dockerfile, as the file had it before the edit.
+    var loneService: ServiceSpec?
     private var sources: [FileKey: Project.Source.Content] = [:]
 
     init() {}
@@ -71,7 +73,7 @@ struct DeployedParts: Sendable {
             else {
                 throw .usage(
                     "service `\(service.name)` needs a new build, but the cluster does not keep build contexts",
-                    hint: "upload the project's folder, push a commit, or run `hivemind up --build`")
+                    hint: "upload the project's folder, push a commit, or run `hivemind up`")
             }
             built[image(service)] = DatabaseService.plain(deployed).image
         }

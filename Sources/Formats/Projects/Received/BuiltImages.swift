@@ -11,8 +11,9 @@ struct BuiltImages: Sendable {
     let job: ProjectJob
 
     /// - Returns: the builds, with the paths of the node.
-    func builds(of plan: ProjectPlan, in project: inout Project) throws -> [ImageBuild] {
-        let builds = job.previewDomain == nil ? plan.builds : renamedForPreview(plan.builds, in: &project)
+    func builds(of project: inout Project, on ground: ProjectPlan.Ground) throws -> [ImageBuild] {
+        let given: [ImageBuild] = BuildMapping(project, on: ground).builds
+        let builds = job.previewDomain == nil ? given : renamedForPreview(given, in: &project)
         return try ImageBuild.merged(builds).map(located)
     }
 

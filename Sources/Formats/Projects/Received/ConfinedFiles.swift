@@ -45,7 +45,7 @@ struct ConfinedFiles: Sendable {
     }
 
     /// Whether a path stays below `root` when its symbolic links are followed. A missing path is judged by its parent.
-    private static func isInside(_ path: String, _ root: String) -> Bool {
+    static func isInside(_ path: String, _ root: String) -> Bool {
         guard "\(path)/".hasBytePrefix("\(root)/"), !path.utf8.contains(0), path.utf8.count < 4_096,
             let base: String = resolved(root)
         else { return false }

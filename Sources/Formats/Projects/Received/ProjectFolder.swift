@@ -28,13 +28,17 @@ struct ProjectFolder: Sendable {
         let named: [String] = job.paths.isEmpty ? ["."] : job.paths
         let paths: [String] = named.map { PathText.clean("\(ConfinedFiles.root)/\($0)") }
         var appended: [String: String] = [:]
+        // The variables of a commit name its revision, and would restart the app each time.
+        let variables: [String] =
+            VariableFile.split(job.env?.text ?? "").definitions.map(\.name)
+            + (isCommit ? [] : Array(job.variables.keys))
         for (name, path) in zip(named, paths) {
             // `COMPOSE_FILE` in .env can name a file with another name.
             let names: [String] = LoneDockerfile.composeNames + (plain.mentionsComposeFile(in: path) ? [".env"] : [])
             let hasFile: Bool = paths.count == 1 && names.contains { plain.kind("\(path)/\($0)") == .file }
             guard confined.real(path) == nil || plain.kind(path) != .file && !hasFile else { continue }
             if paths.count == 1, confined.real(path) != nil,
-                let text = LoneDockerfile.composeText(in: path, plain.access, variables: job.env?.text ?? "")
+                let text = LoneDockerfile.composeText(in: path, plain.access, names: variables)
             {
                 appended["\(path)/compose.yaml"] = text
                 continue

@@ -68,31 +68,25 @@ package enum ReceivedProject {
         ground.deployed = DeployedParts(of: old, on: ground)
         var loaded: RecordedProject = try read(after.request, after.files, job, &inputs, deployed: ground.deployed)
         try DeployedParts.reuseImages(in: &loaded.project, of: old, running: job.cluster.services)
-        var result = try translateAlone(loaded, on: ground, &inputs)
-        // After a rollback, the tag of a built image points to a later build than the one that runs.
-        let builders = old.services.filter { $0.build != nil }.map { ObjectName.make($0.name) }
-        let built = job.cluster.services.filter { builders.contains($0.name) }.map(\.image)
-        for (index, sent) in result.request.services.enumerated() where built.contains(sent.image) {
-            guard let running = job.cluster.services.first(where: { $0.name == sent.name && $0.image == sent.image }),
-                running.imageDigest != nil, running.operatorName == nil
-            else { continue }
-            result.request.services[index].imageDigest = running.imageDigest
-            result.request.services[index].imageArchitectures = running.imageArchitectures
-            // The daemon does not look up an image with a digest, so it would not add the image's volumes.
-            let volumes = running.mounts.filter {
-                ImageVolumes.made($0, service: sent.name, app: job.app.name, formerly: job.cluster.formerNames)
-            }
-            result.request.services[index].mounts += ImageVolumes.mounts(
-                volumes.map(\.target), for: sent, of: job.app.name, kept: volumes)
+        if loaded.project.keepsSettings {
+            var former: Project = old
+            try former.add(domains: kept.domains)
+            try DeployedParts.reuseImages(in: &former, of: old, running: job.cluster.services)
+            ground.deployed.loneService = ProjectPlan(former, on: ground).services.first
+            ground.setVariables = job.variables
         }
-        return result
+        let builders: [String] = old.services.filter { $0.build != nil }.map { ObjectName.make($0.name) }
+        let built: Set<String> = Set(job.cluster.services.filter { builders.contains($0.name) }.map(\.image))
+        return try translateAlone(loaded, on: ground, keeping: built, &inputs)
     }
 
     /// For a project that came without its directory.
     private static func translateAlone(
-        _ loaded: RecordedProject, on ground: ProjectPlan.Ground, _ inputs: inout ProjectInputs
+        _ loaded: RecordedProject, on ground: ProjectPlan.Ground, keeping images: Set<String> = [],
+        _ inputs: inout ProjectInputs
     ) throws(CLIError) -> ProjectTranslation {
-        let release: ProjectRelease = try ProjectRelease(loaded.project, on: ground)
+        var release: ProjectRelease = try ProjectRelease(loaded.project, on: ground)
+        release.keepRunning(images, on: ground)
         for service in release.plan.services {
             for mount in service.mounts {
                 guard case .bind(let path) = mount.source, path.hasBytePrefix(ConfinedFiles.root) else { continue }
@@ -112,17 +106,16 @@ package enum ReceivedProject {
         var project: Project = loaded.project
         try folder.checkMounts(of: project, running: job.cluster.services)
         if job.origin == .archive { try checkRelativeMounts(of: project, in: folder, job) }
-        if job.origin == .commit { try EmptiedValues(project: project, job: job).check() }
         if let domain: String = job.previewDomain { project.adaptForPreview(domain: domain) }
         let bare: ProjectPlan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: folder.files))
         // An imported volume would keep the old files, while the source calls the commit deployed.
         if job.origin == .commit, let large: KeyFinding = bare.refused.first(where: { $0.remedy == .importVolume }) {
             throw CLIError.usage(
-                "service `\(large.service ?? "")`: the directory of \(large.key) has too many or too large files for a bind mount",
+                "service `\(large.service ?? "")`: the directory of \(large.key) has too many or too large files for a bind mount, or a link that leaves it",
                 hint: "copy it into the image with a Dockerfile")
         }
-        let builds: [ImageBuild] = try BuiltImages(folder: folder, job: job).builds(of: bare, in: &project)
         let ground: ProjectPlan.Ground = ground(of: job, folder.files, absent: nil)
+        let builds: [ImageBuild] = try BuiltImages(folder: folder, job: job).builds(of: &project, on: ground)
         loaded.project = project
         var result: ProjectTranslation = try translation(
             of: try ProjectRelease(project, on: ground), loaded, on: ground, &inputs)
@@ -130,7 +123,7 @@ package enum ReceivedProject {
         if job.previewDomain != nil { result.request.project = nil }
         (result.builds, result.filesDigest) = (builds, archive?.digest)
         var notes: [String] = job.notes + (archive?.notes ?? [])
-        if project.isLoneDockerfile, project.routedAddresses.isEmpty {
+        if project.isLoneDockerfile, project.routedAddresses.isEmpty, job.cluster.services.isEmpty {
             notes.append(LoneDockerfile.note(app: job.app.name))
         }
         result.notes = notes + result.notes
@@ -213,7 +206,7 @@ package enum ReceivedProject {
             isThisMachine: false, files: files, absent: absent, present: job.cluster.services)
         (ground.formerNames, ground.volumes) = (job.cluster.formerNames, job.cluster.volumes)
         (ground.copiesFiles, ground.configs) = (job.cluster.level >= .level6, job.cluster.configs)
-        ground.level = job.cluster.level
+        (ground.level, ground.clearedVariables) = (job.cluster.level, job.clearedVariables)
         if job.origin == .archive { ground.uploaded = ConfinedFiles.root }
         ground.usesStoredSecrets = job.origin == .archive || job.origin == .commit
         return ground

@@ -101,9 +101,8 @@ package struct AppDeploy: AsyncParsableCommand {
             app: name, request: request, change: ServiceChange(service, made: spec),
             current: try await CurrentApp.find(name, client))
         let login = LoginHandover(client: client, terminal: terminal), isConfirmed = yes || plan != nil
-        // An older daemon would ignore the plan's ID and the domains, so it must refuse here.
         let checked: AppPlanView? =
-            plan != nil || domains != nil || review.needsPlan(terminal, yes: isConfirmed)
+            plan != nil || review.needsPlan(terminal, yes: isConfirmed)
             ? try await planned.check(client, holding: plan, login: login, timeout: timeout) : nil
         let headers = try await review.settle(checked, client, terminal, yes: isConfirmed)
         let answer: Answer<AppView>
@@ -115,7 +114,7 @@ package struct AppDeploy: AsyncParsableCommand {
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
-        try review.report(answer.value, terminal)
+        review.report(answer.value, terminal)
         var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
         outcome.namedMounts = [name: Set(spec.mounts.map(\.target))]
         if canary != nil, domains == nil { await outcome.tellUnjudgedCanary(answer.value) }

@@ -86,7 +86,7 @@ struct AppPlan: AsyncParsableCommand {
             files: file, environmentFiles: service.envFile, profiles: profile, name: try projectName ?? app.optional(),
             directory: nil)
         let deploy = try await ProjectDeploy(
-            try source.load(output.terminal), client, isSocket: try global.isSocket(output.terminal))
+            try source.record(output.terminal), client, isSocket: try global.isSocket(output.terminal))
         try deploy.release.check()
         let plan = DeployPlan(app: deploy.plan.app, request: try await deploy.request(client))
         let isPlain =

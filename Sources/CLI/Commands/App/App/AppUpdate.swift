@@ -81,7 +81,8 @@ struct AppUpdate: AsyncParsableCommand {
         }
         let answer = try await write(change, canary, to: name, client, terminal, timeout: try wait.deadline())
         // The flags name the replicas and settings that they change.
-        terminal.warn(of: (answer.value.losses ?? []).filter { $0.isGrave && $0.kind != .replicas })
+        terminal.warn(
+            of: (answer.value.losses ?? []).filter { $0.isGrave && ![.replicas, .variable, .limit].contains($0.kind) })
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "update")
         if canary != nil { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)

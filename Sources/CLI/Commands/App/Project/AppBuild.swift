@@ -15,7 +15,7 @@ struct AppBuild: AsyncParsableCommand {
         commandName: "build", abstract: "Build the images of a Compose file.",
         discussion: """
             Builds the images for every node, but does not deploy them. To build and
-            deploy, use `hivemind up --build`.
+            deploy, use `hivemind up`.
 
             Examples:
               hivemind app build

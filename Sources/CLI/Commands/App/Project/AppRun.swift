@@ -62,7 +62,7 @@ struct AppRun: AsyncParsableCommand {
     @Flag(name: .customLong("no-TTY"), help: .hidden) var noTTY = false
     @Flag(name: [.customShort("d"), .long], help: "Run the container in the background and print its name.")
     var detach = false
-    @Flag(help: "Rebuild the service's image first.")
+    @Flag(help: "Build the service's image first (default).")
     var build = false
     @Option(
         help: ArgumentHelp(
@@ -119,7 +119,7 @@ struct AppRun: AsyncParsableCommand {
             for: project, client, isSocket: try global.isSocket(terminal), present: current)
         let whole = ProjectPlan(project, on: ground)
         let plan = whole.part([service], of: project, replicas: [:])
-        guard let given = plan.services.first else {
+        guard var given = plan.services.first else {
             throw CLIError.usage(
                 "the Compose file has no service `\(service)`",
                 hint: "use one of \(project.services.map(\.name).joined(separator: ", ")); to run an image, use "
@@ -127,12 +127,17 @@ struct AppRun: AsyncParsableCommand {
             )
         }
         let chosen: ChosenServices = try ChosenServices([service], takesDependencies: false, scale: [])
-        try ProjectRelease(project, on: ground, chosen: chosen).check("nothing was run")
+        let release: ProjectRelease = try ProjectRelease(project, on: ground, chosen: chosen)
+        try release.check("nothing was run")
+        // The cluster has the settings of a lone Dockerfile.
+        if release.request.patches != nil {
+            given = try release.request.services(of: plan.app, over: ground.present)[0]
+        }
         let spec = try spec(from: given, of: plan.app, command: command, terminal)
         let needs = RunNeeds(service: given.name, project: project, plan: whole)
         var isUp = current != nil
         if !noDeps, try await start(needs, current, source, client, terminal) { isUp = true }
-        try await plan.build(try await plan.openBuilds(client, all: build), client, terminal)
+        try await plan.build(client, terminal)
         try plan.makeDirectories()
         var made: [ProjectPlan.GivenFile] = []
         for file in plan.files {

@@ -21,14 +21,16 @@ package struct UpCommand: AsyncParsableCommand {
             services, only they and their dependencies are deployed, and the others are not
             changed.
 
-            A directory with only a Dockerfile is built and deployed under the directory's
-            name. Its exposed ports are published on 127.0.0.1 of the nodes. It keeps the
-            routes of --route and --domain; with a Compose file, repeat these flags or add
-            the routes to the file.
+            Every service with a `build` key is built. If its files have not changed, the
+            build takes a moment and restarts nothing.
+
+            A directory with only a Dockerfile is deployed under the directory's name. Its
+            exposed ports are published on 127.0.0.1 of the nodes. It keeps the variables
+            of --env-file and the settings of `hivemind app update`.
 
             Examples:
               hivemind up
-              hivemind up --build
+              hivemind up --no-build
               hivemind up --route
               hivemind up web
               hivemind up -f compose.yaml -f production.yaml --env-file production.env
@@ -48,11 +50,13 @@ package struct UpCommand: AsyncParsableCommand {
         name: .yes,
         help: "Do not ask for confirmation before replacing an app that was not deployed from this file.")
     var yes = false
-    @Flag(help: "Build the images from the current files, not only the missing ones.")
+    @Flag(help: "Build the images from the current files (default).")
     var build = false
+    @Flag(help: "Build nothing; services keep the images that they run.")
+    var noBuild = false
     @Option(
         help: ArgumentHelp(
-            "Route a domain, or a host below the cluster domain, to a service; repeatable.",
+            "Route a domain, or a host below the cluster domain, to a service until `route rm`; repeatable.",
             valueName: "domain[=service[:port]]"))
     var domain: [String] = []
     @OptionGroup var route: RouteOption
@@ -71,7 +75,6 @@ package struct UpCommand: AsyncParsableCommand {
     @Flag(help: .hidden) var removeOrphans = false
     @Flag(name: .customLong("wait"), help: .hidden) var waits = false
     @Flag(help: .hidden) var quietPull = false
-    @Flag(help: .hidden) var noBuild = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -104,18 +107,21 @@ package struct UpCommand: AsyncParsableCommand {
                 "--force-recreate cannot be used with --plan: it replaces tasks that the plan keeps",
                 hint: "remove one of the two flags")
         }
-        guard plan == nil || !build else {
-            throw CLIError.usage(
-                "--build cannot be used with --plan: it would replace the images that the plan was created for",
-                hint: "remove one of the two flags")
+        guard !build || !noBuild else {
+            throw CLIError.usage("--build cannot be used with --no-build", hint: "remove one of the two flags")
         }
         var recorded: RecordedProject = try source.record(terminal, naming: names)
         if !names.isEmpty || !scale.isEmpty { recorded.kept.partial = true }
         try await addRoutes(to: &recorded, client)
         let deploy = try await ProjectDeploy(
-            recorded.project, client, isSocket: try global.isSocket(terminal), chosen: chosen,
-            pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes)
+            recorded, client, isSocket: try global.isSocket(terminal), chosen: chosen,
+            pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes, keepsImages: noBuild)
         let made: ProjectPlan = deploy.plan
+        guard plan == nil || deploy.builds == made.builds else {
+            throw CLIError.usage(
+                "--no-build cannot be used with --plan: the plan includes the builds",
+                hint: "remove one of the two flags")
+        }
         let login = LoginHandover(client: client, terminal: terminal)
         var checked: Checked?, refusal: CLIError?
         // The report comes first, also when the deploy is refused.
@@ -124,13 +130,17 @@ package struct UpCommand: AsyncParsableCommand {
         {
             refusal = error
         }
-        let (losses, changes) = try deploy.outcome(of: checked?.plan)
-        refusal = refusal ?? Self.refusal(of: changes, besideStopped: deploy)
-        if dryRun {
-            // A rejected deploy has no plan that shows whether an autoscaler keeps the replicas.
-            let known: [DeployLoss] = checked == nil ? losses.filter { $0.kind != .replicas } : losses
+        let (losses, changes): ([DeployLoss], [SpecChange]) = (
+            checked?.plan?.losses ?? [], checked?.plan?.changes ?? []
+        )
+        // A moved tag or a failed task does not keep the named services from being started as they are.
+        if !deploy.resting.isEmpty, changes.contains(where: { !["image_digest", "tasks"].contains($0.field) }) {
+            refusal = refusal ?? Self.refusal(besideStopped: deploy)
+        }
+        // A rejected deploy has no changes, which must not read as "up to date".
+        if dryRun, checked != nil || output.format.isForPrograms {
             try show(
-                Report(app: made.app, findings: made.findings, losses: known, changes: changes), of: deploy, output)
+                Report(app: made.app, findings: made.findings, losses: losses, changes: changes), of: deploy, output)
         } else if refusal == nil {
             terminal.warn(of: losses.filter(\.isGrave))
         }
@@ -139,16 +149,7 @@ package struct UpCommand: AsyncParsableCommand {
             + made.findings.filter { $0.verdict == .changed }.map(Self.text)
         for text in notes where !dryRun || !output.format.isForPrograms { terminal.note(text) }
         if let refusal { throw refusal }
-        if let checked, !noBuild, !dryRun || !output.format.isForPrograms {
-            made.noteReusedImages(besides: checked.builds, terminal)
-        }
-        guard !dryRun, var checked else { return }
-        if deploy.keepsRoutes {
-            // An edit in the web UI must keep them too.
-            let routes: [DeclaredRoute] = (deploy.current?.services ?? []).flatMap { $0.routes ?? [] }
-            recorded.kept.domains = routes.filter { $0.webAddress.match == nil }.map(\.address)
-        }
-        checked.request.project = recorded.kept
+        guard !dryRun, let checked else { return }
 
         for service in made.services where !scale.isEmpty {
             try await client.warnForOlderCluster(
@@ -157,11 +158,11 @@ package struct UpCommand: AsyncParsableCommand {
         }
         // A release starts every service of an app. Where others are to stay stopped, the named ones are only started.
         guard deploy.resting.isEmpty else {
-            if !checked.builds.isEmpty {
-                terminal.note(
-                    "note: nothing is built while other services of `\(made.app)` stay stopped; to deploy changed files, run "
-                        + "`hivemind up --build`")
+            let built: [String: String] = try await build(deploy, client)
+            let changed: Bool = (deploy.current?.services ?? []).contains { old in
+                made.services.contains { $0.name == old.name } && built[old.image].map { $0 != old.imageDigest } == true
             }
+            if changed { throw Self.refusal(besideStopped: deploy) }
             let parts = made.services.map { ServiceLife.Part(app: made.app, service: $0.name) }
             return try await ServiceLife(client: client, output: output, action: .start).run(
                 parts, wait: wait, started: started)
@@ -178,7 +179,7 @@ package struct UpCommand: AsyncParsableCommand {
         outcome.namedMounts = Dictionary(
             made.services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
         // A build has its own time limit.
-        let began = checked.builds.isEmpty ? started : terminal.elapsed()
+        let began = deploy.builds.isEmpty ? started : terminal.elapsed()
         do { try await outcome.finish(answer, wait: wait, started: began) } catch let error as CLIError {
             if error.exit == .rolledBack, let text = ServiceSpec.hostPathsText(of: deploy.current?.services ?? []) {
                 terminal.note("warning: \(text.printable)")
@@ -199,7 +200,6 @@ package struct UpCommand: AsyncParsableCommand {
         var request: PutAppRequest
         /// Nil if the daemon is too old to make plans.
         var plan: AppPlanView?
-        var builds: [ImageBuild]
     }
 
     /// Finds every refusal of the deploy before anything is built or written. A dry run and the real one share it.
@@ -207,13 +207,10 @@ package struct UpCommand: AsyncParsableCommand {
         -> Checked
     {
         try deploy.release.check(dryRun ? "nothing would be deployed" : "nothing was deployed")
-        let builds: [ImageBuild] = noBuild ? [] : try await deploy.plan.openBuilds(client, all: build)
-        var request: PutAppRequest = try await deploy.request(client, builds: plan != nil && noBuild ? nil : builds)
-        // The user has chosen the stored images, as with `image` alone.
-        if noBuild { request.reused = nil }
+        let request: PutAppRequest = try await deploy.request(client)
         let planned: AppPlanView? = try await DeployPlan(app: deploy.plan.app, request: request)
             .check(client, holding: plan, login: login, timeout: timeout)
-        return Checked(request: request, plan: planned, builds: builds)
+        return Checked(request: request, plan: planned)
     }
 
     /// Builds the images, uploads large files, and sends the one request that changes the app.
@@ -224,22 +221,28 @@ package struct UpCommand: AsyncParsableCommand {
     {
         let made: ProjectPlan = deploy.plan
         var request: PutAppRequest = checked.request
-        if !checked.builds.isEmpty { request.built = try await made.build(checked.builds, client, Terminal.current) }
+        if !deploy.builds.isEmpty { request.built = try await build(deploy, client) }
         try made.makeDirectories()
         try await FileUploads(files: made.files).send(with: &request, to: made.app, after: checked.plan, client)
-        // Below feature level 6 the files are written first, which changes the app and outdates its plan.
-        let isOneWrite: Bool = made.files.isEmpty || request.files != nil
-        let id: String? = isOneWrite ? plan : nil
-        if id == nil { request.given = nil }
-        let headers: [String: String] =
-            deploy.mergedVersion.flatMap { isOneWrite ? ["If-Match": "\"\($0)\""] : nil } ?? [:]
+        if plan == nil { request.given = nil }
         do {
             return try await login.retrying { [request] in
                 try await client.call(
-                    AppAPI.put, made.app, query: [("plan", id)], body: request, headers: headers, timeout: timeout)
+                    AppAPI.put, made.app, query: [("plan", plan)], body: request, timeout: timeout)
             }
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: made.app, client: client)
+        }
+    }
+
+    /// - Returns: the digests by name.
+    private func build(_ deploy: ProjectDeploy, _ client: Client) async throws -> [String: String] {
+        guard !deploy.builds.isEmpty else { return [:] }
+        do { return try await deploy.plan.build(client, Terminal.current) } catch var error as CLIError
+            where error.code == Problem.Code.forbidden.rawValue
+        {
+            error.hint = "to keep the running images, add --no-build"
+            throw error
         }
     }
 
@@ -253,16 +256,12 @@ package struct UpCommand: AsyncParsableCommand {
         }
     }
 
-    /// A moved tag or a failed task does not keep the named services from being started as they are.
-    private static func refusal(of changes: [SpecChange], besideStopped deploy: ProjectDeploy) -> CLIError? {
-        guard !deploy.resting.isEmpty, changes.contains(where: { !["image_digest", "tasks"].contains($0.field) }) else {
-            return nil
-        }
+    private static func refusal(besideStopped deploy: ProjectDeploy) -> CLIError {
         let app = deploy.plan.app
         let rest = deploy.resting.map { "\(app)/\($0)" }.joined(separator: " ")
         let parts = deploy.plan.services.map { ServiceLife.Part(app: app, service: $0.name).text }
         return CLIError(
-            .conflict, "cannot deploy the changes in the Compose file without starting these stopped services: \(rest)",
+            .conflict, "cannot deploy the changes in the project without starting these stopped services: \(rest)",
             hint: "to deploy the changes, run `hivemind up`, then `hivemind stop \(rest)`; to start without them, "
                 + "run `hivemind start \(parts.joined(separator: " "))`")
     }

@@ -8,18 +8,15 @@ internal import Model
 /// Shows what `app deploy` removes from the app that is there, and asks before it on a terminal.
 package struct DeployReview: Sendable {
     private let app: String
-    private let request: PutAppRequest
     private let current: CurrentApp?
     private let writes: SharedWrites
     /// The losses that the flags ask for, such as fewer replicas: an update with the same flags has them too.
     private let intended: [DeployLoss]
-    /// Nil until they have been shown.
-    private var shown: [DeployLoss]?
+    private var shown: [DeployLoss] = []
 
     /// - Parameter change: made of the same flags as the only service of `request`.
     package init(app: String, request: PutAppRequest, change: ServiceChange, current: CurrentApp?) {
         self.app = app
-        self.request = request
         self.current = current
         let spec: ServiceSpec = request.services[0]
         let there: ServiceSpec? = current?.services.first { $0.name == spec.name }
@@ -38,8 +35,7 @@ package struct DeployReview: Sendable {
     {
         var isAsking: Bool = false
         if needsPlan(terminal, yes: yes) {
-            let losses: [DeployLoss] =
-                try plan?.losses ?? DeployEstimate(request, of: app, over: current, plan: plan).losses
+            let losses: [DeployLoss] = plan?.losses ?? []
             show(losses, terminal)
             shown = losses
             isAsking = losses.contains { $0.isGrave && !isIntended($0) }
@@ -51,10 +47,8 @@ package struct DeployReview: Sendable {
     }
 
     /// Prints the losses of the accepted deploy that `settle` has not shown.
-    package func report(_ answer: AppView, _ terminal: Terminal) throws {
-        guard answer.losses != nil || shown == nil else { return }
-        let losses: [DeployLoss] = try answer.losses ?? DeployEstimate(request, of: app, over: current).losses
-        show(losses.filter { shown?.contains($0) != true }, terminal)
+    package func report(_ answer: AppView, _ terminal: Terminal) {
+        show((answer.losses ?? []).filter { !shown.contains($0) }, terminal)
     }
 
     private func isIntended(_ loss: DeployLoss) -> Bool {

@@ -79,16 +79,19 @@ package struct ProjectOptions: ParsableArguments {
 
     /// Like `load`, with the text that the cluster keeps for its editor.
     package func record(_ terminal: Terminal, naming services: [String]) throws(CLIError) -> RecordedProject {
-        var request: ComposeRequest = try source.request(terminal)
-        request.namedServices = services
-        do { return try RecordedProject(request, request.localFiles, origin: "up") } catch { throw .faults(error) }
+        var source = source
+        source.namedServices = services
+        return try source.record(terminal)
     }
 
     /// To be printed, also where its services cannot all be up together.
     package func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
         var request = try source.request(terminal)
         request.isForShowing = true
-        do { return try request.load(request.localFiles) } catch { throw .faults(error) }
+        var project: Project
+        do { project = try request.load(request.localFiles) } catch { throw .faults(error) }
+        project.forgetImpliedFile()
+        return project
     }
 
     /// What `load` reads.
@@ -107,6 +110,11 @@ extension ProjectSource {
     package func load(_ terminal: Terminal) throws(CLIError) -> Project {
         let request = try request(terminal)
         do { return try request.load(request.localFiles) } catch { throw .faults(error) }
+    }
+
+    package func record(_ terminal: Terminal) throws(CLIError) -> RecordedProject {
+        let request: ComposeRequest = try request(terminal)
+        do { return try RecordedProject(request, request.localFiles, origin: "up") } catch { throw .faults(error) }
     }
 
     package func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest {

@@ -224,6 +224,13 @@ struct CommitRun: Sendable {
             if [.imageNotFound, .imageInvalid, .registryUnreachable, .registryDenied].contains(problem.code) {
                 failure.message = "the deploy of `\(app.name)` was rejected: \(problem.detail)"
             }
+            if let variable: Problem.Subject = problem.subject, variable.kind == EmptiedValues.subject {
+                let flag: String = isPreview ? "--preview-env" : "--env"
+                failure.permanent = true
+                failure.hint =
+                    "set it with `hivemind app source set \(source.key.name) \(flag) \(variable.name)=VALUE`, or confirm "
+                    + "its removal with `\(flag)-rm \(variable.name)`"
+            }
             // Released wording: below feature level 7, the state's refusal has no subject.
             let lacksSecret: Bool =
                 problem.subject.map { $0.kind == "secret" } ?? problem.detail.hasPrefix("no secret ")

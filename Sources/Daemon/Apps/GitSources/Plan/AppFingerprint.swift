@@ -38,8 +38,11 @@ package struct AppFingerprint: Hashable, Codable, Sendable {
                 lines.append("service \(name) was \(services[name] == nil ? "removed" : "added")")
                 continue
             }
+            // A deploy of a lone Dockerfile keeps all settings but the image.
+            let isLone: Bool = before.keys.contains { $0.hasSuffix(ServiceSpec.publishExposedLabel) }
             let changed: [String] = Set(before.keys).union(after.keys).sorted().filter { field in
                 before[field] != after[field] && !(automatic[name] ?? []).contains { field.hasPrefix($0) }
+                    && (!isLone || field.hasPrefix("image"))
             }
             if !changed.isEmpty { lines.append("service \(name): \(changed.joined(separator: ", ")) changed") }
         }

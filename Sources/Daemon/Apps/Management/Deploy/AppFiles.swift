@@ -73,11 +73,14 @@ extension Deployer {
     /// A line with the limits of a limited caller comes before the JSON. An edit of the files stays within them.
     /// - Returns: nil below feature level 7, where a deploy works without keeping its project.
     func sealed(_ project: KeptProject?) async throws -> SealedProject? {
-        guard let project, try await backend.hasLevel7() else { return nil }
-        let json: Data = try JSON.encodeExact(project)
+        guard var project, try await backend.hasLevel7() else { return nil }
+        var json: Data = try JSON.encodeExact(project)
         // Escapes can make the JSON much larger than the text.
-        guard !project.files.isEmpty, !project.isTooLarge, json.count <= 2 * KeptProject.bytesMax else {
-            return SealedProject(sealed: nil)
+        if project.files.isEmpty || project.isTooLarge || json.count > 2 * KeptProject.bytesMax {
+            // The next deploy still needs the domains and the marks.
+            (project.files, project.variables) = ([], [])
+            json = try JSON.encodeExact(project)
+            guard json.count <= KeptProject.bytesMax else { return SealedProject(sealed: nil) }
         }
         var text: String = String(decoding: json, as: UTF8.self)
         if let caller: Caller = try RequestContext.required()?.caller, caller.isRestricted {

@@ -2,7 +2,6 @@
 internal import APIModel
 internal import Backend
 internal import ContainerRuntime
-internal import HTTPAPI
 internal import Model
 internal import Store
 
@@ -31,30 +30,6 @@ extension Deployer {
         var (chosen, views) = try await chooseImagesByName(of: try Validation.app(pinned), request, isPlan: isPlan)
         for (index, service) in spec.services.enumerated() { chosen.spec.services[index].image = service.image }
         return (chosen, views)
-    }
-
-    /// Until a workload with secrets uses a name, a token without `secret` can store an image under it.
-    func refuseUntrustedImages(of request: PutAppRequest, over present: [ServiceSpec], by caller: Caller?) async throws
-    {
-        guard let reused = request.reused, !reused.isEmpty else { return }
-        func imagesWithSecrets(_ services: [ServiceSpec]) -> Set<String> {
-            Set(services.filter { !$0[.secret].isEmpty }.map { NodeBackend.fullName($0.image) })
-        }
-        // A reused image may be the base of a built one.
-        let coming = (request.given ?? [:]).keys.filter { $0.hasPrefix("image/") }.map { String($0.dropFirst(6)) }
-        let own = (reused + coming + (request.built ?? [:]).keys).map(NodeBackend.fullName)
-        let first = imagesWithSecrets(request.services).subtracting(imagesWithSecrets(present))
-        guard let image = first.intersection(own).min() else { return }
-        // The answer must not tell other callers which tokens exist.
-        if caller?.role == .admin {
-            let tokens = try await backend.state.read { try $0.apiTokens() }
-            guard tokens.contains(where: { $0.without?.contains(.secret) == true }) else { return }
-        }
-        throw Problem(
-            .conflict,
-            "image `\(image)` would get its first secret, and a token without `secret` may have stored it or its base",
-            hint: "build the images again: hivemind up --build"
-        ).because(.untrustedImage)
     }
 
     /// Adds the ports of the services that have `ServiceSpec.publishExposedLabel`.

@@ -51,12 +51,14 @@ extension Deployer {
             }
             return (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
         }
-        try await refuseUntrustedImages(of: sent, over: present, by: caller)
         var request: PutAppRequest = sent
         request.services = try sent.services(of: key.name, over: present)
         var asked: AppSpec = try Validation.app(AppSpec(key: key, services: request.services))
         try Self.judge(request, asked, by: caller)
         asked = try await DeployRoutes(backend).completingHosts(of: asked)
+        let deployGuard: DeployGuard = try await DeployGuard(for: request, of: key, over: present, backend)
+        try await deployGuard.keepDomains(in: &asked, of: &request)
+        try await deployGuard.keepAccess(in: &asked)
         let canary: CanaryShare? = try request.canary.map { try CanaryShare($0) }
         guard canary == nil || options.plan == nil else {
             throw Problem(.invalidSpec, "a plan cannot be combined with a canary", hint: "omit `canary` or `plan`")
@@ -64,6 +66,8 @@ extension Deployer {
         for hook in backend.hooks {
             asked = try await hook.admit(asked, files: (request.files ?? []).map(\.key), backend)
         }
+        try deployGuard.values.check(request, services: asked.services)
+        try await deployGuard.keepReplacedSecrets(in: &request)
 
         var command: PutApp = PutApp(spec: asked, condition: options.condition, canary: canary)
         command.recreate = try await recreated(by: request, among: present)
@@ -87,7 +91,7 @@ extension Deployer {
         let routes: PreparedRoutes = try await DeployRoutes(backend).prepareRoutes(
             of: chosen.spec, request, unbuilt: Set(unbuilt))
         command.spec = routes.spec
-        try await PortConflicts(backend).refuseWebPorts(of: routes.spec, routes: routes.puts)
+        try await PortConflicts(backend).refuseWebPorts(of: routes.spec, routes: routes.outside)
         let newVolumes: Set<String> = try await VolumeOwners(backend).checkVolumeOwners(
             chosen.spec, imageVolumes: chosen.imageVolumes, request.volumes)
         if !isPlan || request.strict == true {

@@ -14,13 +14,10 @@ struct PreparedRoutes: Sendable {
     /// Each route has its port. Below feature level 7 the spec has no routes.
     var spec: AppSpec
     /// Below feature level 7: the routes that this node writes outside the release.
-    fileprivate var outside: [PutWebRoute] = []
-    /// The routes that a CLI of version 0.3.0 names in its plan and then writes itself.
-    fileprivate var announced: [PutWebRoute] = []
+    fileprivate(set) var outside: [PutWebRoute] = []
 
     /// The writes that follow the deploy, for its preview.
-    var changes: [Change] { puts.map(Change.putWebRoute) }
-    var puts: [PutWebRoute] { outside + announced }
+    var changes: [Change] { outside.map(Change.putWebRoute) }
 }
 
 /// Checks and writes the routes that a deploy declares.
@@ -56,11 +53,6 @@ struct DeployRoutes: Sendable {
         if !given.routes.isEmpty || request.domains?.isEmpty == false { try await backend.catchUp() }
         var result: PreparedRoutes = PreparedRoutes(spec: try await adding(request.domains ?? [], to: given))
         let target: RouteTarget = RouteTarget(app: result.spec, files: request.files ?? [], unbuilt: unbuilt)
-        for (address, spec) in request.routes {
-            try spec.validate()
-            let checked: WebRouteSpec = try await check(spec, at: address, target)
-            result.announced.append(PutWebRoute(address: address, namespace: key.namespace, spec: checked))
-        }
         for (index, service) in result.spec.services.enumerated() {
             for (place, route) in (service.routes ?? []).enumerated() {
                 var spec: WebRouteSpec = route.spec

@@ -7,7 +7,7 @@ import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plu
 import { appFiles, volumeLink } from '../data/files.js';
 import { backupCell, riskOf } from '../data/risks.js';
 import { newConfig, newSecret } from '../data/secrets.js';
-import { gitNotice } from '../deploy/plan.js';
+import { gitNotice, isLone } from '../deploy/plan.js';
 import { outdatedNote } from '../images/updates.js';
 import { logView } from '../monitoring/logs.js';
 import { findingCard, logLink, timeline } from '../monitoring/timeline.js';
@@ -225,7 +225,7 @@ function releases(app) {
 
 function settings(app, chosen) {
   const service = app.services.find(other => other.name === chosen) ?? mainService(app), place = { namespace: app.namespace };
-  return h('div.pad.settings', gitNotice(app),
+  return h('div.pad.settings', !isLone(app) && gitNotice(app),
     h('div.split', h('div.chips', { role: 'group', 'aria-label': 'Service' }, app.services.length > 1 && app.services.map(other => h('button.chip', {
       key: other.name, type: 'button', 'aria-pressed': String(other === service), 'data-test': `service-${other.name}`, onclick: () => { location.hash = appLink(app, 'settings', other.name); } }, other.name))),
     h('div.tools', buttons([newSecret, newConfig], place, { kind: 'quiet' }))),

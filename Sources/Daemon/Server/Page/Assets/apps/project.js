@@ -5,7 +5,7 @@ import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { can, keep, keyOf, need } from '../base/state.js';
 import { prose, when } from '../base/words.js';
-import { gitNotice, planView } from '../deploy/plan.js';
+import { gitNotice, isLone, planView } from '../deploy/plan.js';
 import { empty, note, refused, waiting } from '../widgets/parts.js';
 import { appLink } from './apps.js';
 
@@ -71,7 +71,7 @@ export function projectTab(app) {
   const { project: { origin }, release, deployed_at: time, drift } = value;
   const attempt = attempts.get(keyOf(app)), failed = attempt && attempt.release === app.rollout?.release && app.rollout?.state === 'rolled_back' ? attempt.values : undefined;
   return h('div.pad.wide', h('p.dim', { 'data-test': 'project-origin' }, prose(`Release ${release}, deployed from ${origins[origin] ?? `the ${origin}`} `), when(time), '.'), gitNotice(app),
-    drift.length > 0 && note('warn', h('div', { 'data-test': 'project-drift' }, h('p', h('b', 'The app has changed since. Deploying these files undoes that:')), drift.map(line => h('p', prose(line))))),
+    drift.length > 0 && !isLone(app) && note('warn', h('div', { 'data-test': 'project-drift' }, h('p', h('b', 'The app has changed since. Deploying these files undoes that:')), drift.map(line => h('p', prose(line))))),
     failed && note('warn', h('p', { 'data-test': 'project-failed' }, 'Your last edit was rolled back. The editor shows it, so that you can correct it.')),
     edit.inline(app, failed));
 }

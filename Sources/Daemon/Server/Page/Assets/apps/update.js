@@ -4,7 +4,7 @@ import { action, appSchema, flags, inNamespace } from '../actions/action.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, keep, known, one } from '../base/state.js';
-import { gitNotice, planView } from '../deploy/plan.js';
+import { gitNotice, isLone, planView } from '../deploy/plan.js';
 import { configFields, isSame, ownHints, secretFields, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 
 export const PLAN = 'POST /v1/apps/{name}/plan';
@@ -92,7 +92,7 @@ function giveFile(kind, fields) {
     fields: ownHints({ to: { label: 'App', required: true, options: serviceOptions }, ...fields }),
     view(values, file) {
       const app = one('app', `${file.namespace}/${targetOf(values, file).name}`);
-      return app && h('div', gitNotice(app));
+      return app && !isLone(app) && h('div', gitNotice(app));
     },
     async run(values, file, request) {
       const target = targetOf(values, file), app = await readApp(target), spec = specOf(app, target.service);

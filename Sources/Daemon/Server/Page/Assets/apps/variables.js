@@ -6,7 +6,7 @@ import { draw, h } from '../base/dom.js';
 import { can, keep, keyOf, need } from '../base/state.js';
 import { prose } from '../base/words.js';
 import { link } from '../data/secrets.js';
-import { planView, sourceOf, sourcesFor } from '../deploy/plan.js';
+import { isLone, planView, sourceOf, sourcesFor } from '../deploy/plan.js';
 import { button, note, refused, waiting, why } from '../widgets/parts.js';
 import { live, section } from '../widgets/views.js';
 import { isDatabase, mainService } from './apps.js';
@@ -112,7 +112,7 @@ function serviceVariables(app, hasProject, isFromGit) {
     .map(row => ({ ...subject, ...row, id: `${service}/${row.variable}`, service, isSet: true })));
   const onPlain = one => ({ allowed: row => !row.secret && one.allowed(row), button: (row, props) => !row.secret && one.button(row, props) });
   return section({ title: hasProject ? 'What the services get' : 'Variables', heading: 'h3', test: 'service-variables', items, none: 'No variables yet.',
-    text: isFromGit ? 'The Compose file sets these. To manage one above, write `NAME: ${NAME}` there.' : hasProject && 'A change here lasts until the Compose file is deployed again.',
+    text: isFromGit ? !isLone(app) && 'The Compose file sets these. To manage one above, write `NAME: ${NAME}` there.' : hasProject && 'A change here lasts until the Compose file is deployed again.',
     subject: { ...subject, service: mainService(app)?.name, services: own.map(service => service.name) },
     actions: hasProject || !own.length ? undefined : [inService.add], rowActions: isFromGit ? [] : [inService.edit, inService.remove].map(onPlain),
     columns: [nameColumn, valueColumn, ...isMany ? [['Service', row => row.service]] : []] });
@@ -127,7 +127,7 @@ export function variablesTab(app) {
   // Without all three, a change could go to a place that the next deploy overwrites.
   const missing = [sources, source, kept].find(found => found.value === undefined);
   if (missing) return h('div.pad', refused(missing.error) || waiting());
-  const hasProject = Boolean(parent || kept.value), isDeploying = ['pending', 'deploying'].includes(source.value?.state);
+  const hasProject = Boolean(parent || kept.value && !isLone(app)), isDeploying = ['pending', 'deploying'].includes(source.value?.state);
   return h('div.pad', { 'data-test': 'variables' },
     h('div.split', h('p.dim', 'You see the plan first.'), button(areShown ? 'Hide values' : 'Show values', { kind: 'quiet', 'data-test': 'show-values', onclick: () => { areShown = !areShown; draw(); } })),
     isDeploying && note('busy', h('p', { role: 'status' }, 'Deploying from git…')), why(source.value?.error, 'bad'),

@@ -75,3 +75,6 @@ export function gitNotice(app) {
   return source ? note('warn', h('p', { 'data-test': 'git-notice' }, 'This app is deployed from ', h('code', source.settings.git),
     '. The next commit will replace this edit. To keep it, change the repository.')) : null;
 }
+
+/** An app from a lone Dockerfile keeps its settings through every deploy. */
+export const isLone = app => app.services?.length === 1 && Boolean(app.services[0].spec.labels?.['hivemind.publish-exposed']);

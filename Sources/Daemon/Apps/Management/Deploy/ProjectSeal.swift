@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Backend
+internal import FoundationEssentials
+package import Model
+internal import Raft
+internal import Replication
+internal import Secrets
+package import Store
+
+enum ProjectCall: NodeCall {
+    case openProject(ObjectKey, release: Int)
+
+    struct Answer: Codable, Sendable { var text: Secret? }
+}
+
+/// Decrypts the project that a deploy has left with its release.
+package struct ProjectSeal: Sendable {
+    private let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
+    package func register() {
+        backend.calls.register(ProjectCall.self) { call, member in
+            switch call {
+            case .openProject(let app, let release): ProjectCall.Answer(text: try await open(app, release, for: member))
+            }
+        }
+    }
+
+    /// - Returns: also the limits of the caller who deployed it. A project that was too large is nil, or has no files.
+    package func project(in record: StoredRecord<ObjectPart, ReleaseProject>, of app: ObjectKey) async throws -> (
+        project: KeptProject, limits: CallerLimits?
+    )? {
+        guard let sealed: String = record.sealed, let release: Int = Int(record.key.part) else { return nil }
+        let text: Secret
+        do {
+            text = try await backend.seal.open(ProjectCall.openProject(app, release: release), result: { $0.text }) {
+                try open(sealed)
+            }
+        } catch let fault as ClusterSeal.Fault {
+            throw Problem(
+                .busy, "cannot decrypt the files of app `\(app)`: no node with the cluster key responds\(fault.text)",
+                hint: "start the voters that are down, then try again")
+        }
+        var json: Data = Data(text.text.utf8)
+        var limits: CallerLimits?
+        // See `Deployer.sealed`. The JSON itself has no line break.
+        if let end: Int = json.firstIndex(of: UInt8(ascii: "\n")) {
+            limits = try CallerLimits(parsing: String(decoding: json[..<end], as: UTF8.self))
+            json = Data(json[(end + 1)...])
+        }
+        return (try JSON.decodeExact(KeptProject.self, from: json), limits)
+    }
+
+    /// For a node without the cluster key.
+    private func open(_ app: ObjectKey, _ release: Int, for member: MemberID) async throws -> Secret {
+        let sealed: String? = try await backend.state.read { view in
+            guard try view.nodes().contains(where: { $0.member == member }),
+                try !view.meta().configuration.membership.removed.contains(member)
+            else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
+            return try view.get(ReleaseProject.records, ObjectPart(app, "\(release)"))?.sealed
+        }
+        guard let sealed else { throw Problem(.notFound, "release \(release) of app `\(app)` has no Compose file") }
+        return try open(sealed)
+    }
+
+    private func open(_ sealed: String) throws -> Secret {
+        guard let key: ClusterKey = backend.seal.files.clusterKey() else {
+            throw Problem(.conflict, "this node does not have the cluster key")
+        }
+        return Secret(try key.open(sealed))
+    }
+}
