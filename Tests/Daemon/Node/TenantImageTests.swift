@@ -8,6 +8,7 @@ import Testing
 
 @testable import Backend
 @testable import HTTPAPI
+@testable import SimulatedEffects
 
 /// The simulated registry lacks images called `missing`, and wants a login for those below `private/`.
 @Suite struct TenantImageTests {
@@ -90,6 +91,9 @@ import Testing
             try await expectEqual(
                 a.send("GET", "/v1/registries").json(ItemList<RegistryLoginView>.self).items.map(\.username),
                 ["ada"])
+            server.node.runtime.moveTag("a//\(service.image)", to: "sha256:other")
+            let agent = ServiceSpec(name: "agent", image: service.image, capabilitiesAdd: ["CAP_NET_ADMIN"])
+            try await expectEqual(server.client("admin", .admin).deploy(agent, query: "?namespace=a").status, 409)
         }
     }
 

@@ -40,6 +40,7 @@ extension ImageLibrary {
         var digest: String? = asksRegistry ? nil : try await choice.storedImage(stored)?.digest
         if digest == nil, pull != .never { digest = try await choice.resolve(stored).digest }
         guard let digest else { throw ImageChoice.neverPulled(name) }
+        if caller.namespace == nil { try await choice.confirm(digest, of: stored) }
         do { try await backend.effects.runtime.pull(image: stored, digest: digest) } catch {
             throw backend.problem(for: error)
         }

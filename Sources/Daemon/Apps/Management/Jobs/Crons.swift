@@ -48,8 +48,10 @@ package struct Crons: Sendable {
         }[0]
         // So that a wrong name is noticed now; each run takes what the tag means then.
         let current: ServiceSpec = try await Jobs(backend).pinned(spec.service)
-        // Unless a policy judges scans: a tag that moves would bring in an image that it has not seen.
-        if try await backend.enforcesScans(in: key.namespace) { spec.service = current }
+        try await ImageChoice(backend).confirmCopies(of: current, besides: [])
+        // Unless a policy judges scans, or a run could take a tenant's copy: the tag may move to an unchecked image.
+        let isExposed: Bool = try await ImageChoice(backend).safePolicy(.missing, for: current) == .always
+        if try await backend.enforcesScans(in: key.namespace) || isExposed { spec.service = current }
         spec.service = try await ImageChoice(backend).withArchitectures(spec.service)
         let (index, effect) = try await backend.write(
             .putCron(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import HTTPAPI
 package import Model
 internal import ModelWeights
 internal import Orchestrator
@@ -132,19 +133,31 @@ package struct Jobs: Sendable {
             on: .putJob(PutJob(namespace: namespace, name: request.name, spec: spec)), judgesScans: false)
         spec.after = try await followed(spec.after ?? [], in: namespace)
         try await PortConflicts(backend).refuseTakenPorts(of: [spec.service])
-        spec.service = try await images.withImageOwners([spec.service], in: namespace) { _ in request.pull ?? .missing
-        }[0]
-        let pull: PullPolicy = try await images.safePolicy(request.pull ?? .missing, for: spec.service)
-        spec.service.imageDigest = try await images.naming(otherTagsOf: spec.service.image, in: namespace) {
-            try await digest(of: spec.service.storedImage, pull)
+        let wish: PullPolicy = request.pull ?? .missing
+        let origins: [ServiceSpec] = wish == .always ? [] : try await services(running: spec.service, in: namespace)
+        spec.service = try await images.withImageOwners([spec.service], in: namespace, present: origins) { _ in wish }[
+            0]
+        let pull: PullPolicy = try await images.safePolicy(wish, for: spec.service)
+        if origins.isEmpty {
+            spec.service.imageDigest = try await images.naming(otherTagsOf: spec.service.image, in: namespace) {
+                try await digest(of: spec.service.storedImage, pull)
+            }
         }
         spec.service = try await images.chooseOtherImages(
             of: spec.service, in: ObjectKey(namespace: namespace, name: request.name), present: nil,
             pull: pull, images.resolve
         ).service
+        try await images.confirmCopies(of: spec.service, besides: origins.filter(Authorization.reachesNode))
         spec.service = try await images.withArchitectures(spec.service)
         return try await enqueue(
             PutJob(namespace: namespace, name: request.name, spec: spec), idempotencyKey: idempotencyKey)
+    }
+
+    /// The services with the image and digest of a job. A copy of one keeps that digest, wherever the tag points.
+    private func services(running job: ServiceSpec, in namespace: String) async throws -> [ServiceSpec] {
+        guard let digest = job.imageDigest else { return [] }
+        let rows: [ServiceRow] = try await backend.state.read { try $0.services(namespace: namespace) }
+        return rows.filter { !$0.removed && $0.spec.image == job.image && $0.spec.imageDigest == digest }.map(\.spec)
     }
 
     /// Without installations of models, which have to be complete; nil where no job is left.

@@ -22,7 +22,7 @@ enum NodeWait {
             else { continue }
             return Reason(
                 .nodeLost, "service `\(service.name)` needs node `\(node.name)`, which is down",
-                hint: "hivemind why app \(app.app.key.name)\(app.app.key.namespaceFlag)")
+                hint: "hivemind why app \(app.app.key.argument)")
         }
         return nil
     }

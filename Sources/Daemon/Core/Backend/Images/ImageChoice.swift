@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import HTTPAPI
 internal import HTTPClient
 package import Model
 internal import Orchestrator
@@ -100,6 +101,8 @@ package struct ImageChoice: Sendable {
         for (index, service) in chosen.spec.services.enumerated() {
             let old = running.first { $0.name == service.name }
             let pod = try await chooseOtherImages(of: service, in: key, present: old, pull: pull[service.name], find)
+            let isAccepted: Bool = !open.contains(index) || old.map(Authorization.reachesNode) == true
+            try await confirmCopies(of: pod.service, besides: isAccepted ? [old].compactMap(\.self) : [])
             chosen.spec.services[index] = architectures.applied(to: pod.service, replacing: old)
             chosen.doubts += pod.doubts
         }

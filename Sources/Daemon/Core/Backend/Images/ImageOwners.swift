@@ -84,6 +84,25 @@ extension ImageChoice {
         return pull
     }
 
+    /// Lets a service that reaches its node run a distrusted copy only if the registry has the same digest.
+    /// - Parameter accepted: the services whose images need no check.
+    package func confirmCopies(of service: ServiceSpec, besides accepted: [ServiceSpec]) async throws {
+        guard Authorization.reachesNode(service) else { return }
+        let known: [String?] = accepted.flatMap(\.containers).map(\.imageDigest)
+        for container in service.containers where !known.contains(container.imageDigest) {
+            if let digest = container.imageDigest { try await confirm(digest, of: container.storedImage) }
+        }
+    }
+
+    package func confirm(_ digest: String, of image: String) async throws {
+        guard try await distrustsCopy(of: image) else { return }
+        if (try? await backend.effects.runtime.registryDigest(of: image)) == digest { return }
+        throw Problem(
+            .conflict,
+            "a limited token may have stored image `\(ScopedName(image).name)`, and its registry does not confirm it",
+            hint: "name the image by its digest, or use --pull always when the registry is reachable")
+    }
+
     /// Below feature level 6 all images and logins belong to the cluster.
     /// - Parameter waits: for a level that is about to rise, as in a node's first second.
     package func hasImageOwners(waits: Bool) async throws -> Bool {
