@@ -23,6 +23,12 @@ struct KubeKey: Sendable {
     var message = ""
     /// Nil where the verdict decides it.
     var impact: KubeImpact?
+    /// Tells the values that ask for a restriction, which an import must not drop.
+    var restricts: @Sendable (KubeNode) -> Bool = { _ in false }
+
+    func refused(where restricts: @escaping @Sendable (KubeNode) -> Bool) -> Self {
+        Self(shape: shape, verdict: verdict, message: message, restricts: restricts)
+    }
 
     /// It is done, unless the mapping says otherwise.
     static func done(_ shape: Shape) -> Self { Self(shape: shape) }
@@ -123,6 +129,10 @@ struct KubeCheck: Sendable {
             }
             if let fault = key.shape.fault(child.value) {
                 findings.say(.refused, child, fault)
+                continue
+            }
+            if key.restricts(child) {
+                findings.say(.refused, child, "\(key.message); to run without this restriction, remove it")
                 continue
             }
             if let verdict = key.verdict {

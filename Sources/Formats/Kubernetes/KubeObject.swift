@@ -24,14 +24,14 @@ package struct KubeObject: Sendable {
 
     private static let monitors =
         "there is no Prometheus Operator; add the target or rule to your Prometheus configuration"
+    private static let routes: String =
+        "convert it to an Ingress, or add the route after the import: hivemind route create DOMAIN --app APP"
     private static let admission = "there is no Kubernetes API, so admission control does not apply"
 
     /// Kinds that become nothing, with what is there instead.
     static let others: [String: (verdict: KeyFinding.Verdict, message: String)] = [
         "Namespace": (.honoured, "a namespace is created automatically with its first object"),
-        "ReplicaSet": (
-            .ignored, "only the owning Deployment is imported; convert a standalone ReplicaSet to a Deployment"
-        ),
+        "ReplicaSet": (.ignored, "only the owning Deployment is imported"),
         "ReplicationController": (.refused, "convert it to a Deployment"),
         "PodDisruptionBudget": (.changed, "draining a node moves a tenth of a service's replicas at a time"),
         "ServiceAccount": (.ignored, rights), "Role": (.ignored, rights), "RoleBinding": (.ignored, rights),
@@ -39,18 +39,11 @@ package struct KubeObject: Sendable {
         "PersistentVolume": (.ignored, "volumes are directories on the nodes"),
         "StorageClass": (.ignored, "volumes are directories on the nodes"),
         "IngressClass": (.ignored, "there is only one ingress controller, the built-in one"),
-        "HTTPRoute": (
-            .refused,
-            "convert it to an Ingress, or add the route after the import: hivemind route create DOMAIN --app APP"
-        ),
-        "IngressRoute": (
-            .refused,
-            "convert it to an Ingress, or add the route after the import: hivemind route create DOMAIN --app APP"
-        ),
+        "HTTPRoute": (.refused, routes), "IngressRoute": (.refused, routes),
         "PriorityClass": (.ignored, "all containers have the same priority"),
         "RuntimeClass": (.ignored, "all containers run with runc"),
-        "LimitRange": (.changed, "no default limits are applied; each container has only the limits that it specifies"),
-        "ResourceQuota": (.changed, "not imported; set the quota manually: hivemind quota set NAMESPACE --cpus 8"),
+        "LimitRange": (.refused, "default limits are not supported; remove it, and set limits on the containers"),
+        "ResourceQuota": (.refused, "remove it, and set the quota manually: hivemind quota set NAMESPACE --cpus 8"),
         "Endpoints": (.ignored, former), "EndpointSlice": (.ignored, former), "Event": (.ignored, former),
         "Lease": (.ignored, former), "Node": (.ignored, former), "ControllerRevision": (.ignored, former),
         "Kustomization": (.refused, "build the kustomization first: kubectl kustomize DIR | hivemind import kube -"),
@@ -100,6 +93,15 @@ package struct KubeObject: Sendable {
             let runs = !isRelease && ["Job", "Pod"].contains(kind)
             findings.say(.ignored, node, hook.reasonToSkip, impact: runs ? .notable : .routine)
             return []
+        }
+        if kind == "ReplicaSet", metadata?["ownerReferences"] == nil {
+            findings.say(.refused, node, "convert it to a Deployment")
+            return []
+        }
+        if kind == "PersistentVolume", let storage = node["spec"]?["nfs"] ?? node["spec"]?["csi"] {
+            findings.say(
+                .refused, storage,
+                "its claim would get an empty local volume; remove this object, and use nfs or hostPath in the pod")
         }
         if let other = others[kind] {
             findings.say(other.verdict, node, other.message, impact: kind == "PodDisruptionBudget" ? .routine : nil)

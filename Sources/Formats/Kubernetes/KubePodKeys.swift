@@ -4,6 +4,8 @@
 extension KubeSection {
     private static let oneCluster = "pod overhead is not used for scheduling"
     private static let noKubernetes = "there is no Kubernetes API for containers to call"
+    private static let noInput: String = "the container has no standard input; use `hivemind run -it` for that"
+    private static let mesh: String = "every node forwards traffic to every replica"
     private static let equals = "all containers have the same priority"
 
     static let podKeys: [String: KubeKey] = [
@@ -22,7 +24,7 @@ extension KubeSection {
         "shareProcessNamespace": .warned(
             "each container sees only its own processes, so a sidecar cannot signal another container; a changed "
                 + "ConfigMap or Secret replaces the pod", .flag),
-        "hostUsers": .ignored("containers share the node's user namespace", .flag),
+        "hostUsers": .ignored("containers share the node's user namespace", .flag).refused { !$0.isTrue },
         "securityContext": .done(.map(.podSecurity)),
         "imagePullSecrets": .changed(
             "logins belong to the namespace, not to a pod; if an image cannot be pulled, log in once: hivemind registry login REGISTRY"
@@ -33,7 +35,8 @@ extension KubeSection {
         "schedulerName": .ignored("there is only one scheduler"), "priorityClassName": .ignored(equals),
         "priority": .ignored(equals), "preemptionPolicy": .ignored(equals),
         "readinessGates": .refused("only the probes of its containers decide when a pod is ready"),
-        "runtimeClassName": .changed("all containers run with runc"),
+        "runtimeClassName": .changed("all containers run with runc")
+            .refused { !["", "runc", "crun", "nvidia"].contains($0.text) },
         "enableServiceLinks": .ignored("no environment variables are set for Services; use their DNS names", .flag),
         "overhead": .ignored(oneCluster), "os": .ignored("nodes run Linux"),
         "schedulingGates": .refused("not supported; pods are scheduled immediately"),
@@ -56,10 +59,7 @@ extension KubeSection {
         "resizePolicy": .ignored("changing the limits creates a new release"),
         "terminationMessagePath": .ignored("the last log lines show why a container exited"),
         "terminationMessagePolicy": .ignored("the last log lines show why a container exited"),
-        "stdin": .changed(
-            "the container has no standard input; use `hivemind run -it` for an interactive container", .flag),
-        "stdinOnce": .changed(
-            "the container has no standard input; use `hivemind run -it` for an interactive container", .flag),
+        "stdin": .changed(noInput, .flag), "stdinOnce": .changed(noInput, .flag),
         "tty": .changed(
             "the container has no terminal, and its output goes to its log; use `hivemind run -it` for a terminal",
             .flag),
@@ -68,7 +68,7 @@ extension KubeSection {
     static let mountKeys: [String: KubeKey] = [
         "name": .done(.text), "mountPath": .done(.text), "subPath": .done(.text), "readOnly": .done(.flag),
         "subPathExpr": .done(.text),
-        "recursiveReadOnly": .ignored("only readOnly applies"),
+        "recursiveReadOnly": .ignored("only readOnly applies").refused { $0.text == "Enabled" },
         "mountPropagation": .done(.text),
     ]
 
@@ -84,7 +84,7 @@ extension KubeSection {
         "runAsUser": .done(.number), "runAsGroup": .done(.number), "runAsNonRoot": .done(.flag),
         "readOnlyRootFilesystem": .done(.flag), "allowPrivilegeEscalation": .done(.flag), "privileged": .done(.flag),
         "capabilities": .done(.map(.capabilities)), "seccompProfile": .done(.map(.profile)),
-        "appArmorProfile": .changed("the node's own security settings apply"),
+        "appArmorProfile": .changed("the default profile applies").refused { $0["type"]?.text == "Localhost" },
         "seLinuxOptions": .changed("the node's own security settings apply"),
         "procMount": .changed("parts of /proc stay masked"), "windowsOptions": .refused("nodes run Linux"),
     ]
@@ -93,7 +93,8 @@ extension KubeSection {
         [
             "fsGroup": .done(.number), "supplementalGroups": .done(.any), "sysctls": .done(.list(.setting)),
             "fsGroupChangePolicy": .done(.text),
-            "supplementalGroupsPolicy": .ignored("the groups defined in the image always apply too"),
+            "supplementalGroupsPolicy": .ignored("the groups defined in the image always apply too")
+                .refused { $0.text == "Strict" },
             "seLinuxChangePolicy": .ignored("the node's own security settings apply"),
         ], uniquingKeysWith: { $1 })
 
@@ -131,20 +132,21 @@ extension KubeSection {
     static let serviceKeys: [String: KubeKey] = [
         "type": .done(.text), "selector": .done(.pairs), "ports": .done(.list(.servicePort)),
         "clusterIP": .done(.text), "clusterIPs": .ignored("the cluster assigns IP addresses"),
-        "externalName": .done(.text), "externalIPs": .changed("the Service's ports are published on every node"),
+        "externalName": .done(.text), "externalIPs": .changed("only NodePort and LoadBalancer publish ports"),
         "loadBalancerIP": .changed("the Service's ports are published on every node"),
         "loadBalancerSourceRanges": .refused(
             "not supported, and the Service would be open to all addresses; remove the key, and restrict access "
                 + "before the import: hivemind network policy create NAME --to APP --from RANGE"),
-        "loadBalancerClass": .ignored("every node acts as a load balancer"), "sessionAffinity": .done(.text),
+        "loadBalancerClass": .ignored("the ports are open on every node").refused { KubeRoutes.isPrivate($0.text) },
+        "sessionAffinity": .done(.text),
         "sessionAffinityConfig": .ignored("only sessionAffinity applies"),
-        "externalTrafficPolicy": .changed("every node forwards traffic to every replica"),
-        "internalTrafficPolicy": .changed("every node forwards traffic to every replica"),
+        "externalTrafficPolicy": .changed(mesh),
+        "internalTrafficPolicy": .changed(mesh),
         "healthCheckNodePort": .ignored("use /ready of each node's API as the health check"),
         "allocateLoadBalancerNodePorts": .ignored("a port is published under the same number on every node"),
         "ipFamilies": .ignored("containers have IPv4 addresses"),
         "ipFamilyPolicy": .ignored("containers have IPv4 addresses"),
         "publishNotReadyAddresses": .done(.flag),
-        "trafficDistribution": .ignored("every node forwards traffic to every replica"),
+        "trafficDistribution": .ignored(mesh),
     ]
 }

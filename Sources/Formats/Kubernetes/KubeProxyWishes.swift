@@ -17,7 +17,7 @@ struct KubeProxyWishes: Sendable {
     private static let locks = [
         "auth", "white", "black", "allowlist", "allow-list", "deny", "block", "source-range", "cidr", "middleware",
         "jwt",
-        "oidc", "plugin", "polic", "security-groups", "private",
+        "oidc", "plugin", "polic", "security-groups", "private", "modsecurity", "waf", "limit-conn", "limit-rpm",
     ]
     /// In configuration snippets that do.
     private static let lockingDirectives = ["allow ", "deny", "auth", "return 4", "internal", "access_by"]
@@ -36,15 +36,16 @@ struct KubeProxyWishes: Sendable {
         var isGood = true
         for (key, node) in object.node["metadata"]?["annotations"]?.entries ?? [] {
             let text = node.text ?? ""
+            let isPrivate: Bool = (key.hasSuffix("/scheme") || key.hasSuffix(".class")) && KubeRoutes.isPrivate(text)
             let word: Word
             if key == "\(Self.nginx)auth-secret" {
                 word = users(node, text, object, &draft)
             } else if key.hasPrefix(Self.nginx), let known = read(String(key.dropFirst(Self.nginx.count)), text) {
                 word = known
-            } else if !Self.proxies.contains(where: { key.contains($0) }) {
+            } else if !Self.proxies.contains(where: { key.contains($0) }), !isPrivate {
                 word = (.ignored, "the annotation has no effect")
-            } else if Self.locks.contains(where: { key.contains($0) }) && !key.contains("ssl-")
-                || key.hasSuffix("/scheme") && text == "internal"
+            } else if Self.locks.contains(where: { key.contains($0) }) && !key.contains("ssl-") && text != "false"
+                || isPrivate
                 || key.contains("snippet") && Self.lockingDirectives.contains(where: { text.contains($0) })
             {
                 word = (

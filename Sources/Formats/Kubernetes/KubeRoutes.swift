@@ -18,6 +18,11 @@ struct KubeRoutes: Sendable {
 
     static func hasDomain(_ ingress: KubeObject) -> Bool { !hosts(ingress).isEmpty }
 
+    /// Whether a class or an annotation asks for a proxy or load balancer that the internet cannot reach.
+    static func isPrivate(_ text: String?) -> Bool {
+        ["internal", "intranet", "private", "tailscale"].contains { text?.lowercased().contains($0) == true }
+    }
+
     private static func hosts(_ ingress: KubeObject) -> [KubeNode] {
         (ingress.node["spec"]?["rules"]?.items ?? []).compactMap { $0["host"] }.filter { $0.text?.isEmpty == false }
     }

@@ -111,7 +111,7 @@ enum KubeSection: Sendable {
         case .security: Self.securityKeys
         case .podSecurity: Self.podSecurityKeys
         case .capabilities: ["add": .done(.texts), "drop": .done(.texts)]
-        case .profile: ["type": .done(.text), "localhostProfile": .done(.text)]
+        case .profile: ["type": .done(.text), "localhostProfile": .refused("use the type RuntimeDefault")]
         case .setting: ["name": .done(.text), "value": .done(.text)]
         case .volume: Self.volumeKeys
         case .configVolume:
@@ -163,7 +163,8 @@ enum KubeSection: Sendable {
         case .ingress:
             [
                 "rules": .done(.list(.rule)), "defaultBackend": .done(.map(.backend)), "tls": .done(.list(.tls)),
-                "ingressClassName": .ignored("there is only one ingress controller, the built-in one"),
+                "ingressClassName": .ignored("the only ingress controller is the built-in one, which is public")
+                    .refused { KubeRoutes.isPrivate($0.text) },
             ]
         case .ingressMetadata: Self.metadataKeys.merging(["annotations": .done(.pairs)]) { $1 }
         case .tls: ["hosts": .done(.texts), "secretName": .done(.text)]
@@ -257,7 +258,7 @@ enum KubeSection: Sendable {
         "replicas": .done(.number), "selector": .done(.any), "template": .done(.map(.template)),
         "strategy": .done(.any), "minReadySeconds": .done(.number), "revisionHistoryLimit": .ignored(history),
         "progressDeadlineSeconds": .done(.number),
-        "paused": .changed("the app is deployed immediately", .flag),
+        "paused": .refused("the app would be deployed immediately; remove the key when it may roll out", .flag),
     ]
 
     private static let statefulSetKeys: [String: KubeKey] = [
@@ -296,13 +297,14 @@ enum KubeSection: Sendable {
         "failedJobsHistoryLimit": .ignored("the most recent jobs are kept"),
     ]
 
+    private static let local: String = "volumes are directories on the nodes"
     private static let claimKeys: [String: KubeKey] = [
         "accessModes": .done(.texts), "volumeMode": .done(.text),
         "resources": .ignored("a volume's size is not limited; it can fill the node's disk"),
-        "storageClassName": .ignored("volumes are directories on the nodes"),
-        "volumeName": .ignored("volumes are directories on the nodes"),
-        "selector": .ignored("volumes are directories on the nodes"),
-        "volumeAttributesClassName": .ignored("volumes are directories on the nodes"),
+        "storageClassName": .ignored(local),
+        "volumeName": .ignored(local),
+        "selector": .ignored(local),
+        "volumeAttributesClassName": .ignored(local),
         "dataSource": .refused("fill the volume after the import with hivemind volume restore"),
         "dataSourceRef": .refused("fill the volume after the import with hivemind volume restore"),
     ]

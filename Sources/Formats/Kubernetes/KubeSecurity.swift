@@ -19,8 +19,9 @@ enum KubeSecurity {
         } else if let number = group?.integer {
             spec.user = ":\(number)"
         }
-        if let wanted = value("runAsNonRoot"), wanted.isTrue, value("runAsUser")?.integer == nil {
-            draft.say(.changed, wanted, "the image's user is not checked for root; set runAsUser")
+        if let wanted = value("runAsNonRoot"), wanted.isTrue, value("runAsUser")?.integer ?? 0 == 0 {
+            options.nonRoot = true
+            if draft.level < .level9 { draft.say(.refused, wanted, "set runAsUser, or upgrade all nodes first") }
         }
         spec.readOnlyRoot = own?["readOnlyRootFilesystem"]?.isTrue == true
         if own?["allowPrivilegeEscalation"]?.value.bool == false { spec.noNewPrivileges = true }

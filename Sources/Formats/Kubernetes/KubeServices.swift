@@ -59,6 +59,11 @@ struct KubeServices: Sendable {
             return draft.say(
                 .refused, spec["type"] ?? spec, "invalid type `\(type)`: expected ClusterIP, NodePort or LoadBalancer")
         }
+        for (key, node) in object.node["metadata"]?["annotations"]?.entries ?? [] where type == "LoadBalancer" {
+            guard key.contains("load-balancer"), !["", "false"].contains(node.text) else { continue }
+            guard KubeRoutes.isPrivate(key + (node.text ?? "")) || key.hasSuffix("source-ranges") else { continue }
+            draft.say(.refused, node, "the Service would be open to all addresses; remove this, or use ClusterIP")
+        }
         let selector = spec["selector"]?.pairs ?? [:]
         guard !selector.isEmpty else {
             return draft.say(

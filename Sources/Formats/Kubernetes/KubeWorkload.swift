@@ -47,7 +47,9 @@ enum KubeWorkload {
             let steps = strategy["rollingUpdate"], surge = steps?["maxSurge"]
             if strategy["type"]?.text == "Recreate" {
                 (rules.order, rules.parallelism) = (.stopFirst, 0)
-            } else if strategy["type"]?.text == "OnDelete" || steps?["partition"]?.integer ?? 0 > 0 {
+            } else if let partition = steps?["partition"], partition.integer ?? 0 > 0 {
+                draft.say(.refused, partition, "all replicas would be updated; set it to 0 when they may be")
+            } else if strategy["type"]?.text == "OnDelete" {
                 draft.say(.changed, strategy, "every change replaces all replicas, one by one")
             } else if let steps, steps.entries.contains(where: { $0.key != "partition" }) {
                 if surge?.integer == 0 || surge?.text == "0%" { rules.order = .stopFirst }

@@ -500,10 +500,10 @@ struct ServiceMapping: Sendable {
             guard ids != [nil, nil] else { return file }
             file.owner = ids.map { $0 ?? "0" }.joined(separator: ":")
             if file.ownerIDs == nil || mounts.ground.level < .level6 {
-                (file.owner, file.mode) = (nil, FileSpec.mode(file.permissions | 0o444))
+                file.owner = nil
                 say(
-                    .changed, "\(kind.rawValue)s[\(use.source)]",
-                    "uid and gid must be numbers, and need version 0.3.0 on all nodes; all users can read the file")
+                    .refused, "\(kind.rawValue)s[\(use.source)]",
+                    "uid and gid must be numbers, and need version 0.3.0 on all nodes")
             }
             return file
         }
@@ -513,13 +513,11 @@ struct ServiceMapping: Sendable {
         for text in service.securityOptions {
             switch text.split(separator: ":").joined(separator: "=") {
             case "no-new-privileges", "no-new-privileges=true": spec.noNewPrivileges = true
-            case "no-new-privileges=false", "label=disable": break
+            case "", "no-new-privileges=false", "seccomp=builtin", "apparmor=docker-default": break
             case let option where option.hasPrefix("label"): break
             case let option where Confinement.lifted(by: [option]) != nil: break
             default:
-                say(
-                    .changed, "security_opt",
-                    "`\(text)` has no effect: the default profile applies, unless you specify `unconfined`")
+                say(.refused, "security_opt", "`\(text)` is not supported; remove it to use the default profile")
             }
         }
     }

@@ -90,6 +90,8 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var restartsMax: Int?
     /// Overrides the timing of the image's health check.
     public var healthTiming: HealthTiming?
+    /// The container does not start if its user is root. Needs level 9.
+    public var nonRoot: Bool?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,

@@ -6,6 +6,7 @@ extension ServiceSpec {
     public var level: FeatureLevel {
         if !storesLogs || otherContainers.contains(where: { !$0.spec.storesLogs }) { return .level9 }
         if automation?.backups?.contains(where: { $0.rule.level == .level9 }) == true { return .level9 }
+        if containers.contains(where: { $0.options?.nonRoot != nil }) { return .level9 }
         if routes?.contains(where: \.needsLevel9) == true { return .level9 }
         if automation?.autoUpdate != nil { return .level8 }
         if hasWritableFiles { return .level8 }

@@ -16,17 +16,19 @@ import Testing
     }
 
     @Test func `routes become an Ingress, and what that cannot say is named`() throws {
-        var guarded = WebRouteSpec(app: "shop", service: "web", port: 80)
+        let open = WebRouteSpec(app: "shop", service: "web", port: 80)
+        var guarded = open
         guarded.users = "staff"
         let routes = [
-            ProjectRoute(address: WebAddress(domain: "shop.example", path: "/admin"), spec: guarded),
+            ProjectRoute(address: WebAddress(domain: "shop.example", path: "/admin"), spec: open),
+            ProjectRoute(address: WebAddress(domain: "own.example", path: "/"), spec: guarded),
             ProjectRoute(address: WebAddress(domain: "vague.example", path: "/"), spec: WebRouteSpec(app: "shop")),
         ]
         let export = KubeExport(app: "shop", [ServiceSpec(name: "web", image: "web:1")], routes: routes)
         let text = try JSONText.yaml(try #require(export.objects.last))
         for word in ["Ingress", "shop.example", "/admin", "web-routed", "shop-tls"] { #expect(text.contains(word)) }
-        #expect(!text.contains("vague.example"))
-        for word in ["password protection", "vague.example", "shop-tls"] {
+        #expect(!text.contains("vague.example") && !text.contains("own.example"))
+        for word in ["own.example", "vague.example", "shop-tls"] {
             #expect(export.losses.contains { $0.contains(word) }, "\(export.losses)")
         }
     }

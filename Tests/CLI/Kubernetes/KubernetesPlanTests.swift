@@ -119,6 +119,13 @@ import Testing
         #expect(plan.refused.allSatisfy { !$0.message.isEmpty && $0.service == "Deployment/a" && $0.line == 4 })
     }
 
+    @Test func `a restriction is enforced or refused`() throws {
+        let plan = try KubernetesSample.app("securityContext: {runAsNonRoot: true}")
+        expectEqual(plan.apps.first?.services.first?.options?.nonRoot, true)
+        let pod = "hostUsers: false, runtimeClassName: gvisor, securityContext: {seccompProfile: {localhostProfile: a}}"
+        try expectEqual(KubernetesSample.app(pod: pod, spec: "paused: true").refused.count, 4)
+    }
+
     @Test func `variables stand for those before them, and amounts for those of the container`() throws {
         let plan = try KubernetesSample.app(
             """
@@ -272,6 +279,7 @@ import Testing
             "spec.rules[0].http.paths[0]"
         ),
         ("spec: {defaultBackend: {service: {name: no, port: {number: 80}}}}", "spec.defaultBackend"),
+        ("spec: {ingressClassName: nginx-internal}", "spec.ingressClassName"),
     ])
     func `a way in that would open more than it says is refused`(spec: String, key: String) throws {
         let plan = try KubernetesSample.plan("kind: Ingress\nmetadata: {name: a}\n\(spec)\n")

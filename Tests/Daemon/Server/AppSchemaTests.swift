@@ -48,7 +48,7 @@ import Testing
         (spec.mounts[0].propagation, spec.mounts[0].noCopy, spec.mounts[0].flags) = (.rslave, true, ["exec"])
         var options = spec.options ?? ContainerOptions()
         (options.cpuShares, options.cpuset, options.memorySwapBytes, options.swappiness) = (2, "0", -1, 1)
-        (options.oomScoreAdjustment, options.oomKillDisabled, options.ioWeight) = (1, true, 10)
+        (options.oomScoreAdjustment, options.oomKillDisabled, options.ioWeight, options.nonRoot) = (1, true, 10, true)
         (options.deviceCgroupRules, options.hostNamespaces, options.ipcShareable) = (["a *:* r"], [.uts], true)
         (options.ipcOf, options.processesOf, options.macAddress) = ("db", "db", "02:00:00:00:00:01")
         var (limit, timing) = (IOLimit(device: "/dev/sda"), HealthTiming())

@@ -110,6 +110,7 @@ class Containers(ContainerTest):
             ({"HostConfig": {"Binds": [f"{self.host.docker_socket}:/{name}" for name in "ab"]}}, 400),
             ({"HostConfig": {"Memory": 1, "Binds": ["unused:/v"]}}, 400),
             ({"HostConfig": {"Runtime": "runsc"}}, 400),
+            ({"HostConfig": {"CgroupParent": "a"}}, 400),
             ({"HostConfig": {"PortBindings": {"80/tcp": [{"HostPort": "70000"}]}}}, 400),
             ({"HostConfig": {"NetworkMode": "missing"}}, 400),
         ]:

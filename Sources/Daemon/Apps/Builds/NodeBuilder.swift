@@ -52,8 +52,12 @@ extension Builder {
         if let target = build.target { words.append("--target=\(target)") }
         if build.isWithoutCache { words.append("--no-cache") }
         if build.pulls { words.append("--pull") }
-        if build.network != nil || build.sharedMemoryBytes != nil || !(build.extraHosts + build.ulimits).isEmpty {
-            try await log("warning: \(program) does not get the network, hosts, shm_size and ulimits of the build\n")
+        guard build.network == nil else {
+            throw Problem(
+                .conflict, "\(program) cannot build without a network here", hint: "unset HIVEMIND_BUILDER")
+        }
+        if build.sharedMemoryBytes != nil || !(build.extraHosts + build.ulimits).isEmpty {
+            try await log("warning: \(program) does not get the hosts, shm_size and ulimits of the build\n")
         }
         try await directory.run(words, settings: settings, show: log)
         return try await ImageLibrary(backend).images().items.filter {

@@ -41,7 +41,6 @@ extension Project.Service {
     public var workingDirectory: String? { values.text("working_dir") }
     public var user: String? { values.text("user") }
     public var groups: [String] { values.texts("group_add") }
-    public var runsInit: Bool? { values["init"]?.bool }
     public var isTerminal: Bool { values.flag("tty") }
     public var keepsInputOpen: Bool { values.flag("stdin_open") }
     public var stopSignal: String? { values.text("stop_signal") }

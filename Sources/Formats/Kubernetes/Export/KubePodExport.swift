@@ -205,6 +205,7 @@ struct KubePodExport: Sendable {
         }
         let names = (service.user ?? "").split(separator: ":", omittingEmptySubsequences: false)
         let user = names.map { Int64($0) }
+        let isNamed: Bool = names.first.map { !["", "root"].contains($0) && Int64($0) == nil } == true
         if names.contains(where: { !$0.isEmpty && Int64($0) == nil }) {
             lose("the user \(service.user ?? "") is not exported; use its numeric UID")
         }
@@ -218,6 +219,7 @@ struct KubePodExport: Sendable {
             "seccompProfile": profile(.seccomp), "appArmorProfile": profile(.apparmor),
             "runAsUser": user.first.flatMap(\.self).map { .integer($0) },
             "runAsGroup": user.count > 1 ? user[1].map { .integer($0) } : nil,
+            "runAsNonRoot": isNamed ? true : options.nonRoot.map { .bool($0) },
             "readOnlyRootFilesystem": service.readOnlyRoot ? true : nil,
             "allowPrivilegeEscalation": service.noNewPrivileges == true && options.privileged != true ? false : nil,
             "privileged": options.privileged == true ? true : nil,

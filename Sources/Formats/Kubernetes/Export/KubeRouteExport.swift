@@ -16,8 +16,14 @@ struct KubeRouteExport: Sendable {
     init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute]) {
         var paths: [String: [JSONValue]] = [:]
         var secured: Set<String> = []
+        // The other routes of the domain would also serve a protected path.
+        let closed: [String] = routes.filter { $0.spec.users != nil || $0.spec.allow != nil }.map(\.address.domain)
         for route in routes.sorted(by: { $0.address.description < $1.address.description }) {
             let (address, spec) = (route.address, route.spec)
+            guard !closed.contains(address.domain) else {
+                losses.append("route \(address) is not exported: an Ingress has no login or address list")
+                continue
+            }
             guard address.match == nil, spec.redirect == nil else {
                 losses.append("route \(address) is not exported: an Ingress cannot redirect or match headers")
                 continue
@@ -59,8 +65,6 @@ struct KubeRouteExport: Sendable {
 
     private static func unsaid(_ spec: WebRouteSpec) -> [String] {
         var words: [String] = []
-        if spec.users != nil { words.append("password protection (access is unrestricted)") }
-        if spec.allow != nil { words.append("the IP allowlist (access is unrestricted)") }
         if spec.https == .only { words.append("HTTPS-only access") }
         if spec.shares != nil { words.append("weighted traffic splitting") }
         if spec.stripPath == true { words.append("path stripping") }

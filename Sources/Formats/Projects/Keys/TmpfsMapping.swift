@@ -14,7 +14,9 @@ struct TmpfsMapping: Sendable {
         var kept: [String] = []
         for option in options.split(separator: ",").map(String.init) {
             let name: Substring = option.prefix { $0 != "=" }
-            if option.hasSuffix("%") || option == "size=0" {
+            if option.hasSuffix("%"), Int(option.dropFirst("size=".count).dropLast()) ?? 0 < 50 {
+                throw .usage("`\(option)` is not supported; specify the size in bytes")
+            } else if option.hasSuffix("%") || option == "size=0" {
                 changes.append("`\(option)` has no effect: the size is half of the node's memory; specify it in bytes")
             } else if ["size", "mode", "ro", "rw", "noexec", "nosuid", "nodev"].contains(name)
                 || MountFlags.isForTmpfs(option)

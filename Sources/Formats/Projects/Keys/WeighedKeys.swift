@@ -58,8 +58,8 @@ enum WeighedKeys {
             )
         case "runtime":
             let name = service["runtime"]?.text ?? ""
-            if name == "runc" || name == "io.containerd.runc.v2" { return (.honoured, "") }
-            guard name == "nvidia" else { return (.changed, "all containers run with runc") }
+            if ["runc", "crun", "io.containerd.runc.v2"].contains(name) { return (.honoured, "") }
+            guard name == "nvidia" else { return (.refused, "only runc is supported; remove the key to use it") }
             // It was the way to GPUs before there was one in Compose files.
             if !service.deviceRequests.isEmpty { return (.honoured, "") }
             return (.changed, "all containers run with runc; add `gpus: all` to use GPUs")

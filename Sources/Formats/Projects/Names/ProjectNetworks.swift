@@ -47,6 +47,10 @@ struct ProjectNetworks: Sendable {
             return [KeyFinding(.honoured, nil, name, message, at: network.place)]
         }
         var findings: [KeyFinding] = []
+        for (option, value) in network.values["driver_opts"]?.map?.entries ?? [] {
+            guard let fault = BridgeOptions.fault(option, value.text ?? "\(value.bool ?? true)") else { continue }
+            findings.append(KeyFinding(.refused, nil, "\(name).driver_opts", fault, at: value.place))
+        }
         for key in network.keys {
             let isUsual = key == "driver" && ["bridge", "overlay", "default"].contains(network.driver ?? "")
             guard !isUsual, let entry = words[key] else { continue }

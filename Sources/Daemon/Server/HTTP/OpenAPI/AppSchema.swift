@@ -463,6 +463,7 @@ package enum AppSchema {
         Field("swappiness", .number(0...100), "Tendency to swap. Needs cgroup v1."),
         Field("oom_score_adjustment", .number(-1000...1000), "Added to the OOM killer's score of the processes."),
         Field("oom_kill_disabled", .flag, "Wait at the memory limit instead of being killed. Needs cgroup v1."),
+        Field("non_root", .flag, "Do not start if the user is root."),
         Field("io_weight", .number(10...1000), "Relative I/O weight."),
         Field("io_limits", .list(.object(.ioLimit), most: 200), "I/O limits for single block devices."),
         Field("device_cgroup_rules", .list(.text(), most: 200), "Devices to allow, such as `c 189:* rmw`."),

@@ -33,6 +33,10 @@ struct ContainerDraft {
         try Self.checkRemoval(spec, self.own)
         mounts = try MountDraft.all(in: host, notes: &notes)
         ports = try PortDraft.all(config, host, image: image)
+        let limits: [String] = ["BlkioDevice", "CgroupParent", "StorageOpt", "Paths", "ReadOnlyForceRecursive"]
+        if let name = host.ignored.first(where: { name in limits.contains { name.contains($0) } }) {
+            throw DockerError(400, "\(name) is not supported; remove it to run without that restriction")
+        }
     }
 
     var warnings: [String] { notes + config.warnings }
@@ -93,11 +97,8 @@ struct ContainerDraft {
         spec.environment = Self.environment(variables)
         let inherited: [String: String] = Self.environment(image["Env"]?.textList ?? [])
         for name in variables where !name.utf8.contains(UInt8(ascii: "=")) && spec.environment[name] == nil {
-            if inherited[name] == nil {
-                unsetVariables.append(name)
-            } else {
-                notes.append("Hivemind cannot unset the image's environment variable \(Validation.shown(name))")
-            }
+            unsetVariables.append(name)
+            if inherited[name] != nil { options.unsetVariables = (options.unsetVariables ?? []) + [name] }
         }
         // An image must not set the labels that Hivemind acts on.
         spec.labels = (image["Labels"]?.textMap ?? [:]).filter { name, value in

@@ -84,6 +84,9 @@ struct NetworkRequests: Sendable {
         try fields.object("IPAM").accept("Driver", among: ["default"])
         // A second reader checks the types of members that only get a warning. One wrong type would break the list for Go clients.
         let recorded: RequestFields = RequestFields(fields.value)
+        for (option, value) in try recorded.textMap("Options") {
+            if let fault = BridgeOptions.fault(option, value) { throw DockerError(400, fault) }
+        }
         var settings: [String: JSONValue] = [
             "Driver": .text(driver), "Labels": .texts(try fields.textMap("Labels")),
             "Internal": .bool(try fields.flag("Internal")), "Attachable": .bool(try fields.flag("Attachable")),
