@@ -121,7 +121,7 @@ class Cluster:
         self.token = token or hub.admin("POST", "tokens", {})["token"]
 
     def register(self, **fields):
-        body = {"id": self.id, "name": "agent", "cluster_name": self.name, "version": "0.3.0", "status": "registering"}
+        body = {"id": self.id, "name": "agent", "cluster_name": self.name, "version": "0.4.0", "status": "registering"}
         body |= {"last_seen": NOW, "control_plane_url": self.hub.url, **fields}
         return self.hub.call("POST", "agents/register", self.token, body)[0]
 

@@ -60,7 +60,7 @@ class Views(HubTest):
     def test_ls_info_and_ps(self):
         self.assertRegex(
             self.cli("ls").stdout,
-            r"NAME +STATUS +NODES.*\nlima +connected +- .*\noslo +connected +1/1 +1/1 +1/2 +12% +40% +0.3.0 .*site=north",
+            r"NAME +STATUS +NODES.*\nlima +connected +- .*\noslo +connected +1/1 +1/1 +1/2 +12% +40% +0.4.0 .*site=north",
         )
         self.assertEqual(self.cli("ls", "-l", "env=prod", "-l", "site=north", "-o", "name").stdout, "oslo\n")
         self.assertRegex(self.cli("info", "oslo").stdout, r"n1 +yes +0.3.0 +amd64 +4 +8 GiB")

@@ -149,10 +149,12 @@ class Rollouts(HubTest):
     def test_only_a_cluster_that_lists_a_new_command_gets_it(self):
         both = ("--cluster", "a", "--cluster", "b")
         self.a.heartbeat(metadata={"commands": ["rollback"]})
+        self.b.register(version="0.3.0")
         error = self.cli("rollback", "web", *both, code=7).stderr
         self.assertIn("cluster `b` (version 0.3.0) does not support", error)
         preview = self.cli("deploy", "web", "--image", "web:2", *both, "--dry-run")
-        self.assertRegex(preview.stderr, "(?s)b runs version 0.3.*no plan for b")
+        self.assertIn("no plan for b", preview.stderr)
+        self.cli("deploy", "web", "--image", "web:2", *both, code=7)
         self.assertEqual((self.a.commands(), self.b.commands()), ([], []))
         self.cli("rollback", "web", "--to", "3", "--cluster", "a", "--no-wait")
         self.assertEqual(self.a.answer()["payload"], {"name": "web", "namespace": "default", "release": 3})

@@ -27,12 +27,13 @@ struct RolloutOptions: ParsableArguments {
         try request.validate()
         let clusters = try await selection.recipients(client)
         request.clusters = clusters.map(\.id)
-        for cluster in clusters where type == .deploy && cluster.version?.hasPrefix("0.3.") == true {
-            client.output.terminal.note(
-                "warning: \(cluster.name.printable) runs version 0.3, which removes the settings that these flags cannot "
-                    + "describe, such as the user and the health check; upgrade it to keep them")
-        }
         if dryRun { return try await RolloutPreview(request: request, client: client).show(clusters) }
+        if type == .deploy, let old = clusters.first(where: { $0.version?.hasPrefix("0.3.") == true }) {
+            throw CLIError(
+                .conflict,
+                "\(old.name.printable) runs version 0.3, which removes the settings that these flags cannot "
+                    + "describe, such as the user and the health check", hint: "upgrade that cluster first")
+        }
         for cluster in clusters where cluster.status == .disconnected && !cluster.revoked {
             client.output.terminal.note(
                 "warning: \(cluster.name.printable) is disconnected; the rollout waits up to \(timeout) for it")

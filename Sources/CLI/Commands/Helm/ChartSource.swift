@@ -82,7 +82,11 @@ struct ChartSource: Sendable {
             return ["--registry-config=\(path)", "--", chart]
         }
         // Helm has no file for the login to a single URL.
-        terminal.note("warning: the password is on the command line of `helm` while it downloads; --repo avoids that")
+        guard options.passwordFile == nil else {
+            throw CLIError.usage(
+                "other users could see the password on the command line of `helm`",
+                hint: "use --repo, or download the chart first")
+        }
         return ["--username=\(username)", "--password=\(password)", "--", chart]
     }
 

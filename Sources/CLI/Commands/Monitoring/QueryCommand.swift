@@ -42,9 +42,9 @@ package struct QueryCommand: AsyncParsableCommand {
         let names = view.rows.compactMap(\.first).map { Self.cell($0).text }
         try output.show(json: answer.body, names: names) { table.rendered($0) }
         if view.truncated {
-            output.terminal.note(
-                "warning: the result was truncated to \(plural(view.rows.count, "row")); add a LIMIT or WHERE "
-                    + "clause")
+            throw CLIError(
+                .general, "the result was truncated to \(plural(view.rows.count, "row"))",
+                hint: "add a LIMIT or WHERE clause")
         }
     }
 
