@@ -44,8 +44,6 @@ struct RepairPace: Sendable {
         (current(subject, at: now)?.count ?? 0) >= Self.freeRepairs
     }
 
-    var hasFights: Bool { histories.values.contains { $0.count >= Self.freeRepairs } }
-
     mutating func count(_ subject: String, at now: Instant) {
         histories[subject] = History(count: (current(subject, at: now)?.count ?? 0) + 1, last: now)
         // Tasks come and go.

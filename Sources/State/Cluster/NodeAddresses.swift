@@ -124,13 +124,4 @@ extension StateView {
     private func addressBook(of node: NodeID) throws -> AddressBook {
         AddressBook(try get(NodeAddresses.records, node).map { [node: $0.value] } ?? [:])
     }
-
-    /// The node's end of the overlay, at an address that its machine has. Nil for an unknown node.
-    public func overlayEnd(of own: NodeID, port: UInt16) throws -> OverlayEnd? {
-        let book: AddressBook = try addressBook()
-        guard let row = try node(own), let address = book.records[own]?.local.first ?? IPv4Address(row.address) else {
-            return nil
-        }
-        return book.adjust(OverlayEnd(address: address, port: port), of: own)
-    }
 }
