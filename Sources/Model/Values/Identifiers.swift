@@ -106,6 +106,9 @@ public struct ObjectKey: Hashable, Comparable, Codable, Sendable, CustomStringCo
 
     package var namespaceFlag: String { Self.flag(namespace: namespace) }
 
+    /// The name and the `--namespace` flag, for a suggested command.
+    package var argument: String { name + namespaceFlag }
+
     /// The `--namespace` flag for a suggested command; empty in the default namespace.
     package static func flag(namespace: String) -> String {
         namespace == defaultNamespace ? "" : " --namespace \(namespace)"

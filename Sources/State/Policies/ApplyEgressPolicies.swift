@@ -88,7 +88,7 @@ extension Applier {
                 was: "there is a policy `\(key)` already, which says something else"),
             hint: worded(
                 "choose another name (policies are additive), or delete the existing policy: "
-                    + "hivemind \(Spelling.networkPolicy) delete \(key.name)",
+                    + "hivemind \(Spelling.networkPolicy) delete \(key.argument)",
                 was: "several add up: give this one another name, or take that one away: hivemind "
                     + "security network-policy delete \(key.name)"))
     }

@@ -102,7 +102,8 @@ package struct KubeWays: Sendable {
             }).prefix(Self.othersMax) {
                 output.note(
                     "note: policy `\(other.name)` also allows connections to `\(other.to)`; to delete that policy: "
-                        + "hivemind network policy rm \(other.name)")
+                        + "hivemind network policy rm \(other.name)\(ObjectKey.flag(namespace: namespace ?? plan.namespace))"
+                )
             }
         }
         for namespace in plan.closed {

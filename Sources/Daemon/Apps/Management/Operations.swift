@@ -268,7 +268,7 @@ package final class Operations: Sendable {
         if found.isEmpty {
             status.notes.append(
                 "note: the route to service `\(first.key.service)` does not answer yet: \(first.value); if that stays "
-                    + "so, run: hivemind why \(app.name)\(app.namespaceFlag)")
+                    + "so, run: hivemind why \(app.argument)")
         }
         return status
     }

@@ -173,7 +173,7 @@ enum RollbackChoice {
         _ number: Int?, among releases: [ReleaseRow], of key: ObjectKey, own: Set<FileKey> = [],
         replaced: ReplacedSecrets = ReplacedSecrets()
     ) throws(Problem) -> ReleaseRow {
-        let hint = "run `hivemind app history \(key.name)\(key.namespaceFlag)` to list the releases"
+        let hint = "run `hivemind app history \(key.argument)` to list the releases"
         if let number {
             guard let release = releases.first(where: { $0.number == number }) else {
                 let kept = releases.map { String($0.number) }.reversed().joined(separator: ", ")
@@ -245,7 +245,7 @@ enum RollbackChoice {
                 .conflict, "\(name) has no recorded successful run, and a rollback does not run it",
                 hint:
                     "deploy that release again to run the command, or run `hivemind app history "
-                    + "\(key.name)\(key.namespaceFlag)` to find a successful release"
+                    + "\(key.argument)` to find a successful release"
             )
         }
     }

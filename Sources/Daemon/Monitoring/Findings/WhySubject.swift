@@ -133,7 +133,7 @@ package struct WhySubject: Sendable {
         subject.findings = [
             Finding(
                 "schedule_paused", subject.object, "starts no jobs while it is paused", severity: .note,
-                command: "hivemind cron resume \(cron.key.name)\(cron.key.namespaceFlag)")
+                command: "hivemind cron resume \(cron.key.argument)")
         ]
         return subject
     }
@@ -163,7 +163,7 @@ package struct WhySubject: Sendable {
         let spellings: [String] = wanted.map { $0.object.name.replacing("-", with: "_") }
         if let other = subjects.first(where: { $0.isNamed(key.name) }) {
             hint =
-                "a \(other.object.kind) has that name: hivemind why \(other.object.kind) \(key.name)\(key.namespaceFlag)"
+                "a \(other.object.kind) has that name: hivemind why \(other.object.kind) \(key.argument)"
         } else if let near = Suggestion.nearest(to: key.name, among: spellings),
             let place = spellings.firstIndex(of: near)
         {

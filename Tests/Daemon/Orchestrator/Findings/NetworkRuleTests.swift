@@ -175,7 +175,7 @@ private struct Scene {
         scene.call(scene.ledger.address, 80)
         let words = "policy `books` blocks the calls from `web` to port 80 of `ledger`"
         let create = "hivemind network policy create"
-        try scene.expect("call_blocked", words, command: "\(create) web-to-ledger --to ledger:80 --from web")
+        try scene.expect("call_blocked", words, command: "\(create) web-to-ledger-8fbf5fad --to ledger:80 --from web")
         var reworded: Finding = try #require(try scene.findings().first)
         reworded.message = "blocked"
         #expect(WhySubject("policy", ObjectKey(name: "books"), "").isExplained(by: reworded))
@@ -190,7 +190,7 @@ private struct Scene {
         scene.call(outside, 443)
         try scene.expect(
             "call_blocked", "egress policy `out`",
-            command: "\(create) web-out-192-0-2-7 --egress --from web --to 192.0.2.7:443")
+            command: "\(create) web-out-192-0-2-7-394ae51d --egress --from web --to 192.0.2.7:443")
     }
 
     @Test func `a refused call is explained by the callee's sockets and state`() throws {

@@ -108,7 +108,8 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
             output.note(
                 "warning: \(EachOf.list(Array(lost.prefix(10))))\(more) can no longer connect to `\(view.to)`")
             output.note(
-                "hint: allow them in another policy, or undo this one: hivemind network policy rm \(name)")
+                "hint: allow them in another policy, or undo this one: hivemind network policy rm \(name)\(output.context)"
+            )
         }
         if view.services == 0 {
             output.note("note: `\(view.to)` does not exist yet; the policy applies as soon as it is created")

@@ -285,7 +285,7 @@ struct RouteLook {
             look.state = .failing
             look.reason = Reason(
                 .networkFailed, "requests cannot reach port \(look.port ?? 80) of service `\(service.name)`: \(fault)",
-                hint: "run `hivemind why app \(app.name)\(app.namespaceFlag)` to see the fix")
+                hint: "run `hivemind why app \(app.argument)` to see the fix")
         }
         return look
     }

@@ -44,7 +44,7 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
             return Finding(
                 "resize_failed", .app(task.app, service: task.service),
                 "the container of \(task.shownName) still has its old limits: \(entry.reason)", severity: .warning,
-                fix: "replace the container", command: "hivemind app restart \(task.app.name)\(task.app.namespaceFlag)")
+                fix: "replace the container", command: "hivemind app restart \(task.app.argument)")
         }
     }
 }

@@ -51,7 +51,7 @@ public struct AddressCheck: Sendable {
                             .wrong, address, node: node.name,
                             "the network interface of task \(id) of app `\(task.app.name)` has this address, but the "
                                 + "task was assigned \(task.address)",
-                            hint: "recreate the interface: hivemind app restart \(task.app.name)"))
+                            hint: "recreate the interface: hivemind app restart \(task.app.argument)"))
                 }
             } else {
                 found.append(
@@ -69,7 +69,7 @@ public struct AddressCheck: Sendable {
                         .outside, task.address, node: node.name,
                         "task \(task.id) of app `\(task.app.name)` has an address outside the node's subnet "
                             + "\(node.subnet)",
-                        hint: "assign a new address: hivemind app restart \(task.app.name)"))
+                        hint: "assign a new address: hivemind app restart \(task.app.argument)"))
             }
             if task.status.state == .running, task.goal == .run, links[task.id] == nil {
                 found.append(
@@ -77,7 +77,7 @@ public struct AddressCheck: Sendable {
                         .missing, task.address, node: node.name,
                         "task \(task.id) of app `\(task.app.name)` is running, but no network interface has "
                             + "its address",
-                        hint: "recreate the interface: hivemind app restart \(task.app.name)"))
+                        hint: "recreate the interface: hivemind app restart \(task.app.argument)"))
             }
         }
         return found

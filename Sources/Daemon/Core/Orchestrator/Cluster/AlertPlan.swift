@@ -200,7 +200,7 @@ public struct AlertPlan: Sendable {
             alerts[schedule] = Alert(
                 rule: "schedule_held", kind: "cron", namespace: key.namespace, name: cron,
                 message: "job `\(key.name)` of schedule `\(schedule)` cannot be placed on a node: \(reason.message)",
-                hint: "hivemind why job \(key.name)\(key.namespaceFlag)")
+                hint: "hivemind why job \(key.argument)")
         }
         return alerts
     }
@@ -223,12 +223,12 @@ public struct AlertPlan: Sendable {
             alerts.append(
                 alert(
                     "out_of_memory", "app `\(key)` ran out of memory: \(killed.reason.message)",
-                    "hivemind stats \(key.name)"))
+                    "hivemind stats \(key.argument)"))
         } else if recent.count >= crashes, let last = recent.max(by: { $0.at < $1.at }) {
             alerts.append(
                 alert(
                     "crash_loop", "app `\(key)` keeps crashing: \(last.reason.message)",
-                    "hivemind logs \(key.name) --previous"))
+                    "hivemind logs \(key.argument) --previous"))
         }
         // While a release is under way, that says how it goes. One that rests says nothing for days.
         guard picture.rollout?.state != .running || picture.guide?.rest != nil else { return alerts }
@@ -248,7 +248,7 @@ public struct AlertPlan: Sendable {
             alerts.append(
                 alert(
                     "app_short", "\(name) has \(well) of \(plural(service.replicas, "replica")) ready",
-                    "hivemind why app \(key.name)"))
+                    "hivemind why app \(key.argument)"))
         }
         return alerts
     }

@@ -21,7 +21,7 @@ extension Rollout {
             guard let first = unmet(service).first else { continue }
             return Reason(
                 .waiting, "service `\(service.name)` starts once `\(first.service)` \(first.condition.words)",
-                hint: "hivemind why app \(picture.app.key.name)")
+                hint: "hivemind why app \(picture.app.key.argument)")
         }
         let new = services.flatMap(fresh)
         if isSwitching {
@@ -52,13 +52,14 @@ extension Rollout {
             return Reason(
                 .waiting,
                 "\(command) must run before release \(rollout.release) and is waiting for a node or for the "
-                    + "service's dependencies to be ready\(present)", hint: "hivemind why app \(picture.app.key.name)")
+                    + "service's dependencies to be ready\(present)",
+                hint: "hivemind why app \(picture.app.key.argument)")
         }
         return Reason(
             .waiting,
             "\(command) must succeed before release \(rollout.release) starts; it is running in task "
                 + "\(task.id)\(present)",
-            hint: "hivemind logs \(picture.app.key.name) -f")
+            hint: "hivemind logs \(picture.app.key.argument) -f")
     }
 }
 

@@ -47,7 +47,7 @@ extension Rollout {
         return Reason(
             hasEnded ? .exited : .startFailed,
             "task \(task.id) of \(task.owner) \(what) after its config or secret files were updated\(cause)",
-            hint: "check its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"
+            hint: "check its logs: hivemind app logs \(picture.app.key.argument) --task \(task.id)"
         ).quoting(task.status.reason)
     }
 }

@@ -116,7 +116,7 @@ extension Rollout {
                     .deadlineExceeded,
                     "task \(task.id) of \(task.owner) did not become healthy within \(patience / 1000) s: \(cause)",
                     hint: "allow more time with --health-start-period (`start_period` in a Compose file), or check "
-                        + "its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"
+                        + "its logs: hivemind app logs \(picture.app.key.argument) --task \(task.id)"
                 ).quoting(task.status.reason), task: task)
         }
         if task.status.state == .failed {
@@ -139,7 +139,7 @@ extension Rollout {
                 .crashLoop, "task \(task.id) of \(task.owner) keeps crashing: \(cause)",
                 hint: task.status.reason?.code == .outOfMemory
                     ? task.status.reason?.hint
-                    : "check its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"
+                    : "check its logs: hivemind app logs \(picture.app.key.argument) --task \(task.id)"
             ).quoting(last), task: task)
     }
 

@@ -60,7 +60,7 @@ public struct RouteErrors: Sendable {
                 rule: "route_errors", kind: "app", namespace: app.namespace, name: app.name,
                 message: "route `\(route.address)` of app `\(app)` returned a 5xx status for \(sum.errors) of "
                     + "\(max(sum.requests, sum.errors)) requests in the last two minutes",
-                hint: "hivemind logs \(app.name)")
+                hint: "hivemind logs \(app.argument)")
             worst[app] = (sum.errors, alert)
         }
         return worst.values.map(\.alert).sorted { $0.id < $1.id }

@@ -13,7 +13,9 @@ public struct SleepingService: Hashable, Sendable {
             .waiting,
             "service `\(service)` is scaled to zero: it received no requests for "
                 + "\(DurationText.text(milliseconds: idleMilliseconds))",
-            hint: "send a request to its domain to start it, or run `hivemind app scale \(app.name)/\(service) 1`")
+            hint:
+                "send a request to its domain to start it, or run `hivemind app scale \(app.name)/\(service) 1\(app.namespaceFlag)`"
+        )
     }
 
     /// - Parameter app: nil for all.

@@ -120,7 +120,7 @@ struct RequestedRuns: Controller {
             return piece
         }
         if database.isUnreachable {
-            let hint = "hivemind database info \(database.key.name)\(database.key.namespaceFlag)"
+            let hint = "hivemind database info \(database.key.argument)"
             return piece.failed(Reason(.nodeDown, "the nodes of all its replicas are down", hint: hint))
         }
         (piece.status, piece.reason) = (.pending, nil)

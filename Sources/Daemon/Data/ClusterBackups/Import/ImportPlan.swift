@@ -245,7 +245,7 @@ struct ImportPlan: Sendable {
                 keptVolumes.insert(ObjectKey(namespace: volume.namespace, name: kept))
                 report.notes.append(
                     "database `\(key)` had data but no app: its files come back in volume `\(kept)`; to run it, deploy it, "
-                        + "then run `hivemind database restore \(key.name)\(key.namespaceFlag)`")
+                        + "then run `hivemind database restore \(key.argument)`")
                 continue
             }
             report.databases.append(

@@ -62,7 +62,7 @@ struct RestoreFacts {
     private func fact(ofApp key: ObjectKey) async throws -> RestorePlan.Fact {
         let app: AppView = try await Apps(backend).app(key)
         let reason: Reason = app.reason ?? Reason(.waiting, "its replicas are not ready")
-        let why: String = "run `hivemind why \(key.name)\(key.namespaceFlag)`"
+        let why: String = "run `hivemind why \(key.argument)`"
         let cause: Reason = Reason(reason.code, reason.message, hint: reason.hint ?? why)
         switch app.status {
         case .stopped: return .stopped

@@ -44,7 +44,7 @@ package enum UpdateAlerts {
             else { continue }
             return Reason(
                 .waiting, "\(subject(record)) was rolled back: \(reason.message)",
-                hint: "this image is not tried again; see `hivemind app history \(app.name)\(app.namespaceFlag)`")
+                hint: "this image is not tried again; see `hivemind app history \(app.argument)`")
         }
         return nil
     }

@@ -16,7 +16,7 @@ enum ScalingFaults {
                         about: "scaling of service \(row.service)", severity: .warning)
                 }
             }
-            let hint: String = "hivemind app recommend \(key.name)\(key.namespaceFlag)"
+            let hint: String = "hivemind app recommend \(key.argument)"
             return try scaling
                 + facts.state.serviceSizes(of: key).compactMap { row in
                     row.obstacle.map {

@@ -117,9 +117,9 @@ struct BlockedCall {
         let namespace: String = callee.app.namespace
         let isNeighbour: Bool = caller.app.namespace == namespace
         let source: String = isNeighbour ? name(of: caller) : "namespace:\(caller.app.namespace)"
-        let key: ObjectKey = try facts.state.freePolicyKey(
-            "allow-\(caller.app.name)-to-\(callee.app.name)", in: namespace)
         let target: String = "\(callee.app.name)/\(callee.service):\(port.shown)"
+        let key: ObjectKey = try policyKey(
+            "allow-\(caller.app.name)-to-\(callee.app.name)", for: "\(source) \(target)", in: namespace)
         let scope: String = isNeighbour ? key.namespaceFlag : " --namespace \(namespace)"
         let command: String =
             "hivemind network policy create \(key.name) --exception --to \(target) --from \(source)\(scope)"
@@ -182,7 +182,12 @@ struct BlockedCall {
         let isAdministrators: Bool = policies.contains(where: rules.administratorPolicies.policies.contains)
         if facts.visibleNamespace != nil, isAdministrators || isProtected { return nil }
         if facts.visibleNamespace == nil, !policies.isEmpty, !isAdministrators { return nil }
-        let key: ObjectKey = try facts.state.freePolicyKey(wish, in: namespace)
+        let key: ObjectKey = try policyKey(wish, for: flags, in: namespace)
         return "hivemind network policy create \(key.name) \(flags)\(key.namespaceFlag)"
+    }
+
+    /// Ends with a hash of the rule, so that two fixes of one report get different names.
+    private func policyKey(_ wish: String, for rule: String, in namespace: String) throws -> ObjectKey {
+        try facts.state.freePolicyKey("\(wish.prefix(25))-\(StableHash.short(rule))", in: namespace)
     }
 }
