@@ -27,7 +27,7 @@ public func externalBatch(of group: FeatureGroup, limit: Int? = nil, in context:
         Files.remove(path)
         defer { Files.remove(projected) }
         let file = context.stage(projected, named: selection.table ?? "query")
-        return try context.prepare(parquet: readInput(file, for: group, options: options, in: context), for: group)
+        return try context.prepare(parquet: readInput(file, for: group, options: options, in: context).path, for: group)
     } catch var error as HopsError {
         error.message = "cannot read `\(group.name)` from connector `\(connector.name)`: \(error.message)"
         throw error

@@ -37,13 +37,13 @@ struct FileSource: Source {
     func read(limit: Int?, fields: [Field]) throws -> (path: String, columns: [Field]) {
         guard let query = try selection.query.map(bareQuery) else { return try readTable(limit: limit, fields: fields) }
         var tables: [String: [SourceFile]] = [:]
-        let (names, defined) = try tableNames(in: query)
-        for name in names {
+        let names = try QueryNames(query, engine: context.engine)
+        for name in names.tables {
             let files = try files(ofTable: name)
-            guard !files.isEmpty || defined.contains(name.lowercased()) else { throw try notFound(name) }
+            guard !files.isEmpty || names.defined.contains(name.lowercased()) else { throw try notFound(name) }
             if !files.isEmpty { tables[name] = files }
         }
-        let result = try run(query, on: tables, fields: fields, limit: limit)
+        let result = try run(query, names: names, on: tables, fields: fields, limit: limit)
         return (result.path, result.columns)
     }
 
@@ -81,28 +81,10 @@ struct FileSource: Source {
             hint: HopsError.hint(for: name, among: (try? tables().map(\.name)) ?? []))
     }
 
-    /// Parses the query without running it.
-    /// - Returns: the tables that it reads, and the lower-case names that it defines with WITH.
-    private func tableNames(in query: String) throws -> (names: Set<String>, defined: Set<String>) {
-        let tree = try context.engine.run("SELECT json_serialize_sql(\(query.sqlText))::VARCHAR AS tree").first?["tree"]
-        let root = try Value(json: tree?.plainText ?? "null")
-        guard root["statements"]?.list?.count == 1 else {
-            throw HopsError(
-                .invalid, "invalid query: \(root["error_message"]?.plainText ?? "it has several statements or none")",
-                hint: "the query must be one SELECT statement")
-        }
-        var (names, defined, pending) = (Set<String>(), Set<String>(), [root])
-        while let node = pending.popLast() {
-            if node["type"] == .text("BASE_TABLE"), let name = node["table_name"]?.plainText { names.insert(name) }
-            for entry in node["cte_map"]?["map"]?.list ?? [] {
-                defined.insert(entry["key"]?.plainText.lowercased() ?? "")
-            }
-            pending += node.list ?? node.members?.map(\.value) ?? []
-        }
-        return (names, defined)
-    }
-
-    private func run(_ query: String, on tables: [String: [SourceFile]], fields: [Field], limit: Int?) throws -> (
+    private func run(
+        _ query: String, names: QueryNames = QueryNames(), on tables: [String: [SourceFile]], fields: [Field],
+        limit: Int?
+    ) throws -> (
         path: String, columns: [Field], rows: Int64
     ) {
         let area = try context.scratchPath()
@@ -113,12 +95,14 @@ struct FileSource: Source {
         let declared = fields.filter {
             if case .decimal = $0.type { true } else { $0.type == .string || selection.query == nil }
         }
+        var misread: [(column: MisreadColumn, file: String)] = []
         for (name, files) in tables {
             context.progress(0.2, "reading \(name)")
             let staged = try files.map { try stage($0, in: area, fields: declared) }
             engine.files += staged.map(\.data)
-            if let first = files.firstIndex(where: { $0.format == "parquet" }) {
-                warnAboutTypes(in: staged[first].path, named: files[first].name, fields: fields, engine: engine)
+            for (file, copy) in zip(files, staged) where file.format == "parquet" {
+                // The query reports a file that cannot be read.
+                misread += ((try? engine.misreadColumns(inParquet: copy.path)) ?? []).map { ($0, file.name) }
             }
             let all =
                 "read_parquet(\(staged.map(\.path).sqlList), union_by_name = true, \(Self.partitionOptions(files)))"
@@ -128,10 +112,10 @@ struct FileSource: Source {
         }
         let output = area + "/result.parquet"
         let rows = "FROM query(\(query.sqlText))" + (limit.map { " LIMIT \($0)" } ?? "")
+        let result: (columns: [Field], rows: Int64)
         do {
             // Foreign text: DuckDB reports a forbidden file only in its message.
-            let result = try engine.copy(rows, to: output)
-            return (output, result.columns, result.rows)
+            result = try engine.copy(rows, to: output)
         } catch let error as HopsError where error.message.containsBytes("disabled by configuration") {
             throw HopsError(
                 .denied, "a query cannot open files with functions such as read_csv",
@@ -144,16 +128,11 @@ struct FileSource: Source {
                 hint: "check that the files are complete and have matching columns; write a Parquet file with default "
                     + "encodings and times in microseconds")
         }
-    }
-
-    /// It is no error, because a query can convert the column. The files of a table have the same types.
-    private func warnAboutTypes(in path: String, named name: String, fields: [Field], engine: Engine) {
-        // The query reports a file that cannot be read.
-        for column in (try? engine.misreadColumns(inParquet: path)) ?? []
-        where fields.isEmpty || fields.contains(where: { $0.name == Name.folded(column.heading) }) {
-            context.warn(
-                "`\(name)`, column `\(column.heading)`: it has \(column.content), so its values change; \(column.hint)")
+        let wanted = (fields.isEmpty ? result.columns : fields).map { Name.folded($0.name) }
+        if let (column, file) = misread.first(where: { names.passesOn($0.column, to: wanted) }) {
+            throw column.error(in: "`\(file)`")
         }
+        return (output, result.columns, result.rows)
     }
 
     /// Puts a file into the area as Parquet. Text files are read by the same rules as in `fg insert`.

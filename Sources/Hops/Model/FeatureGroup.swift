@@ -38,6 +38,11 @@ public struct FeatureGroup: StoredRecord, Hashable {
         public var until: Timestamp
     }
 
+    public struct Applied: Codable, Hashable, Sendable {
+        public var ttlSeconds: Int64?
+        public var checks: [Check]?
+    }
+
     public static let kind = "feature group"
     public static let folder = RecordFolder.groups
 
@@ -56,6 +61,8 @@ public struct FeatureGroup: StoredRecord, Hashable {
     /// Oldest first. A training dataset keeps the TTL of its time.
     public private(set) var earlierTtls: [EarlierTTL]?
     public private(set) var checks: [Check]?
+    /// The TTL and the checks that the last `apply` set. A later one removes only these.
+    public var applied: Applied?
     /// The number of rows after upserts. It is set in replies only.
     public var numRows: Int64?
     public var features: [Feature]
@@ -108,6 +115,11 @@ public struct FeatureGroup: StoredRecord, Hashable {
     public var embeddings: [Embedding] { embeddingIndex?.features ?? [] }
     /// A row replaces an earlier row that is equal in these features.
     public var identity: [String] { features.filter { $0.primary || $0.partition || $0.name == eventTime }.map(\.name) }
+
+    /// The value of `applied` after an `apply` of this definition.
+    public var asApplied: Applied? {
+        ttlSeconds == nil && checks == nil ? nil : Applied(ttlSeconds: ttlSeconds, checks: checks)
+    }
 
     /// Whether its files can differ in their columns or types.
     public var hasChangedSchema: Bool { features.contains { $0.added != nil || $0.widened != nil } }
@@ -203,7 +215,7 @@ public struct FeatureGroup: StoredRecord, Hashable {
         guard old.type.fits(in: field.type) else {
             throw HopsError(
                 .conflict, "\(change): that is not a wider type of the same values",
-                hint: "choose a larger type of number, or create another version")
+                hint: "choose a larger type of number, such as decimal(38,9) for fractions, or create another version")
         }
         guard !identity.contains(old.name) || old.type.keepsText(as: field.type) else {
             throw HopsError(.conflict, "\(change): it identifies the rows", hint: FeatureType.keepsTextHint)

@@ -10,7 +10,6 @@ extension FeatureStore {
     }
     /// The runs of one job, newest first.
     public func jobRuns(name: String) throws -> [JobRun] { try runs("name = ? ORDER BY id DESC", [name]) }
-    public func jobRun(id: Int64) throws -> JobRun? { try runs("id = ?", [id]).first }
 
     /// - Parameter scratch: the name of the scratch directory that the run keeps locked while it lives.
     func startJob(_ run: JobRun, scratch: String) throws -> Int64 {

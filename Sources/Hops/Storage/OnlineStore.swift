@@ -69,6 +69,18 @@ extension FeatureGroup {
         return Value.list(parts).json
     }
 
+    /// A query for a file that has the JSON of an online row on each line.
+    public func onlineRowsSQL(_ path: String, lineBytesMax: Int) -> String {
+        // As text, decimals keep all their digits.
+        let stored = features.map { "\($0.name.sqlName): \(($0.type.isNested ? $0.type : .string).sql.sqlText)" }
+        let columns = features.map { "\($0.name.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
+        return """
+            SELECT \(columns.joined(separator: ", ")) FROM read_json(\(path.sqlText), format = 'newline_delimited',
+                records = true, hive_partitioning = false, columns = {\(stored.joined(separator: ", "))},
+                maximum_object_size = \(max(lineBytesMax * 2, 1 << 20)))
+            """
+    }
+
     /// The `ORDER BY` terms that put the newest row of a key first. Offline reads must use the same order.
     public var newestFirstSQL: String {
         // Different counts of nanoseconds can be the same microsecond, so the event time itself comes last.
@@ -154,21 +166,11 @@ extension StoreContext {
                 try writer.write(row.json + [10])
             }
         }
-        guard lineBytesMax > 0 else { return nil }
-        // As text, decimals keep all their digits.
-        let stored = group.features.map { "\($0.name.sqlName): \(($0.type.isNested ? $0.type : .string).sql.sqlText)" }
-        let columns = group.features.map { "\($0.name.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
-        return """
-            SELECT \(columns.joined(separator: ", ")) FROM read_json(\(path.sqlText), format = 'newline_delimited',
-                records = true, hive_partitioning = false, columns = {\(stored.joined(separator: ", "))},
-                maximum_object_size = \(max(lineBytesMax * 2, 1 << 20)))
-            """
+        return lineBytesMax > 0 ? group.onlineRowsSQL(path, lineBytesMax: lineBytesMax) : nil
     }
 
-    /// Writes rows to the online store alone.
+    /// Writes rows to the online store alone. Hold `lockOnlineOnlyRows`, which may be shared.
     public func writeOnlineOnly(_ batch: Batch, to group: FeatureGroup) throws {
-        let lock = try lockOnlineOnlyRows(of: group, shared: true)
-        defer { withExtendedLifetime(lock) {} }
         try syncOnline(group)
         let rows =
             "SELECT *, \(try store.head(of: group))::BIGINT AS \(commitColumn) FROM \(Engine.parquet([batch.path]))"

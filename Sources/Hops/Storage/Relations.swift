@@ -167,7 +167,7 @@ extension StoreContext {
     }
 
     /// The condition that the tables `_hops_old` and `_hops_new` are equal in these columns.
-    static func sameSQL(_ columns: [String]) -> String {
+    public static func sameSQL(_ columns: [String]) -> String {
         columns.map { "_hops_old.\($0.sqlName) IS NOT DISTINCT FROM _hops_new.\($0.sqlName)" }.joined(
             separator: " AND ")
     }

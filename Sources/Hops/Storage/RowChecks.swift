@@ -18,7 +18,8 @@ extension StoreContext {
         if group.onlineEnabled, let name = group.eventTime, let time = group.eventMicrosecondsSQL() {
             let effect = isOnlineOnly ? "hides the current row of its key online" : "delays the row online until then"
             let problem = "an event time in the future (UTC) \(effect)"
-            rules.append(("\(time) > \(Timestamp.now.microseconds + 60_000_000)", name, problem, .warn))
+            rules.append(
+                ("\(time) > \(Timestamp.now.microseconds + 60_000_000)", name, problem, isOnlineOnly ? .reject : .warn))
         }
         guard !rules.isEmpty else { return }
         let counters = rules.map { "count(*) FILTER (\($0.failure))" }.joined(separator: ", ")
@@ -92,8 +93,13 @@ extension StoreContext {
         guard let number = found?["unlikely"]?.integer, let microseconds = group.eventMicroseconds(number) else {
             return
         }
-        warn(
-            "the event time `\(name)` has no unit, so `\(number)` is read as \(Timestamp(microseconds: microseconds)); "
-                + "add --time-unit with s, ms, us, ns, days or yyyymmdd")
+        let error = HopsError(
+            .invalid,
+            "the event time `\(name)` has no unit, so `\(number)` would mean \(Timestamp(microseconds: microseconds))",
+            hint: "add --time-unit with s, ms, us, ns, days or yyyymmdd")
+        guard group.type == .stored, group.id != 0,
+            try engine.run("SELECT \(unlikely) AS n FROM (\(relation(of: group)))").first?["n"]?.integer != nil
+        else { throw error }
+        warn("\(error.message); \(error.hint ?? "")")
     }
 }

@@ -41,11 +41,12 @@ func derive(_ request: DeriveRequest, with runner: JoinRunner, in context: Store
     group.description =
         request.description ?? "Derived from " + group.parents.map(\.description).joined(separator: ", ")
     group.source = try Value(encoding: Derivation(plan))
-    let (batch, warnings) = try runner.derivedRows(of: group, engine: request.engine, in: context)
+    // Without an event time, the group is a snapshot, which views without times can use.
+    if eventTime != nil, let leak = try context.store.leak(in: group) { throw leak }
+    let batch = try runner.derivedRows(of: group, engine: request.engine, in: context)
     var created = try context.create(group, parents: plan.tables.map(\.id), rows: batch)
     created.numRows = batch.rows
-    let leak = try [context.store.leakWarning(for: created)].compactMap { $0 }
-    return DeriveReply(group: created, warnings: groups.warnings + warnings + leak + context.warnings)
+    return DeriveReply(group: created, warnings: groups.warnings + context.warnings)
 }
 
 extension FeatureStore {
@@ -65,23 +66,28 @@ extension FeatureStore {
         return warnings
     }
 
-    /// For the derived groups that can give a row of a plan values from after its time.
-    public func leakWarnings(for plan: JoinPlan) throws -> [String] {
-        plan.tables[0].eventTime == nil ? [] : try plan.tables.compactMap(leakWarning).withoutDuplicates
+    /// An error if a derived group can give a row of a plan values from after its time.
+    /// - Parameter entities: the table that gives the rows their times instead of the first group.
+    public func leak(in plan: JoinPlan, entities: EntityTable? = nil) throws -> HopsError? {
+        guard (plan.tables[0].eventTime ?? entities?.timeColumn) != nil else { return nil }
+        return try plan.tables.compactMap(leak).first
     }
 
     /// A derived group is safe if its event time is the one that its joins were made at, or the only one among its
     /// parents.
-    fileprivate func leakWarning(for group: FeatureGroup) throws -> String? {
+    fileprivate func leak(in group: FeatureGroup) throws -> HopsError? {
         guard let (source, tables) = try derivation(of: group) else { return nil }
         let timed = tables.indices.filter { tables[$0].eventTime != nil }
         let clock = source.features.first { $0.name == group.eventTime }?.source
         guard let first = timed.first,
             clock != ColumnSource(first, tables[first].eventTime ?? "") || (first > 0 && timed.count > 1)
-        else { return try tables.withoutDuplicates.compactMap(leakWarning).first }
+        else { return try tables.withoutDuplicates.compactMap(leak).first }
         let late = tables[clock?.table == first && first > 0 ? timed[timed.count - 1] : first]
-        return "the derived group \(group.reference) does not keep the event time of \(late.reference), so joins with "
-            + "it can give a label values from after its time; join `\(late.name)` in the feature view instead"
+        return HopsError(
+            .invalid,
+            "the derived group \(group.reference) does not keep the event time of \(late.reference), so joins with "
+                + "it can give a label values from after its time",
+            hint: "join `\(late.name)` in the feature view instead")
     }
 
     /// The features that tell when a group's values became known: its event time, and those that it was derived from.
@@ -105,9 +111,8 @@ extension FeatureStore {
 
 extension JoinRunner {
     /// Joins the current rows of the parents of a derived group.
-    public func derivedRows(of group: FeatureGroup, engine: EngineName? = nil, in context: StoreContext) throws -> (
-        batch: Batch, warnings: [String]
-    ) {
+    public func derivedRows(of group: FeatureGroup, engine: EngineName? = nil, in context: StoreContext) throws -> Batch
+    {
         guard let (source, tables) = try context.store.derivation(of: group) else {
             throw HopsError(.invalid, "feature group `\(group.name)` is not derived")
         }
@@ -120,15 +125,14 @@ extension JoinRunner {
         context.progress(0.1, "joining")
         let sources = try context.currentRows(of: tables, compacting: true)
         let rows = try rows(of: query.plan, from: sources, at: .now, engine: engine, in: context)
-        // Of rows with one identity the last is kept, so the newest must come last.
-        let order = [query.time].compactMap { $0 } + query.order.map(\.sqlName)
-        let joined = try context.saveScratch(
-            "SELECT \(query.names.sqlNames) FROM (\(rows)) ORDER BY \(order.joined(separator: ", "))")
+        let joined = try context.saveScratch(query.sql(over: rows))
         context.progress(0.6, "writing \(joined.rows) rows")
         let batch = try context.prepare(parquet: joined.path, for: group)
-        let loss =
-            "the join has \(joined.rows) rows, but only \(batch.rows) are kept, because the others repeat their key; "
-            + "to keep all, derive the group with --event-time or a longer --primary-key"
-        return (batch, batch.rows < joined.rows ? [loss] : [])
+        guard batch.rows == joined.rows else {
+            throw HopsError(
+                .invalid, "the join has \(joined.rows) rows, but only \(batch.rows) different keys",
+                hint: "derive the group with --event-time or a longer --primary-key")
+        }
+        return batch
     }
 }

@@ -20,6 +20,8 @@ public struct FeatureView: StoredRecord {
     public var transformations: [Transformation]
     /// The values that each entry of a read must give. Training data takes those among `features` from their groups.
     public var requestValues: [Field]?
+    /// Nil for the views of 0.5.0 and earlier. They stay readable if their values differ from the online ones.
+    public var isStrict: Bool?
     /// It is set in the reply to the creation only.
     public var warnings: [String]?
 

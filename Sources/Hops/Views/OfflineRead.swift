@@ -75,7 +75,7 @@ public struct OfflineRead {
     /// Computes the statistics that the transformations need.
     /// - Parameter rows: a query for the columns `query.names` of the training split.
     public func fit(on rows: String, in context: StoreContext) throws -> TransformationStatistics {
-        try transformations.fit(on: inputs(rows), usesOldRules: query.plan.usesOldRules, in: context)
+        try transformations.fit(on: inputs(rows), for: view, usesOldRules: query.plan.usesOldRules, in: context)
     }
 
     /// A query for the transformed rows, in the same order.
@@ -83,7 +83,7 @@ public struct OfflineRead {
         -> String
     {
         let result = try transformations.apply(
-            to: inputs(rows), labels: view.label, statistics: statistics, usesOldRules: query.plan.usesOldRules,
+            to: inputs(rows), for: view, statistics: statistics, usesOldRules: query.plan.usesOldRules,
             in: context)
         guard let name = timeInput?.name else { return result }
         let isKept = try context.engine.columns(of: result).contains { $0.name == name }
@@ -106,6 +106,7 @@ func readView(_ request: ReadViewRequest, with runner: JoinRunner, in context: S
     let entities = try EntityTable.read(
         request.entities, timeColumn: request.timeColumn, options: request.inputOptions, for: view, plan: plan,
         in: context)
+    if let leak = try context.store.leak(in: plan, entities: entities?.table) { try view.report(leak, in: context) }
     let read = try OfflineRead(
         view, plan: plan, entities: entities?.table, filter: request.filter, start: request.startTime,
         end: request.endTime)

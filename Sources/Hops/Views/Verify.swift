@@ -19,7 +19,8 @@ func verify(_ request: VerifyRequest, _ context: StoreContext) throws -> VerifyR
     let entries = try check.entries(request, training: training.path)
     var reply = try check.compare(entries, tdVersion: request.tdVersion)
     (reply.numTrainingRows, reply.leaks) = (training.rows, training.leaks)
-    reply.warnings = try (context.warnings + context.store.leakWarnings(for: plan) + reply.warnings).withoutDuplicates
+    let faults = try [plan.ttlFault, context.store.leak(in: plan)].compactMap { $0?.message }
+    reply.warnings = (context.warnings + faults + reply.warnings).withoutDuplicates
     return reply
 }
 

@@ -23,6 +23,23 @@ public func viewHandlers(spark: JoinEngine?) -> [Handler] {
 
 private func create(_ request: CreateViewRequest, _ context: StoreContext) throws -> FeatureView {
     let store = context.store
+    let view = try makeView(request, in: store)
+    let plan = try store.plan(of: view, withLabels: true)
+    if let fault = try plan.ttlFault ?? store.leak(in: plan) { throw fault }
+    var stored = view
+    stored.warnings = nil
+    var created = try store.create(stored, parents: plan.tables.map(\.id) + view.transformations.parents)
+    do { for window in try store.windowTables(of: created) { try window.sync(in: context) } } catch {
+        context.warn(
+            "the first online read loads the windows, because this failed: \(HopsError(wrapping: error).message)")
+    }
+    let warnings = (view.warnings ?? []) + context.warnings
+    created.warnings = warnings.isEmpty ? nil : warnings
+    return created
+}
+
+/// Resolves a definition. It stores nothing.
+public func makeView(_ request: CreateViewRequest, in store: FeatureStore) throws -> FeatureView {
     let (name, version) = (try Name.normalized(request.name, of: FeatureView.kind), request.version ?? 1)
     try Name.checkVersion(version)
     let base = try store.get(FeatureGroup.self, request.featureGroup)
@@ -49,22 +66,8 @@ private func create(_ request: CreateViewRequest, _ context: StoreContext) throw
     }
     view.transformations = try Transformation.resolve(
         request.transformations ?? [], fields: plan.columns.map(\.field) + view.unstoredValues, in: store)
-    var created = try store.create(view, parents: plan.tables.map(\.id) + view.transformations.parents)
-    do { for window in try store.windowTables(of: created) { try window.sync(in: context) } } catch {
-        context.warn(
-            "the first online read loads the windows, because this failed: \(HopsError(wrapping: error).message)")
-    }
-    let warnings = try groups.warnings + store.leakWarnings(for: plan) + ttlWarnings(for: plan) + context.warnings
-    created.warnings = warnings.isEmpty ? nil : warnings
-    return created
-}
-
-/// A join that names the event time finds an expired row in training data, because its rows have no time of their own.
-private func ttlWarnings(for plan: JoinPlan) -> [String] {
-    zip(plan.steps, plan.tables.dropFirst()).filter { $0.match == .all && $1.ttlSeconds != nil }.map { _, group in
-        "the TTL of `\(group.name)` applies to online reads but not to training data, because `\(plan.tables[0].name)` "
-            + "has no event time; give it one, or run `hops fg update \(group.name) --ttl none`"
-    }
+    (view.isStrict, view.warnings) = (true, groups.warnings)
+    return view
 }
 
 private func requestValue(_ name: String, _ type: FeatureType?, in plan: JoinPlan, labels: [String]) throws -> Field {

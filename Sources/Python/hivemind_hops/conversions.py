@@ -37,6 +37,8 @@ HINTS = {
 TO_TEXT = "convert it to text, as with `.astype(str)`, or to numbers"
 # The store reads these as text.
 TEXT_TYPES = ("time32", "time64", "map")
+# The column in which the store expects the features that each row does not name.
+UNNAMED = "_hops_unnamed"
 
 
 def invalid(column: str, problem: str, hint: str) -> HopsError:
@@ -80,7 +82,19 @@ def arrow_type(kind: str) -> Any:
 
 def feature_types(table: Any) -> dict[str, str]:
     """The features of the group that a table defines."""
-    return {name: feature_type(values, name) for name, values in zip(table.column_names, table.columns, strict=True)}
+    return {name: feature_type(table[name], name) for name in table.column_names if name != UNNAMED}
+
+
+def with_unnamed(rows: Any) -> Any:
+    """Marks the keys that some dictionaries of a list lack, because a table would have null there."""
+    if not isinstance(rows, list | tuple):
+        return rows
+    table = to_arrow(rows)
+    if all(len(row.keys()) == table.num_columns for row in rows):
+        return table
+    names = {name: name.strip().lower().replace(" ", "_") for name in table.column_names if "," not in name}
+    lacking = ([folded for name, folded in names.items() if name not in row] for row in rows)
+    return table.append_column(UNNAMED, pa.array(f",{','.join(row)}," for row in lacking))
 
 
 def feature_type(values: Any, column: str) -> str:

@@ -36,6 +36,8 @@ class Deployment:
 
     def predict(self, data: object = None, inputs: object = None, **options: object) -> Record:
         """`data` is a whole request, and `inputs` is a list or a table of instances. The reply has `predictions`."""
+        if inputs is None and hasattr(data, "columns"):
+            inputs = data
         if inputs is not None:
             is_table = hasattr(inputs, "columns")
             data = {"instances": conversions.to_rows(inputs) if is_table else inputs}

@@ -20,6 +20,7 @@ ARGUMENTS = {
     "labels": "labels",
     "n": "limit",
     "online": "online_enabled=True",
+    "online-only": "online_only=True",
     "partial-key": "partial_key=True",
     "primary-key": "primary_key",
     "request": "request_values",
@@ -30,6 +31,7 @@ ARGUMENTS = {
     "where": "where",
 }
 INPUT_FLAGS = "time-unit truncate-times ignore-unknown-columns delimiter decimal date-format encoding null".split()
+INPUT_FLAGS += ["ignore-unknown-rows", "missing-as-null", "keep-totals"]
 DEPLOYMENT_ARGUMENTS = {
     flag: flag.replace("-", "_")
     for flag in "env image instances key-file name package port python resources script timeout transformer version".split()

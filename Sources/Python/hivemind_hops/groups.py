@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import itertools
+import numbers
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -13,7 +15,7 @@ from typing import Any, Literal
 from . import conversions, tables
 from .connection import Connection, Record, route
 from .errors import HopsError
-from .tables import Frame, FrameType, InputOptions, Source, folded, names
+from .tables import Frame, FrameType, InputOptions, Rows, Source, folded, names
 
 
 def fields(features: Mapping[str, str]) -> list[Record]:
@@ -25,11 +27,14 @@ def rules(checks: Sequence[str], warnings: Sequence[str]) -> list[Record] | None
     return [{"rule": rule, "action": action} for action in actions for rule in actions[action] or ()] or None
 
 
-def seconds(ttl: timedelta | str | int) -> int:
+def seconds(ttl: Any) -> int:
+    if type(ttl).__name__ == "timedelta64":
+        # NumPy calls it an integer, whatever its unit.
+        ttl = ttl.astype("timedelta64[us]").item()
     if isinstance(ttl, timedelta):
         return int(ttl.total_seconds())
-    if isinstance(ttl, int):
-        return ttl
+    if isinstance(ttl, numbers.Real) and not isinstance(ttl, bool) and float(ttl).is_integer():
+        return int(float(ttl))
     if not re.fullmatch(r"([0-9]+[smhdw])+", str(ttl)):
         raise HopsError("invalid", f"invalid `ttl`: {ttl}", 'give a timedelta, whole seconds, or a text such as "2h"')
     units = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
@@ -64,8 +69,9 @@ class FeatureGroup:
     def insert(
         self, features: Source, write_options: InputOptions | None = None, *, online_only: bool = False
     ) -> Record:
-        """Inserts all rows or none. A row replaces one with the same key and event time."""
+        """Inserts all rows or none. A row updates the features that it names in one with the same key and time."""
         options = tables.input_options(write_options)
+        features = conversions.with_unnamed(features)
         if "id" not in self.info:
             if isinstance(features, str | os.PathLike):
                 raise HopsError(
@@ -95,16 +101,21 @@ class FeatureGroup:
         keys: Source | None = None,
         write_options: InputOptions | None = None,
         *,
-        where: Mapping[str, Any] | Sequence[Mapping[str, Any]] | None = None,
+        where: Mapping[str, Any] | Rows | None = None,
         erase: bool = False,
         partial_key: bool = False,
     ) -> Record:
         """Deletes offline and online. `erase` also removes the history, and lists the `datasets` that hold the keys.
 
-        `where` selects rows by any columns instead of `keys`, as `{"user_id": 7}` or a list of such alternatives.
+        `where` selects rows by any columns instead of `keys`, as `{"user_id": [7, 8]}` or a table of alternatives.
         """
         if (keys is None) == (where is None):
             raise HopsError("invalid", "give either `keys` or `where`")
+        if isinstance(where, Mapping):
+            choices = ([(name, value) for value in self._choices(name, given)] for name, given in where.items())
+            where = [dict(pairs) for pairs in itertools.product(*choices)]
+        if where is not None:
+            where = conversions.to_entries(where, lambda name: self.features.get(name, ""))
         options, file = tables.input_options(write_options), tables.upload(self._connection, keys, self.features.get)
         return self._call(
             "POST", "delete-rows", file=file, where=where, input=options, erase=erase, partialKey=partial_key
@@ -120,10 +131,10 @@ class FeatureGroup:
 
     def fill(self, features: Source, write_options: InputOptions | None = None) -> Record:
         """Sets some features of existing rows. Each row has the primary key, the event time and those features."""
-        file = tables.upload(self._connection, features, self.features.get)
+        file = tables.upload(self._connection, conversions.with_unnamed(features), self.features.get)
         return self._call("POST", "fill", file=file, input=tables.input_options(write_options))
 
-    def set_ttl(self, ttl: timedelta | str | int | None) -> None:
+    def set_ttl(self, ttl: timedelta | str | float | None) -> None:
         """None removes the TTL."""
         self._update(ttlSeconds=None if ttl is None else seconds(ttl), removeTtl=ttl is None)
 
@@ -165,6 +176,11 @@ class FeatureGroup:
         if unknown := excluded - set(self.features):
             raise HopsError("invalid", f"there is no feature `{min(unknown)}` in `{self.name}`")
         return self.select([name for name in self.features if name not in excluded])
+
+    def _choices(self, name: str, given: Any) -> list[Any]:
+        """A list is one value only for an array feature."""
+        is_list = isinstance(given, list | tuple | set | range) or getattr(given, "shape", ())
+        return list(given) if is_list and not self.features.get(folded(name)[0], "").startswith("array") else [given]
 
     def _create(self, types: Mapping[str, str], rows: Source, **request: Any) -> Record | None:
         """Creates the group with its first rows. None if it adopts the group of another process instead."""

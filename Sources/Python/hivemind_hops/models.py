@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from . import pickles
+from . import conversions, pickles
 from .connection import Connection, Record, route
 from .deployments import Deployment, ModelServing
 from .errors import HopsError
@@ -148,6 +148,9 @@ class Framework:
         training_dataset_version: int | None = None,
     ) -> NewModel:
         """The default training dataset is the one that `feature_view` computed or fetched last."""
+        if hasattr(input_example, "columns"):
+            # As with a CSV file, the first row is the example.
+            input_example = next(iter(conversions.to_rows(conversions.to_arrow(input_example)[:1])), None)
         request: Record = {"name": name, "version": version, "framework": self._name, "metrics": metrics}
         request |= {"description": description, "inputExample": input_example}
         if feature_view:

@@ -84,7 +84,7 @@ class FeatureStore:
         features: Mapping[str, str] | None = None,
         online_enabled: bool = False,
         partition_key: Sequence[str] | None = None,
-        ttl: timedelta | str | int | None = None,
+        ttl: timedelta | str | float | None = None,
         time_unit: str | None = None,
         checks: Sequence[str] = (),
         warn: Sequence[str] = (),

@@ -36,6 +36,9 @@ class InputOptions(TypedDict, total=False):
     time_unit: str
     truncate_times: bool
     ignore_unknown_columns: bool
+    ignore_unknown_rows: bool
+    missing_as_null: bool
+    keep_totals: bool
     delimiter: str
     decimal: str
     date_format: str
@@ -60,6 +63,9 @@ def upload(connection: Connection, source: Source | None, type_of: Callable[[str
     if source is None:
         return None
     if isinstance(source, str | os.PathLike):
+        if os.path.isdir(source):
+            hint = "read it with `pd.read_parquet`, or with a file connector"
+            raise HopsError("invalid", f"`{source}` is a folder", hint)
         with open(source, "rb") as file, tempfile.TemporaryFile() as scratch:
             is_converted = conform_parquet(file, scratch, type_of)
             file.seek(0)

@@ -177,7 +177,7 @@ class Cases:
                 view = self.fs.get_or_create_feature_view("v", group.select(["x", "y"]), **options)
             self.assertEqual(self.fs.get_or_create_feature_group("g").info, group.info)
         for change, text in [
-            ({"ttl": None}, "the TTL"),
+            ({"ttl": np.int64(7200)}, "the TTL to 7200 "),
             ({"event_time": "when"}, "no feature `when`"),
             ({"partition_key": "y"}, "the partition key"),
             ({"online_enabled": False}, "online"),
@@ -197,8 +197,8 @@ class Cases:
         self.raises("invalid", "either `keys` or `where`", users.delete_rows)
         self.raises("invalid", "use `where`", users.delete_rows, [{"city": "a"}])
         self.assertEqual(users.delete_rows(where={"city": "a"}, erase=True)["rows"], 100)
-        self.assertEqual(users.delete_rows(where=[{"age": np.int8(1)}, {"age": 3}])["rows"], 2)
-        self.assertEqual(users.delete_rows(where={"seen": START + 5 * DAY})["rows"], 1)
+        self.assertEqual(users.delete_rows(where={"age": [np.int8(1), 3]})["rows"], 2)
+        self.assertEqual(users.delete_rows(where=pd.DataFrame({"seen": [START + 5 * DAY]}))["rows"], 1)
         with self.assertWarnsRegex(HopsWarning, "no row"):
             self.assertEqual(users.delete_rows(where=[], erase=True)["rows"], 0)
 

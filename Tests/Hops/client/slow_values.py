@@ -195,8 +195,9 @@ class ValuesTest(ClientTest):
                 self.assertEqual(group.read(dataframe_type="arrow").to_pylist(), [{n: expected[n] for n in features}])
         self.hops("connector", "create", "file", "here", "--path", self.directory)
         external = ["--connector=here", "--table=t.parquet", "--primary-key=id", "--features=id:int,wait:bigint"]
-        created = self.run_hops("fg", "create-external", "outside", *external)
-        self.assertRegex(created.stderr, "warning: .*`wait`.*durations")
+        self.assertRegex(self.fails("fg", "create-external", "outside", *external, code=2), "`wait`.*durations")
+        self.fails("connector", "preview", "here", "--query=SELECT wait AS w FROM t", code=2)
+        self.hops("connector", "preview", "here", "--query=SELECT wait / 1e6 AS wait FROM t")
 
     def test_a_first_insert_names_a_column_of_intervals(self):
         group = self.fs.create_feature_group("g", primary_key="id")

@@ -55,7 +55,7 @@ class SetupOnThreeNodes(ClusterTest):
         self.assertIsNone(read("hops"))
         self.assertEqual(read("hops-online"), expected)
 
-        self.setup_store("--online", "sqlite")
+        self.setup_store("--online", "sqlite", "--discard-online-only")
         self.assertEqual([app["name"] for app in self.hivemind_json("app", "ls")["items"]], ["hops"])
         self.assertIn("doubled_x_: 3", self.hops("fv", "get", "v", "--entry", "id=1"))
 

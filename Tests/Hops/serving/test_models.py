@@ -98,7 +98,7 @@ class ModelTest(HopsTest):
         self.assertEqual(self.json(*register)["trainingDatasetVersion"], 1)
         self.assertIn("Categories of city: 0=Oslo\n", self.hops("td", "info", "v", 1, 1))
         self.hops("td", "create", "v", 1)
-        self.assertIn("--td-version", self.json(*register)["warnings"][0])
+        self.assertIn("--td-version", self.fails(*register, code=2))
 
     def test_bad_input_registers_nothing(self):
         self.write("m.pkl", "model")

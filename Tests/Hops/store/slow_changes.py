@@ -59,6 +59,10 @@ class Widening(ChangeTest):
         ]:
             with self.subTest(change):
                 self.assertIn(cause, self.fails("fg", "update", "g", f"--widen=tags:array<bigint>,{change}", code=7))
+        self.assertIn("windows", self.fails("fg", "insert", "g", "--generate=1", "--online-only", code=7))
+        self.hops("fv", "delete", "v")
+        self.hops("fv", "delete", "joined")
+        before = before[0], self.json("fv", "list")
         self.insert("g", self.row(3), "--online-only")
         self.assertIn("materialize", self.fails("fg", "update", "g", "--widen=n:bigint", code=7))
         self.assertEqual((self.json("fg", "info", "g"), self.json("fv", "list")), before)
@@ -132,6 +136,7 @@ class Filling(ChangeTest):
         self.assertEqual(self.fill("g", key | {"age": 3}).returncode, 0)
         self.hops("fv", "create", "ages", "--feature-group=g", "--features=n,age")
         self.assertEqual(self.json("fv", "get", "ages", "--entry=id=1"), {"n": 7, "age": 3})
+        self.hops("fv", "delete", "v")
         self.insert("g", self.row(1, n=8), "--online-only")
         self.assertIn("materialize", self.fill("g", key | {"age": 4}).stderr)
 

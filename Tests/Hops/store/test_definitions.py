@@ -63,13 +63,23 @@ class Definitions(HopsTest):
         served = self.json("fv", "get", "people", "--version=2", "--entry=id=1", "--entry=id=2")
         self.assertEqual([row["amount"] for row in served], [None, [2]])
 
+    def test_a_file_removes_only_what_it_has_set_or_clears(self):
+        self.run_file("apply", FILE)
+        self.hops(
+            "fg", "update", "orders", "--ttl=1d", "--check=id > 0", "--online", "--add-features=z", "--description=d"
+        )
+        self.assertEqual(self.run_file("apply", FILE), {})
+        edited = FILE.replace("    checks: [age between 0 and 120]\n", "")
+        self.run_file("apply", edited.replace("time: at", "time: at\n    ttl: none\n    checks: []"))
+        self.assertNotRegex(self.hops("fg", "list", "--json"), '"(ttlSeconds|checks)"')
+
     def test_a_faulty_file_changes_nothing(self):
         self.run_file("apply", FILE)
         before = self.json("fg", "list")
         more = FILE.replace("groups:\n", "groups:\n  - {name: first, primary_key: id}\n")
         for old, new, code, cause in [
             ("age: int", "age: smallint", 7, "the feature `age:int`"),
-            ("    online: true\n", "", 7, "online"),
+            ("online: true", "online: false", 7, "online"),
             ("labels: [amount]", "labels: [age]", 7, "`label`"),
             ("name: people, feature_group: users", "name: folk, feature_group: user", 6, "did you mean `users`"),
             ("online:", "onlin:", 2, "features.yaml:5: unknown key `onlin`"),

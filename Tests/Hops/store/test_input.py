@@ -118,6 +118,10 @@ class Input(HopsTest):
         self.rejects(group, ",id\n0,1\n", "row 2", "index=False")
         self.rejects(group, "price\n1\n", "column `id`")
         self.rejects(group, "1,2,a\n", "header")
+        self.rejects(group, "note,id\na,1\nTotal:,5\n", "row 3", "--keep-totals")
+        self.rejects(group, "note,id\nSum,7\na,1\nb,2\nTotal Q1,3\nc,4\n", "row 2", "total")
+        self.assertEqual(len(self.load("note,id:int", "note,id\na,1\nTotal,9\nb,2\n")), 3)
+        self.rejects(group, b"ARROW1\0\0", "as Parquet")
         self.rejects(group, "", "empty")
         self.rejects(group, b"PK\x03\x04", "save the table as CSV")
         self.rejects(group, "id,note\n1,é\n".encode() + b"2,\xe9\n", "row 3", "UTF-8")
@@ -126,7 +130,7 @@ class Input(HopsTest):
     def test_guesses_are_reported(self):
         group = self.create("id:int,x:int,s,other")
         result = self.run_hops("fg", "insert", group, stdin="Title\nid,x,s\n1,NA,NA\n")
-        for text in ["text above it was skipped", "--null 'NA'", "no column `other`"]:
+        for text in ["text above it was skipped", "--null 'NA'"]:
             self.assertIn(text, result.stderr)
         self.assertEqual(self.rows(group), [{"id": 1, "x": None, "s": "NA", "other": None}])
 

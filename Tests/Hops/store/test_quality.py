@@ -57,17 +57,18 @@ class Quality(HopsTest):
     def test_a_late_unit_corrects_the_online_store(self):
         self.create("id:int,day:int", "--event-time=day", "--online", "--ttl=36500d")
         self.hops("fv", "create", "view", "--feature-group=g")
-        self.assertIn("--time-unit", self.insert("g", {"id": 1, "day": 19783})["warnings"][0])
+        self.assertIn("--time-unit", self.fails("fg", "insert", "g", stdin="id,day\n1,19783\n", code=2))
+        self.insert("g", {"id": 1, "day": 10**9})
         self.fails("fg", "update", "g", "--time-unit=yyyymmdd", code=2)
-        self.hops("fg", "update", "g", "--time-unit=days")
-        self.insert("g", {"id": 1, "day": 5})
-        self.assertEqual(self.json("fv", "get", "view", "--entry=id=1")["day"], 19783)
+        self.hops("fg", "update", "g", "--time-unit=ms")
+        self.insert("g", {"id": 1, "day": 2 * 10**9})
+        self.assertEqual(self.json("fv", "get", "view", "--entry=id=1")["day"], 2 * 10**9)
 
-    def test_an_insert_warns_about_the_future_and_about_other_versions(self):
+    def test_an_insert_warns_about_the_future_and_needs_one_version(self):
         self.create("id:int,at:date", "--event-time=at", "--online")
         self.assertIn("future", self.insert("g", {"id": 1, "at": "2204-03-01"})["warnings"][0])
         self.create("id:int", "--version=2")
-        self.assertIn("--version", self.insert("g", {"id": 1})["warnings"][0])
+        self.assertIn("--version", self.fails("fg", "insert", "g", stdin="id\n1\n", code=2))
         self.assertNotIn("warnings", self.insert("g", {"id": 1}, "--version=2"))
 
     def test_an_error_names_the_option_that_reads_the_file(self):

@@ -23,7 +23,7 @@ class ReleasedStores(HopsTest):
                 self.assertEqual((folder / "model/model.bin").read_text(), "weights\n")
 
                 before = self.json("fv", "get", "sales", "--entry", "id=2")
-                self.insert("orders", [{"id": 2, "city": "Oslo", "amount": 5, "at": "2024-03-01T00:00:00Z"}])
+                self.insert("orders", [{"id": 2, "city": "Oslo", "amount": 5, "at": "2024-03-01", "paid": None}])
                 self.hops("fg", "compact", "orders")
                 self.assertEqual([row["amount"] for row in self.rows("orders")], [10.5, 30, 20, 5, None])
                 self.assertNotEqual(self.json("fv", "get", "sales", "--entry", "id=2"), before)

@@ -80,12 +80,3 @@ class Windows(HopsTest):
             with self.subTest(kind):
                 rows = self.read(kind, [[second, first, second, None], [None]], ["last", "count_distinct"])
                 self.assertEqual(rows, [[second, distinct], [None, 0]])
-
-    def test_differences_between_the_stores_get_a_warning(self):
-        self.read("int", [[1], [2]], ["count"])
-        inserted = self.insert("g0", {"key": 1, "at": int(time.time()), "x": 1}, "--online-only")
-        self.assertIn("windows of feature view g0:1", inserted["warnings"][0])
-        self.hops("fg", "update", "g0", "--ttl=1d")
-        self.hops("fg", "create", "bills", "--primary-key=id", "--features=id,key:int,at:bigint")
-        view = self.json("fv", "create", "v", "--feature-group=bills", "--join=g0 LEFT key,at")
-        self.assertIn("TTL of `g0`", view["warnings"][0])

@@ -123,8 +123,7 @@ class PlainJoins(TableTest):
         self.fails(*derive, "orders INNER id=user", code=7)
         self.assertIn("sales", self.fails("fg", "delete", "orders", code=7))
 
-        result = self.run_hops(*derive, "orders INNER id=user", "--version", 2)
-        self.assertIn("has 2 rows, but only 1", result.stderr)
+        self.assertIn("has 2 rows, but only 1", self.fails(*derive, "orders INNER id=user", "--version", 2))
 
     def test_a_derived_group_inherits_the_event_time_and_reports_newer_parents(self):
         self.create("a", "id:int,ts:date", "id", "--event-time=ts")

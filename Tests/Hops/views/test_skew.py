@@ -117,11 +117,12 @@ class SkewTest(HopsTest):
         difference = {"entry": {"id": 2}, "feature": "user", "online": 1, "offline": None}
         self.assertEqual(json.loads(result.stdout)["differences"], [difference])
 
-        derived = self.run_hops("fg", "derive", "untimed", "--base=users", "--join=scores LEFT user", "--online")
-        self.assertIn("does not keep the event time of scores:1", derived.stderr)
-        view = self.json("fv", "create", "leaky", "--feature-group=loans", "--join=untimed LEFT user r_")
-        self.assertIn("after its time", view["warnings"][0])
-        self.assertIn("`at` of untimed:1 is after the label's time", self.fails("fv", "verify", "leaky", code=8))
+        self.hops("fg", "derive", "untimed", "--base=users", "--join=scores LEFT user", "--online")
+        leaky = self.fails("fv", "create", "leaky", "--feature-group=loans", "--join=untimed LEFT user r_", code=2)
+        self.assertIn("does not keep the event time of scores:1", leaky)
+        self.hops("fv", "create", "now", "--feature-group=untimed")
+        labels = self.write("e.csv", "user,event_timestamp\n1,2024-03-01\n")
+        self.assertIn("after its time", self.fails("td", "compute", "now", 1, "--entities", labels, code=2))
 
     @local_only
     def test_nan_and_moved_partitions_and_the_datasets_of_the_last_release(self):
@@ -133,11 +134,12 @@ class SkewTest(HopsTest):
         self.assertEqual(self.json("td", "read", "v", 1), [self.json("fv", "get", "v", "--entry=id=7")])
         self.assertEqual(self.column("id", "fv", "read", "v", "--filter=x == null"), [8])
         self.hops("fv", "create", "users", "--feature-group=users")
-        self.assertIn("more than one partition", self.json("td", "create", "users", 1)["warnings"][0])
+        self.assertIn("more than one partition", self.fails("td", "create", "users", 1, code=7))
 
         with closing(sqlite3.connect(self.store / "catalog.sqlite")) as catalog, catalog:
-            catalog.execute("UPDATE records SET json = json_remove(json, '$.rules')")
+            catalog.execute("UPDATE records SET json = json_remove(json, '$.rules', '$.isStrict')")
         self.assertEqual(self.column("id", "td", "read", "v", 1), [7, 7, 8, 8])
+        self.assertIn("more than one partition", self.json("td", "create", "users", 1)["warnings"][0])
 
     @local_only
     def test_a_future_row_counts_only_for_an_entry_that_names_it(self):
@@ -179,4 +181,4 @@ class SkewTest(HopsTest):
         self.assertEqual(self.json("fv", "get", "v", "--entry=id=1"), training[0])
         self.assertEqual(self.json("fv", "get", "v", "--entry=id=1", "--entry=id=2"), training[:2])
         self.hops("fv", "create", "c", "--feature-group=g", "--transform=centered:x")
-        self.assertIn("another value alone than in a batch", self.json("td", "compute", "c", 1)["warnings"][0])
+        self.assertIn("another value alone than in a batch", self.fails("td", "compute", "c", 1, code=2))

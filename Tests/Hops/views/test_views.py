@@ -90,18 +90,25 @@ class Views(TableTest):
         now = pd.Timestamp.now("UTC").tz_localize(None).floor("s")
         days = [str((now - pd.Timedelta(days=age)).date()) for age in (1, 9)]
         self.create("visits", "city,day:date,n:int", "city,day", "--online")
-        self.create("weather", "city,day:date,rain:int", "city,day", "--online", "--event-time=day", "--ttl=4d")
+        self.create("weather", "city,day:date,rain:int", "city,day", "--online", "--event-time=day")
         for group, name in [("visits", "n"), ("weather", "rain")]:
             self.insert(group, [{"city": "Oslo", "day": day, name: number} for number, day in enumerate(days)])
-        self.hops("fv", "create", "v", "--feature-group=visits", "--join=weather LEFT city,day")
+        create = ("fv", "create", "v", "--feature-group=visits", "--join=weather LEFT city,day")
+        self.hops(*create)
         stored = [{"city": "Oslo", "day": day, "n": number, "rain": number} for number, day in enumerate(days)]
         keys = pd.DataFrame({"city": "Oslo", "day": days})
         self.assertEqual(self.json("fv", "read", "v", "--entities", self.save(keys)), stored)
 
         online = self.json("fv", "get", "v", *(f"--entry=city=Oslo, day = {day}" for day in days))
-        self.assertEqual(online, [stored[0], stored[1] | {"rain": None}])
+        self.assertEqual(online, stored)
         offline = self.json("fv", "read", "v", "--entities", self.save(keys.assign(event_timestamp=now)))
         self.assertEqual(offline, [{"event_timestamp": str(now)} | row for row in online])
+
+        # A TTL would apply online, but not in training.
+        self.assertIn("TTL of `weather`", self.fails("fg", "update", "weather", "--ttl=4d", code=7))
+        self.hops("fv", "delete", "v")
+        self.hops("fg", "update", "weather", "--ttl=4d")
+        self.assertIn("TTL of `weather`", self.fails(*create, code=7))
 
     def test_a_binary_key_has_several_spellings(self):
         self.create("g", "id:binary,v:int", "id", "--online")

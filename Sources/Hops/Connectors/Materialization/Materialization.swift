@@ -54,8 +54,7 @@ private func copySource(_ group: FeatureGroup, _ context: StoreContext) throws -
 /// Joins the parents of a derived group again. If rows were ever inserted into the group, it upserts, so that they stay.
 private func deriveAgain(_ group: FeatureGroup, _ context: StoreContext) throws -> Commit? {
     guard group.type == .derived else { return nil }
-    let (batch, warnings) = try JoinRunner(spark: nil).derivedRows(of: group, in: context)
-    warnings.forEach(context.warn)
+    let batch = try JoinRunner(spark: nil).derivedRows(of: group, in: context)
     let head = try context.store.head(of: group)
     let hasOnlyDerivedRows = try !context.store.commits(of: group).contains { $0.kind == .upsert }
     return try context.commit(batch, to: group, replacing: hasOnlyDerivedRows, expectedHead: head)

@@ -124,16 +124,9 @@ private func copy(_ group: FeatureGroup, _ context: StoreContext, checkTime: () 
             try writer.write([10])
         }
     }
-    // As text, decimals keep all their digits.
-    let stored = group.features.map { "\($0.name.sqlName): \(($0.type.isNested ? $0.type : .string).sql.sqlText)" }
-    let columns = group.features.map { "\($0.name.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
     // A scan of Valkey can return a key twice.
     let distinct = context.store.online is ValkeyOnlineStore ? "DISTINCT ON (\(group.primaryKey.sqlNames))" : ""
-    return """
-        SELECT \(distinct) \(columns.joined(separator: ", ")) FROM read_json(\(path.sqlText),
-            format = 'newline_delimited', records = true, hive_partitioning = false,
-            columns = {\(stored.joined(separator: ", "))}, maximum_object_size = \(max(lineBytesMax * 2, 1 << 20)))
-        """
+    return "SELECT \(distinct) * FROM (\(group.onlineRowsSQL(path, lineBytesMax: lineBytesMax)))"
 }
 
 /// A table that SHOW TABLES can list. A query that computes its name fails instead of finding it empty.

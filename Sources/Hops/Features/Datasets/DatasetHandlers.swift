@@ -81,8 +81,10 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
     let directory = try context.scratchPath()
     try Files.ensureDirectory(directory)
     if let entities { try Files.move(entities.path, to: "\(directory)/\(EntityTable.fileName)") }
-    try context.store.leakWarnings(for: plan).forEach(context.warn)
-    if entities == nil { try warnAboutMovedRows(of: plan.tables[0], in: context) }
+    if let leak = try context.store.leak(in: plan, entities: entities?.table) { throw leak }
+    if entities == nil, let fault = try plan.ttlFault ?? movedRows(of: plan.tables[0], in: context) {
+        try view.report(fault, in: context)
+    }
     context.progress(0.05, "compacting")
     for (table, rows) in try context.currentRows(of: plan.tables, compacting: runner != nil).enumerated() {
         var source = TrainingDataset.Source(featureGroup: view.featureGroups[table], commit: nil)
@@ -108,15 +110,17 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
 }
 
 /// A row whose partition key changed is stored twice, and the first group gives a training row for each.
-private func warnAboutMovedRows(of group: FeatureGroup, in context: StoreContext) throws {
+private func movedRows(of group: FeatureGroup, in context: StoreContext) throws -> HopsError? {
     let key = group.identity.filter { group.primaryKey.contains($0) || $0 == group.eventTime }
-    guard key != group.identity, group.type != .external else { return }
+    guard key != group.identity, group.type != .external, group.onlineEnabled else { return nil }
     let repeated = "SELECT 1 FROM (\(try context.relation(of: group))) GROUP BY \(key.sqlNames) HAVING count(*) > 1"
     guard let count = try context.engine.run("SELECT count(*) AS n FROM (\(repeated))").first?["n"]?.integer, count > 0
-    else { return }
-    context.warn(
-        "\(count) of the keys of \(group.reference) are in more than one partition; the dataset has a row for each "
-            + "partition, but online reads serve only the one written last")
+    else { return nil }
+    return HopsError(
+        .conflict,
+        "\(count) of the keys of \(group.reference) are in more than one partition; a dataset has a row for each "
+            + "partition, but online reads serve only the one written last",
+        hint: "delete the outdated rows with `hops fg delete-rows`, or choose the rows with --entities")
 }
 
 private func compute(_ request: DatasetRequest, with runner: JoinRunner, in context: StoreContext) throws

@@ -26,7 +26,8 @@ func applyDefinitions(_ definitions: Definitions, isDryRun: Bool, in context: St
         }
         var result = planner.result
         if isDryRun { return result }
-        guard try result.changes.allSatisfy({ $0.action == .unchanged }) || planner.draft.publish() else { continue }
+        let hasChanges = planner.changesApplied || result.changes.contains { $0.action != .unchanged }
+        guard try !hasChanges || planner.draft.publish() else { continue }
         result.applied = true
         result.warnings += context.warnings
         return result
@@ -37,6 +38,8 @@ func applyDefinitions(_ definitions: Definitions, isDryRun: Bool, in context: St
 private struct Planner {
     let draft: CatalogDraft
     private(set) var result = DefinitionChanges()
+    /// Whether the record of what a file has set changes, which it can do alone.
+    private(set) var changesApplied: Bool = false
     /// For trials that must leave no trace in `draft`.
     private let trial: CatalogDraft
     private let handlers = viewHandlers(spark: nil) + transformationHandlers
@@ -46,7 +49,8 @@ private struct Planner {
     }
 
     mutating func plan(_ request: CreateGroupRequest) throws {
-        let wanted = try Self.explaining(FeatureGroup.kind, request.name) { try makeGroup(request) }
+        var wanted = try Self.explaining(FeatureGroup.kind, request.name) { try makeGroup(request) }
+        wanted.applied = wanted.asApplied
         guard let stored = try draft.store.find(FeatureGroup.self, wanted.reference) else {
             let features = wanted.features.map { "\($0.name):\($0.type)" }.joined(separator: ", ")
             return try record(.create, draft.store.create(wanted), [features])
@@ -58,12 +62,13 @@ private struct Planner {
             ("the partition key", Set(stored.partitionKey) == Set(wanted.partitionKey)),
             ("the event time", stored.eventTime == wanted.eventTime),
             ("the embeddings", Set(stored.embeddings) == Set(wanted.embeddings)),
-            ("`online: true`", wanted.onlineEnabled || !stored.onlineEnabled),
+            ("`online: true`", request.onlineEnabled != false || wanted.onlineEnabled || !stored.onlineEnabled),
             ("the time unit", wanted.timeUnit == nil || stored.timeUnit == nil || stored.timeUnit == wanted.timeUnit),
         ]
         fixed += settings.filter { !$0.1 }.map(\.0)
         let wantedTypes = Dictionary(wanted.fields.map { ($0.name, $0.type) }) { first, _ in first }
-        for field in stored.fields where wantedTypes[field.name] != field.type {
+        for field in stored.features where wantedTypes[field.name] != field.type {
+            if wantedTypes[field.name] == nil, field.added != nil { continue }
             guard let type = wantedTypes[field.name], field.type.fits(in: type) else {
                 fixed.append("the feature `\(field.name):\(field.type)`")
                 continue
@@ -82,19 +87,30 @@ private struct Planner {
         let storedNames = Set(stored.fields.map(\.name))
         let (old, new) = (stored.checks ?? [], wanted.checks ?? [])
         update.addFeatures = wanted.fields.filter { !storedNames.contains($0.name) }
-        update.removeChecks = old.filter { !new.contains($0) }.map(\.rule).withoutDuplicates
+        // As with `kubectl apply`, a setting that the file leaves out goes only if the last `apply` set it.
+        let cleared = request.cleared ?? []
+        let removable = old.filter {
+            cleared.contains($0.action == .warn ? .warnings : .checks) || stored.applied?.checks?.contains($0) == true
+        }
+        let keepsTTL = !cleared.contains(.ttl) && stored.ttlSeconds != stored.applied?.ttlSeconds
+        let ttl = wanted.ttlSeconds ?? (keepsTTL ? stored.ttlSeconds : nil)
+        update.removeChecks = removable.filter { !new.contains($0) }.map(\.rule).withoutDuplicates
         update.addChecks = new.filter { !old.contains($0) }
-        (update.onlineEnabled, update.description) = (wanted.onlineEnabled, wanted.description)
+        (update.onlineEnabled, update.description) = (wanted.onlineEnabled ? true : nil, request.description)
         details += (update.addFeatures ?? []).map { "add the feature \($0.name):\($0.type)" }
         details += (update.removeChecks ?? []).map { "remove the check `\($0)`" }
         details += (update.addChecks ?? []).map { "add the check `\($0.rule)` (\($0.action.rawValue))" }
-        if wanted.onlineEnabled != stored.onlineEnabled { details.append("turn on the online store") }
-        if wanted.ttlSeconds != stored.ttlSeconds {
-            (update.ttlSeconds, update.removeTtl) = (wanted.ttlSeconds, wanted.ttlSeconds == nil)
-            details.append(wanted.ttlSeconds.map { "set the TTL to \($0) seconds" } ?? "remove the TTL")
+        if wanted.onlineEnabled, !stored.onlineEnabled { details.append("turn on the online store") }
+        if ttl != stored.ttlSeconds {
+            (update.ttlSeconds, update.removeTtl) = (ttl, ttl == nil)
+            details.append(ttl.map { "set the TTL to \($0) seconds" } ?? "remove the TTL")
         }
-        if wanted.description != stored.description { details.append("change the description") }
+        if request.description ?? stored.description != stored.description { details.append("change the description") }
         if !details.isEmpty { _ = try draft.update(stored, with: update) }
+        if stored.applied != wanted.applied {
+            try draft.store.update(stored) { $0.applied = wanted.applied }
+            changesApplied = true
+        }
         try record(details.isEmpty ? .unchanged : .update, stored, details)
     }
 
@@ -134,7 +150,7 @@ private struct Planner {
             }
         }
         let wanted: FeatureView
-        do { wanted = try handlers.call(ViewOperations.create, request, in: StoreContext(trial.store)) } catch {
+        do { wanted = try makeView(request, in: trial.store) } catch {
             throw Self.conflict(stored, "its definition (\(HopsError(wrapping: error).message))")
         }
         let (old, new) = try (Value(encoding: stored), Value(encoding: wanted))
@@ -144,7 +160,9 @@ private struct Planner {
         guard different.isEmpty else {
             throw Self.conflict(stored, different.map { "`\($0)`" }.joined(separator: ", "))
         }
-        guard stored.description != wanted.description else { return try record(.unchanged, stored, []) }
+        guard request.description != nil, stored.description != wanted.description else {
+            return try record(.unchanged, stored, [])
+        }
         try draft.store.update(stored) { $0.description = wanted.description }
         try record(.update, stored, ["change the description"])
     }

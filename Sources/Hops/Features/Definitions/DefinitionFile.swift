@@ -45,7 +45,7 @@ extension Definitions {
             name: try entry.required("name") { try Name.normalized($0, of: FeatureGroup.kind) },
             primaryKey: try entry.texts("primary_key") { try Name.list([$0], of: "feature") })
         guard !request.primaryKey.isEmpty else { throw failure(at: node, "`primary_key` is missing") }
-        (request.version, request.description) = try (entry.version(), entry.text("description") { $0 })
+        (request.version, request.description) = try (entry.version(), entry.description())
         // A feature is `NAME: TYPE` in a mapping or a list, or `NAME:TYPE` as on the command line.
         request.features = try entry.list("features", acceptsOne: true).flatMap { item in
             let pairs = item.map?.entries.map { (key: $0.key + ":", value: $0.value) } ?? [(key: "", value: item)]
@@ -57,7 +57,9 @@ extension Definitions {
         request.timeUnit = try entry.text("time_unit") { try TimeUnit(parsing: $0) }
         request.partitionKey = try entry.texts("partition_key") { try Name.list([$0], of: "feature") }
         request.embeddings = try entry.texts("embeddings") { [try Embedding(parsing: $0)] }
-        request.ttlSeconds = try entry.text("ttl") { try parseSeconds($0) }
+        let cleared = CreateGroupRequest.Setting.allCases.filter { entry.isCleared($0.rawValue) }
+        request.cleared = cleared.isEmpty ? nil : cleared
+        if !cleared.contains(.ttl) { request.ttlSeconds = try entry.text("ttl") { try parseSeconds($0) } }
         request.onlineEnabled = try entry.text("online") { text in
             guard let flag = ["true": true, "yes": true, "false": false, "no": false][text.lowercased()] else {
                 throw HopsError(.invalid, "`online` must be true or false")
@@ -79,7 +81,7 @@ extension Definitions {
         var request = CreateViewRequest(
             name: try entry.required("name") { try Name.normalized($0, of: FeatureView.kind) },
             featureGroup: try entry.required("feature_group") { try Reference(parsing: $0) })
-        (request.version, request.description) = try (entry.version(), entry.text("description") { $0 })
+        (request.version, request.description) = try (entry.version(), entry.description())
         request.joins = try entry.texts("joins") { [$0] }
         request.windows = try entry.texts("windows") { [$0] }
         request.requestValues = try entry.texts("request") { [$0] }
@@ -127,6 +129,14 @@ private struct Entry {
     func texts<T>(_ key: String, _ parse: (String) throws -> [T]) throws -> [T] {
         try list(key, acceptsOne: true).flatMap { try read($0, parse) }
     }
+
+    /// Whether the file says that a setting has no value, which differs from leaving it out.
+    func isCleared(_ key: String) -> Bool {
+        guard let value = node[key] else { return false }
+        return value.isNull || value.list?.isEmpty == true || (key == "ttl" && value.text == "none")
+    }
+
+    func description() throws -> String? { isCleared("description") ? "" : try text("description") { $0 } }
 
     func version() throws -> Int? {
         try text("version") { text in

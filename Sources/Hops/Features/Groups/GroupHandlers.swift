@@ -87,7 +87,8 @@ func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
 private func update(_ request: UpdateGroupRequest, _ context: StoreContext) throws -> FeatureGroup {
     let group = try context.store.only(FeatureGroup.self, Reference(request.name, version: request.version))
     let time = Timestamp.now
-    if request.widenFeatures ?? [] == [] { return try context.update(group) { try $0.apply(request, at: time) } }
+    let concernsViews = request.widenFeatures ?? [] != [] || request.ttlSeconds != nil || request.onlineEnabled == true
+    if !concernsViews { return try context.update(group) { try $0.apply(request, at: time) } }
     for _ in 0..<10 {
         let draft = try CatalogDraft(in: context)
         let updated = try draft.update(group, with: request)
@@ -103,7 +104,10 @@ extension CatalogDraft {
         var new = old
         try new.apply(request, at: .now)
         try store.update(old) { $0 = new }
-        do { try store.followTypes(from: old, to: new) } catch {
+        do {
+            try store.requireSameValues(changing: old, to: new)
+            try store.followTypes(from: old, to: new)
+        } catch {
             // A plan goes on after a conflict.
             try store.update(old) { $0 = old }
             throw error
@@ -167,29 +171,42 @@ private func preview(_ request: PreviewRequest, _ context: StoreContext) throws 
 }
 
 /// Warns about rows that replace others of the same file, because a wrong primary key loses rows in this way.
-private func readBatch(
-    _ file: FileReference, for group: FeatureGroup, _ request: InsertRequest, in context: StoreContext
-)
+/// - Parameter path: a scratch file with the features, in the order of the input.
+func checkedBatch(_ path: String, for group: FeatureGroup, isOnlineOnly: Bool = false, in context: StoreContext)
     throws -> Batch
 {
-    let path = try readInput(file, for: group, options: request.input, in: context)
     let batch = try context.prepare(parquet: path, for: group)
-    try context.check(rows: path, for: group, isOnlineOnly: request.onlineOnly ?? false)
+    try context.check(rows: path, for: group, isOnlineOnly: isOnlineOnly)
     if batch.path != path,
         let total = try context.engine.run("SELECT count(*) AS n FROM \(Engine.parquet([path]))").first?["n"]?.integer,
         total > batch.rows
     {
         context.warn(
-            "only \(batch.rows) of \(total) rows are kept: of rows with the same "
-                + group.identity.joined(separator: ", ") + ", the last one replaces the others")
+            "only \(batch.rows) of \(total) rows remain: of rows with the same "
+                + group.identity.joined(separator: ", ") + ", the last value of each feature counts")
     }
     return batch
+}
+
+/// A scratch file with all features of the rows of an insert.
+private func complete(_ rows: PartialRows, asOf head: Int64, _ request: InsertRequest, in context: StoreContext) throws
+    -> String
+{
+    let input = rows.input
+    guard !input.unnamed.isEmpty, request.input?.missingAsNull != true else {
+        guard input.fields != rows.group.fields else { return input.path }
+        let names = rows.group.fields.map(\.name).sqlNames
+        return try context.saveScratch("SELECT \(names) FROM \(Engine.parquet([input.path]))").path
+    }
+    let stored = try rows.storedRows(asOf: head, in: context)
+    try rows.requireNoHiddenValues(of: stored, in: context)
+    return try rows.completed(rows.numbered, from: stored, in: context)
 }
 
 /// The stored group, or the one that the insert creates.
 private func target(of request: InsertRequest, in store: FeatureStore) throws -> FeatureGroup {
     guard let group = try request.create.map(makeGroup) else {
-        return try store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+        return try store.only(FeatureGroup.self, Reference(request.name, version: request.version))
     }
     guard group.name == Name.folded(request.name), group.version == request.version ?? group.version else {
         throw HopsError(.invalid, "`create` defines another group", hint: "give it the name and version of the insert")
@@ -201,12 +218,6 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
     var stored = try target(of: request, in: context.store)
     var group = stored
     if group.hasIntegerEventTime { try group.setTimeUnit(request.input?.timeUnit) }
-    let versions = try context.store.list(FeatureGroup.self, name: group.name).map { String($0.version) }
-    if request.version == nil, request.create == nil, versions.count > 1 {
-        context.warn(
-            "`\(group.name)` has the versions \(versions.joined(separator: ", ")), and only version \(group.version) "
-                + "gets these rows; choose one with --version")
-    }
     let isOnlineOnly = request.onlineOnly ?? false
     guard group.type != .external else {
         throw HopsError(
@@ -216,16 +227,33 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         throw HopsError(.invalid, "give exactly one of `file`, `rows` and `generate`")
     }
     if isOnlineOnly { try context.syncOnline(group) }
+    if isOnlineOnly, let view = try context.store.views(withWindowOver: group).first {
+        throw HopsError(
+            .conflict, "the windows of feature view \(view.reference) would not count online-only rows",
+            hint: "leave out --online-only")
+    }
     let file = try request.file ?? request.rows.map { try stage($0, named: "rows.json", in: context) }
-    // Generated keys follow the existing ones, so they are generated again if another writer commits first.
+    let input = try file.map { try readInput($0, for: group, options: request.input, in: context) }
+    let keepsValues = input?.unnamed.isEmpty == false && request.input?.missingAsNull != true
+    // No online-only row may change while its values are copied.
+    var lock =
+        request.create == nil && (keepsValues || isOnlineOnly)
+        ? try context.lockOnlineOnlyRows(of: group, shared: !keepsValues) : nil
+    defer { withExtendedLifetime(lock) {} }
+    // Generated keys and kept values follow from the stored rows, so they are outdated if another writer commits first.
+    let readsStoredRows = input == nil || keepsValues
     for _ in 0..<100 {
         context.progress(0.1, "reading the rows")
         let head = try context.store.head(of: group)
-        let batch =
-            try file.map { try readBatch($0, for: group, request, in: context) }
-            ?? context.prepare(
-                query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
-        if file == nil { try context.check(rows: batch.path, for: group) }
+        let batch: Batch
+        if let input {
+            let path = try complete(PartialRows(input: input, group: group), asOf: head, request, in: context)
+            batch = try checkedBatch(path, for: group, isOnlineOnly: isOnlineOnly, in: context)
+        } else {
+            let rows = try sampleRows(request.generate ?? 0, for: group, asOf: head, in: context)
+            batch = try context.prepare(query: rows, for: group)
+            try context.check(rows: batch.path, for: group)
+        }
         if request.create != nil {
             guard isOnlineOnly || batch.rows == 0 else {
                 let created = try context.create(group, parents: [], rows: batch)
@@ -234,6 +262,7 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
             }
             group = try context.store.create(group)
             stored = group
+            lock = try context.lockOnlineOnlyRows(of: group, shared: true)
         }
         guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }
         if stored.timeUnit != group.timeUnit {
@@ -241,15 +270,11 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         }
         context.progress(0.6, "writing \(batch.rows) rows")
         if isOnlineOnly {
+            if keepsValues, try head != context.store.head(of: group) { continue }
             try context.writeOnlineOnly(batch, to: group)
-            if let view = try context.store.views(withWindowOver: group).first {
-                context.warn(
-                    "the windows of feature view \(view.reference) count online-only rows only after "
-                        + "`hops fg materialize \(group.name)`")
-            }
             return WriteReply(group, rows: batch.rows, commit: nil, in: context)
         }
-        if let commit = try context.commit(batch, to: group, expectedHead: file == nil ? head : nil) {
+        if let commit = try context.commit(batch, to: group, expectedHead: readsStoredRows ? head : nil) {
             return WriteReply(group, rows: batch.rows, commit: commit.id, in: context)
         }
     }

@@ -54,6 +54,10 @@ public struct CreateGroupRequest: Codable, Sendable {
     public var description: String?
     public var timeUnit: TimeUnit?
     public var checks: [Check]?
+    /// The settings that `apply` removes, also if it has not set them.
+    public var cleared: [Setting]?
+
+    public enum Setting: String, Codable, CaseIterable, Sendable { case ttl, checks, warnings }
 
     public init(name: String, primaryKey: [String]) { (self.name, self.primaryKey) = (name, primaryKey) }
 }
@@ -137,6 +141,7 @@ public struct PreviewRequest: Codable, Sendable {
 /// Exactly one of `file`, `rows` and `generate` must be set.
 public struct InsertRequest: Codable, Sendable {
     public var name: String
+    /// Required if the group has several versions.
     public var version: Int?
     public var file: FileReference?
     public var rows: [Value]?

@@ -69,36 +69,20 @@ private func currentRows(of group: FeatureGroup, in context: StoreContext) throw
     if let time = group.eventMicrosecondsSQL(), group.entityKey == group.primaryKey {
         rows = "SELECT * FROM (\(rows)) WHERE \(time) <= \(Timestamp.now.microseconds)"
     }
-    let hasOnlineOnlyRows = context.hasOnlineOnlyRows(group)
-    if hasOnlineOnlyRows {
+    let onlineOnly = try context.onlineOnlyRows(of: group)
+    if let onlineOnly {
         // The online store keeps such a row only while it is the newest of its key, so it wins each tie.
-        let columns = group.features.map(\.name).sqlNames
-        rows += " UNION ALL SELECT \(columns), \(Int64.max) FROM \(try onlineOnlyRows(of: group, in: context))"
+        rows += " UNION ALL SELECT *, \(Int64.max) FROM (\(onlineOnly))"
     }
-    if hasOnlineOnlyRows || group.identity != group.primaryKey {
+    if onlineOnly != nil || group.identity != group.primaryKey {
         // The window function gets only the keys, because the vectors would fill its memory.
         let keys = group.identity + [commitColumn]
-        let same = keys.map { "_hops_all.\($0.sqlName) IS NOT DISTINCT FROM _hops_newest.\($0.sqlName)" }
         rows = """
-            SELECT * FROM (\(rows)) _hops_all SEMI JOIN (SELECT \(keys.sqlNames) FROM (\(rows))
+            SELECT * FROM (\(rows)) _hops_old SEMI JOIN (SELECT \(keys.sqlNames) FROM (\(rows))
                 QUALIFY row_number() OVER (PARTITION BY \(group.primaryKey.sqlNames) ORDER BY \(group.newestFirstSQL)) = 1
-            ) _hops_newest ON \(same.joined(separator: " AND "))
+            ) _hops_new ON \(StoreContext.sameSQL(keys))
             """
     }
     guard let ttl = group.ttlSeconds, let time = group.eventMicrosecondsSQL() else { return rows }
     return "SELECT * FROM (\(rows)) WHERE \(time) >= \(Timestamp.now.microseconds - ttl * 1_000_000)"
-}
-
-/// A table expression for the rows that were written with `--online-only`.
-private func onlineOnlyRows(of group: FeatureGroup, in context: StoreContext) throws -> String {
-    try context.syncOnline(group)
-    let transfer = context.store.newTransfer(name: "rows.json")
-    defer { Files.remove(transfer.path) }
-    try Files.writeScratch(transfer.path) { writer in
-        try writer.write("[]\n")
-        try context.store.online.scan(group) { row in
-            if row.isOnlineOnly { try writer.write(group.fields.object(row.values(in: group)).jsonBytes + [10]) }
-        }
-    }
-    return Engine.parquet([try readInput(transfer.file, for: group, in: context)])
 }

@@ -26,15 +26,15 @@ extension RegisteredModel {
         var dataset = try datasetVersion.map { try store.dataset(of: view, version: $0) }
         if view.transformations.needsStatistics {
             let all = try store.datasets(of: view)
-            guard let chosen = dataset ?? all.last(where: { $0.statistics != nil }) ?? all.last else {
+            guard let chosen = dataset ?? all.last else {
                 throw HopsError(
                     .invalid, "the model needs the statistics of a training dataset, and \(view.reference) has none",
                     hint: "run `hops td compute \(view.name) \(view.version)`, and train the model on that dataset")
             }
             if dataset == nil, all.count > 1 {
-                context.warn(
-                    "the model gets the statistics of training dataset \(chosen.version); "
-                        + "if it was trained on another one, register it with --td-version")
+                throw HopsError(
+                    .invalid, "\(view.reference) has several training datasets, each with its own statistics",
+                    hint: "add --td-version with the one that the model was trained on")
             }
             dataset =
                 chosen.statistics != nil

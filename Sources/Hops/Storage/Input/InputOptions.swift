@@ -19,6 +19,12 @@ public struct InputOptions: Codable, Hashable, Sendable {
     public var ignoreUnknownColumns: Bool?
     /// Drops the digits below a microsecond.
     public var truncateTimes: Bool?
+    /// Reads the rows of a CSV file that look like totals as data.
+    public var keepTotals: Bool?
+    /// An insert stores null for the features that a row does not name.
+    public var missingAsNull: Bool?
+    /// A fill skips the rows that the group does not have.
+    public var ignoreUnknownRows: Bool?
 
     public init() {}
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HopsModel
+public import HopsModel
 
 /// A column of a Parquet file that DuckDB would read as other values, without an error.
 public struct MisreadColumn: Sendable {
@@ -7,6 +7,13 @@ public struct MisreadColumn: Sendable {
     /// What it has, such as "durations".
     public let content: String
     public let hint: String
+
+    /// Durations are read as counts of their unit, which a query can convert.
+    public static let durations: String = "durations"
+
+    public func error(in file: String) -> HopsError {
+        HopsError(.invalid, "\(file), column `\(heading)`: it has \(content), which no feature can have", hint: hint)
+    }
 }
 
 extension Engine {
@@ -75,7 +82,7 @@ private struct ArrowSchema {
     private mutating func fault(in field: Int, depth: Int) -> (content: String, hint: String)? {
         let type = number(at: slot(2, of: field), size: 1)
         if type == Self.durationType || type == Self.intervalType {
-            return ("durations", "convert them to numbers, in pandas with `.dt.total_seconds()`")
+            return (MisreadColumn.durations, "convert them to numbers, in pandas with `.dt.total_seconds()`")
         }
         if type == Self.integerType, number(at: slot(0, of: follow(slot(3, of: field)))) ?? 0 > 64 {
             return ("integers of 128 bits", "convert them to Int64, decimals or text")

@@ -141,7 +141,8 @@ private struct NumberText {
         }
         while digits.last == 48 { digits.removeLast() }
         if digits.isEmpty { return "0" }
-        let outOfRange = CellFault("is out of range for \(type)")
+        let widening = "widen the feature with `hops fg update GROUP --widen FEATURE:TYPE`"
+        let outOfRange = CellFault("is out of range for \(type)", hint: widening)
         let zeros = { String(repeating: "0", count: max(0, $0)) }
         var room = (whole: 19, fraction: 0)
         if case .decimal(let precision, let scale) = type { room = (precision - scale, scale) }
@@ -150,7 +151,7 @@ private struct NumberText {
             throw CellFault(
                 type.isInteger
                     ? "is not a valid \(type): it has a fraction" : "has too many decimal places for \(type)",
-                hint: "round the value, or give the feature another type")
+                hint: "round the value, or \(widening) to a type such as decimal(38,9)")
         }
         let before = point > 0 ? Self.string(digits.prefix(point)) + zeros(point - digits.count) : "0"
         let after = zeros(-point) + Self.string(digits.dropFirst(max(point, 0)))

@@ -58,7 +58,7 @@ extension TextTable {
     {
         let (isNamed, named) = (header.names.map { !$0.isEmpty }, header.namedCount)
         let (hasGaps, firstName) = (isNamed[..<named].contains(false), Array(header.firstCell.utf8))
-        var (width, total) = (0, (row: 0, label: ""))
+        var width = 0
         while try next(&scanner) {
             if scanner.isEmptyRow { continue }
             // Files that were joined repeat their header.
@@ -84,13 +84,10 @@ extension TextTable {
                 }
                 index += 1
             }
-            let label = scanner.cells[0].bytes
-            total.row = label.spells("total") || label.spells("sum") || label.spells("grand total") ? row : 0
-            if total.row > 0 { total.label = label.text }
+            index = 0
+            while index + 1 < scanner.count, scanner.cells[index].bytes.count == 0 { index += 1 }
+            totals.add(label: scanner.cells[index].bytes.trimmed, row: row)
             try endRow()
-        }
-        if total.row > 0 {
-            warnings.append("row \(total.row): `\(total.label)` was read as data, but looks like a sum")
         }
     }
 
@@ -151,7 +148,8 @@ private struct Header {
             _ = try table.column(text.trimmed, delimiter: delimiter)
         }
         if let missing = table.schema.required.first(where: { !seen.contains($0) }) {
-            throw table.failure("the header lacks this column", column: missing)
+            throw table.failure(
+                "the header lacks this column", column: missing, hint: table.schema.hint(forMissing: missing))
         }
         let cells = Array(UnsafeBufferPointer(start: scanner.cells, count: last + 1))
         (self.names, count, namedCount, firstCell) = (names, names.count, last + 1, texts[0])

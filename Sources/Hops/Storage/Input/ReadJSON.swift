@@ -75,7 +75,9 @@ private struct ObjectReader {
             for name in table.schema.required where table.schema.group != nil { _ = try add(name, to: &table) }
         }
         if !isInOrder || count < table.columns.count { try reorder(from: rowStart, in: &table) }
-        try table.endRow()
+        guard count < table.columns.count, table.schema.group != nil else { return try table.endRow() }
+        let unnamed = zip(table.columns, cells).filter { $1.row != table.row && !$0.isIgnored }
+        try table.endRow(unnamed: unnamed.map(\.0.name))
     }
 
     private static func put(_ json: inout JSONCursor, in column: inout Column, of table: inout TextTable) throws {

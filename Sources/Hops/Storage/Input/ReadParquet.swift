@@ -35,10 +35,7 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
             throw HopsError(.invalid, "\(name), column `\(field.name)`: the file has it twice")
         }
         let place = "\(name), column `\(field.name)`"
-        if let column = misread.first(where: { $0.heading == heading }) {
-            throw HopsError(
-                .invalid, "\(place): it has \(column.content), which no feature can have", hint: column.hint)
-        }
+        if let column = misread.first(where: { $0.heading == heading }) { throw column.error(in: name) }
         columns.append(
             ParquetColumn(
                 place: place, cell: "_hops_input." + heading.sqlName, sql: sql, field: field,

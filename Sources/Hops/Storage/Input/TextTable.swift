@@ -12,6 +12,9 @@ struct Schema {
     /// Whether the columns that the group does not have are skipped.
     var ignoresUnknown = false
 
+    /// Lists the features that a row does not name, as `,a,b,`. The Python client adds it to a list of dictionaries.
+    static let unnamed: Field = Field("_hops_unnamed", .string)
+
     /// The name that a heading stands for.
     static func name(of heading: String) -> String {
         let scalars = heading.unicodeScalars.filter { $0 != "\u{FEFF}" && $0 != "\u{200B}" }
@@ -22,6 +25,7 @@ struct Schema {
     func field(_ heading: String) throws -> Field? {
         let name = Self.name(of: heading)
         if let field = fields.first(where: { $0.name == name }) { return field }
+        if group != nil, name == Self.unnamed.name { return Self.unnamed }
         guard let group else {
             _ = try Name.normalized(name, of: "column")
             return nil
@@ -47,10 +51,12 @@ struct TextTable: ~Copyable {
     private var writer: FileWriter?
     private var lineStart = 0
     private var longestLine = 0
+    private var hasUnnamed: Bool = false
     /// In the order of their first appearance.
     var columns: [Column] = []
     var sink = ByteSink()
     var warnings: [String] = []
+    var totals: TotalRows = TotalRows()
     /// The row as a spreadsheet counts it, or the number of the JSON object.
     var row = 0
     /// The line on which the row starts, if that is known.
@@ -129,7 +135,9 @@ struct TextTable: ~Copyable {
             if isPresent { return sink.put(9) }
         }
         sink.count = start
-        if let fault = column.nullFault { throw failure(fault, column: column.name) }
+        if let fault = column.nullFault {
+            throw failure(fault, column: column.name, hint: schema.hint(forMissing: column.name))
+        }
         sink.put(9)
     }
 
@@ -143,8 +151,13 @@ struct TextTable: ~Copyable {
     }
 
     /// A last cell keeps a row of nulls from being an empty line.
-    mutating func endRow() throws {
-        sink.put(48)
+    /// - Parameter unnamed: the columns that the row lacks. The last cell lists them.
+    mutating func endRow(unnamed: [String] = []) throws {
+        sink.put(44)
+        for name in unnamed {
+            sink.put(text: name + ",")
+            hasUnnamed = true
+        }
         sink.put(10)
         if sink.count - lineStart > longestLine { longestLine = sink.count - lineStart }
         if sink.count >= 1 << 18 { try flush() }
@@ -162,7 +175,7 @@ struct TextTable: ~Copyable {
         defer { Files.remove(path) }
         for attempt in 1...3 {
             guard attempt < 3 else { throw HopsError(.conflict, "\(fileName) changed while it was read") }
-            (row, line, needsRepeat, warnings) = (0, 0, false, [])
+            (row, line, needsRepeat, warnings, totals) = (0, 0, false, [], TotalRows())
             try Files.writeScratch(path) { writer in
                 self.writer = writer
                 try pass(&self)
@@ -171,7 +184,8 @@ struct TextTable: ~Copyable {
             try settle()
             if !needsRepeat { break }
         }
-        if columns.contains(where: \.hasNullMarker), let column = columns.first(where: { $0.keptMarker != nil }),
+        if columns.contains(where: \.hasNullMarker),
+            let column = columns.first(where: { $0.keptMarker != nil && $0.shape.kind == .string }),
             let marker = column.keptMarker, options.nulls == nil
         {
             warnings.append(
@@ -181,11 +195,19 @@ struct TextTable: ~Copyable {
         for warning in warnings { context.warn("\(fileName), \(warning)") }
         let types = columns.indices.map { "c\($0): \(Self.sql(columns[$0], "").read.sqlText), " }.joined()
         let source = """
-            read_csv(\(path.sqlText), columns = {\(types)last: 'TINYINT'}, auto_detect = false, header = false,
+            read_csv(\(path.sqlText), columns = {\(types)last: 'VARCHAR'}, auto_detect = false, header = false,
                 delim = '\\t', quote = '', escape = '', new_line = '\\n', hive_partitioning = false,
                 max_line_size = \(max(longestLine + 16, 1 << 19)), buffer_size = \(max(longestLine * 4, 1 << 22)))
             """
-        let cells = columns.enumerated().map { (Field($1.name, $1.shape.type), Self.sql($1, "c\($0)").value) }
+        let numbers = columns.indices.filter { columns[$0].shape.type.isNumeric }.map { "c\($0)" }
+        if options.keepTotals != true, let total = try totals.first(in: source, numbers: numbers, context.engine) {
+            row = total.row
+            throw failure(
+                "`\(total.text)` looks like a total of other rows",
+                hint: "remove the row, or add --keep-totals if it is data")
+        }
+        var cells = columns.enumerated().map { (Field($1.name, $1.shape.type), Self.sql($1, "c\($0)").value) }
+        if hasUnnamed { cells.append((Schema.unnamed, "last")) }
         return try schema.write(cells, from: source, named: fileName, in: context)
     }
 

@@ -17,7 +17,9 @@ extension Column {
             throw CellFault("is outside the years 1 to 9999")
         }
         guard shape.kind == .timestamp || time % 86_400_000_000 == 0 else {
-            throw CellFault("would lose its time of day as date", hint: "give the feature the type timestamp")
+            throw CellFault(
+                "would lose its time of day as date",
+                hint: "keep only the date, in pandas with `.dt.date`, or give the feature the type timestamp")
         }
         return time
     }

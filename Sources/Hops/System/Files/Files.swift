@@ -13,6 +13,7 @@ public enum Files {
         switch number {
         case ENOSPC, EDQUOT, EFBIG: return HopsError(.diskFull, message, hint: "free some disk space and try again")
         case ENOENT: return HopsError(.notFound, message)
+        case EISDIR: return HopsError(.failed, message, hint: "give a file; a file connector reads a folder as a table")
         case EACCES, EPERM, EROFS: return HopsError(.denied, message)
         default: return HopsError(.failed, message)
         }

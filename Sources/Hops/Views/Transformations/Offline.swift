@@ -5,7 +5,9 @@ internal import HopsStorage
 extension [Transformation] {
     /// Computes the statistics that these transformations need.
     /// - Parameter query: the rows of the training split.
-    func fit(on query: String, usesOldRules: Bool, in context: StoreContext) throws -> TransformationStatistics {
+    func fit(on query: String, for view: FeatureView, usesOldRules: Bool, in context: StoreContext) throws
+        -> TransformationStatistics
+    {
         var (statistics, query) = (TransformationStatistics(), query)
         var needs: [String: StatisticsNeeds] = [:]
         for (field, some) in flatMap(\.needs) { needs[field.name, default: []].formUnion(some) }
@@ -16,7 +18,7 @@ extension [Transformation] {
             if !columns.isEmpty {
                 statistics.features += try ColumnStatistics.compute(columns, on: query, with: context.engine)
             }
-            if !needs.isEmpty { query = try stage.addOutputs(to: query, statistics, usesOldRules, in: context) }
+            if !needs.isEmpty { query = try stage.addOutputs(to: query, statistics, view, usesOldRules, in: context) }
         }
         for item in self { _ = try item.formula(statistics) }
         return statistics
@@ -24,7 +26,7 @@ extension [Transformation] {
 
     /// A query for the transformed rows, in the same order. Python functions run now and write scratch files.
     func apply(
-        to query: String, labels: [String], statistics: TransformationStatistics, usesOldRules: Bool,
+        to query: String, for view: FeatureView, statistics: TransformationStatistics, usesOldRules: Bool,
         in context: StoreContext
     )
         throws -> String
@@ -32,9 +34,9 @@ extension [Transformation] {
         guard !isEmpty else { return query }
         let fields = try context.engine.columns(of: query)
         let all = try applicable(to: fields).stages.reduce(query) {
-            try $1.addOutputs(to: $0, statistics, usesOldRules, in: context)
+            try $1.addOutputs(to: $0, statistics, view, usesOldRules, in: context)
         }
-        let outputs = outputFields(of: fields, labels: labels, statistics: statistics)
+        let outputs = outputFields(of: fields, labels: view.label, statistics: statistics)
         return "SELECT \(outputs.map(\.name).sqlNames) FROM (\(all)\n)"
     }
 
@@ -50,7 +52,8 @@ extension [Transformation] {
     }
 
     private func addOutputs(
-        to query: String, _ statistics: TransformationStatistics, _ usesOldRules: Bool, in context: StoreContext
+        to query: String, _ statistics: TransformationStatistics, _ view: FeatureView, _ usesOldRules: Bool,
+        in context: StoreContext
     ) throws
         -> String
     {
@@ -67,7 +70,7 @@ extension [Transformation] {
                 "(\($0))::\($1.type.sql) AS \($1.name.sqlName)"
             }
         }
-        let rows = calls.isEmpty ? query : try Self.run(calls, on: query, in: context)
+        let rows = calls.isEmpty ? query : try Self.run(calls, on: query, for: view, in: context)
         guard !operands.isEmpty else { return rows }
         return """
             SELECT * EXCLUDE (\(operands.map(\.name).sqlNames)), \(outputs.joined(separator: ", "))
@@ -76,7 +79,9 @@ extension [Transformation] {
     }
 
     /// The rows are saved first, so that the results line up with them by position.
-    private static func run(_ calls: [PythonCall], on query: String, in context: StoreContext) throws -> String {
+    private static func run(_ calls: [PythonCall], on query: String, for view: FeatureView, in context: StoreContext)
+        throws -> String
+    {
         let saved = try context.scratchPath(".parquet")
         let files = try calls.map { _ in (input: try context.scratchPath(), output: try context.scratchPath()) }
         var statements = ["COPY (\(query)\n) TO \(saved.sqlText) (FORMAT parquet)"]
@@ -90,9 +95,7 @@ extension [Transformation] {
         let python = try PythonProcess(PythonSandbox(context.store), transfers: files)
         var tables = [Engine.parquet([saved])]
         for (index, (call, file)) in zip(calls, files).enumerated() {
-            if let warning = try call.run(transfer: index, in: python), !context.warnings.contains(warning) {
-                context.warn(warning)
-            }
+            if let fault = try call.run(transfer: index, in: python) { try view.report(fault, in: context) }
             let types = call.transformation.outputs().map { "\($0.name.sqlName): \($0.type.sql.sqlText)" }
             tables.append(
                 "read_json(\(file.output.sqlText), format = 'newline_delimited', hive_partitioning = false, "

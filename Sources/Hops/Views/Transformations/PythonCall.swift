@@ -25,13 +25,15 @@ struct PythonCall: Sendable {
 
     /// Transforms a file of JSON lines.
     /// - Parameter transfer: the position of the files among those that the process was started with.
-    /// - Returns: a warning if the result for a row depends on the other rows.
-    func run(transfer: Int, in python: PythonProcess) throws -> String? {
+    /// - Returns: an error if the result for a row depends on the other rows.
+    func run(transfer: Int, in python: PythonProcess) throws -> HopsError? {
         let (input, output) = PythonProcess.descriptors(ofTransfer: transfer)
         let files: [Value.Member] = [.init("input", Value(Int(input))), .init("output", Value(Int(output)))]
         guard try send("file", files, to: python)["dependsOnBatch"] == .bool(true) else { return nil }
-        return "transformation `\(transformation)` gives a row another value alone than in a batch, so online values "
-            + "differ from training; use the argument `statistics` instead of aggregating a column"
+        return HopsError(
+            .invalid,
+            "transformation `\(transformation)` gives a row another value alone than in a batch, so online values "
+                + "differ from training", hint: "use the argument `statistics` instead of aggregating a column")
     }
 
     /// - Returns: the outputs for each row.

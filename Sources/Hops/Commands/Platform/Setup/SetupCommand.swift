@@ -23,6 +23,7 @@ public struct SetupCommand: ParsableCommand {
             """)
 
     @Option(help: "Online store (default: sqlite).") var online: StoreOptions.Online?
+    @Flag(help: "Confirm that a change of --online loses online-only rows.") var discardOnlineOnly: Bool = false
     @Option(help: .init("Number of read-only servers for online reads; needs Valkey.", valueName: "n"))
     var readReplicas: Int?
     @Option(help: .init("Image of Valkey (default: built from this machine's).", valueName: "image"))
@@ -113,8 +114,10 @@ public struct SetupCommand: ParsableCommand {
 
     private func options(after current: ServiceSpec?) throws -> StoreOptions {
         var options = try current?.labels[StoreOptions.label].map { try Value(json: $0).decode() } ?? StoreOptions()
-        if let online, online != options.online, current != nil {
-            Output.warn("rows that were inserted with --online-only do not move to the new online store")
+        if let online, online != options.online, current != nil, !discardOnlineOnly {
+            throw HopsError(
+                .conflict, "rows that were inserted with --online-only would not move to the new online store",
+                hint: "commit any such rows with `hops fg materialize`, and add --discard-online-only")
         }
         options.online = online ?? options.online
         options.readReplicas = readReplicas ?? (options.online == .valkey ? options.readReplicas : 0)

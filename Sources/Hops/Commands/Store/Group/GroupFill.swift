@@ -13,6 +13,7 @@ struct GroupFill: ParsableCommand {
     @Argument(help: "Name.") var name: String
     @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
     @Option(help: .init("CSV, Parquet or JSON file. Default: standard input.", valueName: "path")) var file: String?
+    @Flag(help: "Skip the rows that the group does not have.") var ignoreUnknownRows: Bool = false
     @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
 
@@ -23,6 +24,7 @@ struct GroupFill: ParsableCommand {
         let client = try global.client()
         var request = FillRequest(Reference(name, version: version))
         request.input = input.options
+        request.input?.ignoreUnknownRows = ignoreUnknownRows ? true : nil
         request.file = try client.upload(file == "-" ? nil : file)
         let reply = try client.call(GroupOperations.fill, request)
         reply.warnings?.forEach(Output.warn)

@@ -9,11 +9,14 @@ internal import HopsTerminal
 struct GroupInsert: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "insert", abstract: "Insert rows from a file or from standard input.",
-        discussion: "A row replaces an earlier row with the same primary key, event time and partition key.")
-    @OptionGroup var target: NameAndVersion
+        discussion: "A row updates an earlier row with the same primary key, event time and partition key. "
+            + "The features that it does not name keep their values.")
+    @Argument(help: "Name.") var name: String
+    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
     @Option(help: .init("CSV, Parquet or JSON file.", valueName: "path")) var file: String?
     @Option(help: .init("Insert this many random rows with new keys.", valueName: "n")) var generate: Int?
     @Flag(help: "Write to the online store only.") var onlineOnly = false
+    @Flag(help: "Store null for the features that a row does not name.") var missingAsNull: Bool = false
     @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
 
@@ -26,10 +29,11 @@ struct GroupInsert: ParsableCommand {
                 .invalid, "no rows to insert", hint: "use --file or --generate, or pipe JSON or CSV to standard input")
         }
         let client = try global.client()
-        var request = InsertRequest(target.reference)
+        var request = InsertRequest(Reference(name, version: version))
         request.generate = generate
         request.onlineOnly = onlineOnly
         request.input = input.options
+        request.input?.missingAsNull = missingAsNull ? true : nil
         if generate == nil { request.file = try client.upload(file == "-" ? nil : file) }
         let reply = try client.call(GroupOperations.insert, request)
         reply.warnings?.forEach(Output.warn)

@@ -23,6 +23,7 @@ public struct InputFlags: ParsableArguments, Sendable {
     @Option(help: timeUnitHelp, transform: { try TimeUnit(parsing: $0) }) var timeUnit: TimeUnit?
     @Flag(help: "Skip the columns that the group does not have.") var ignoreUnknownColumns = false
     @Flag(help: "Drop the digits of times below a microsecond.") var truncateTimes = false
+    @Flag(help: "Read CSV rows that look like totals as data.") var keepTotals: Bool = false
 
     public init() {}
 
@@ -33,6 +34,7 @@ public struct InputFlags: ParsableArguments, Sendable {
         options.timeUnit = timeUnit
         options.ignoreUnknownColumns = ignoreUnknownColumns ? true : nil
         options.truncateTimes = truncateTimes ? true : nil
+        options.keepTotals = keepTotals ? true : nil
         return options
     }
 }

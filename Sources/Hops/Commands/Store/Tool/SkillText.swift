@@ -29,7 +29,7 @@ func skillText(program: String, root: any ParsableCommand.Type) -> String {
 
     ## Rules
 
-    - An insert replaces the rows with the same primary key and event time. A failed insert changes nothing.
+    - An insert updates the rows with the same primary key and event time. A failed insert changes nothing.
     - The schema of a feature group is fixed. Create a new version to change it.
     - If an insert reports an ambiguous date or number, ask the user before you set `--date-format` or `--decimal`.
     - A delete cannot be undone. Ask the user first.
