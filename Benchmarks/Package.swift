@@ -18,10 +18,11 @@ let package = Package(
             name: "Bench", dependencies: ["Model", "ContainerNetwork"], path: "Sources/Bench",
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
         .target(
-            name: "Model", dependencies: ["BaseText"], path: "Rooms/Model", exclude: ["BackupFormat"],
+            name: "Model", dependencies: ["BaseText", "CRE2"], path: "Rooms/Model", exclude: ["BackupFormat"],
             swiftSettings: strict),
         .target(name: "BaseText", path: "Rooms/Base/Text", swiftSettings: strict),
         .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Base/Programs", swiftSettings: strict),
+        .target(name: "CRE2", path: "Rooms/Base/CRE2", linkerSettings: [.linkedLibrary(":libre2.a")]),
         .target(name: "CLinux", path: "Rooms/Base/CLinux"),
         .systemLibrary(name: "CNetlink", path: "Rooms/Network/CNetlink", pkgConfig: "libnl-route-3.0"),
         .systemLibrary(name: "CNftables", path: "Rooms/Network/CNftables", pkgConfig: "libnftables"),
