@@ -57,15 +57,16 @@ class Input(HopsTest):
     def test_spreadsheet_files_give_the_rows_of_the_clean_file(self):
         files = [
             CLEAN,
-            GERMAN.encode("cp1252"),
-            GERMAN.replace(";", "\t").encode("utf-16"),
             AMERICAN.encode("utf-8-sig"),
-            BRITISH.replace("\n", "\r").encode("utf-16-be"),
             "sep=~\n" + CLEAN.replace(",", "~").replace("\n2", "\nid~zip~price~day~seen~paid\n2"),
         ]
         for content in files:
             with self.subTest(content=content):
                 self.assertEqual(self.load(FEATURES, content), ROWS)
+        texts = {"cp1252": GERMAN, "utf-16": GERMAN.replace(";", "\t"), "utf-16-be": BRITISH.replace("\n", "\r")}
+        for encoding, text in texts.items():
+            self.rejects(self.create(FEATURES), text.encode(encoding), "not UTF-8", "--encoding")
+            self.assertEqual(self.load(FEATURES, text.encode(encoding), "--encoding", encoding), ROWS)
 
     def test_options_settle_what_is_ambiguous(self):
         group = self.create("id:int,x:double,d:date,s")
@@ -124,7 +125,7 @@ class Input(HopsTest):
         self.rejects(group, b"ARROW1\0\0", "as Parquet")
         self.rejects(group, "", "empty")
         self.rejects(group, b"PK\x03\x04", "save the table as CSV")
-        self.rejects(group, "id,note\n1,é\n".encode() + b"2,\xe9\n", "row 3", "UTF-8")
+        self.rejects(group, ("id,note\n" + "1,€€€\n" * 20_000).encode() + b"2,\xe9\n", "row 20002", "UTF-8")
         self.rejects(group, b"PAR1 cut off", "not a valid Parquet", name="in.parquet")
 
     def test_guesses_are_reported(self):
@@ -138,7 +139,7 @@ class Input(HopsTest):
         features = "id:int,m:decimal(38,20),t:timestamp,s,p:struct<a:int,b:array<date>>"
         lines = '{"id":1,"m":0.10000000000000000001}\r\n\n{"t":1706689800000,"ID":2.0,"s":"\\ud83d\\ude00","p":{"a":1}}'
         group = self.create(features)
-        self.hops("fg", "insert", group, "--file", self.write("in.jsonl", lines.encode("utf-16")))
+        self.hops("fg", "insert", group, "--file", self.write("in.jsonl", lines.encode("utf-8-sig")))
         second = {"id": 2, "m": None, "t": "2024-01-31 08:30:00", "s": "😀", "p": {"a": 1, "b": None}}
         self.assertEqual(self.rows(group)[1], second)
         self.assertIn("0.10000000000000000001", self.hops("fg", "preview", group))

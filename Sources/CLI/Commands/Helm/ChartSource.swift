@@ -4,6 +4,7 @@ internal import Console
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Parse
 
 /// Packages or downloads a chart with `helm`.
 struct ChartSource: Sendable {
@@ -94,7 +95,7 @@ struct ChartSource: Sendable {
         var password: String? = options.password
         if let path: String = options.passwordFile {
             let bytes = try terminal.readSecret("password", from: InputSource(argument: path))
-            password = String(String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline })
+            password = String(try TextFile.text(bytes, name: path).prefix { !$0.isNewline })
         }
         guard let username: String = options.username, let password else { return nil }
         return (username, password)

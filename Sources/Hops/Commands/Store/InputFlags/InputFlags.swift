@@ -14,7 +14,7 @@ public struct InputFlags: ParsableArguments, Sendable {
             "Order of dates, such as %d/%m/%Y or %m/%d/%y. For numbers: epoch, epoch-ms, epoch-us, epoch-ns or excel.",
             valueName: "format"))
     var dateFormat: String?
-    @Option(help: .init("Text encoding, such as windows-1251 (default: detected).", valueName: "name"))
+    @Option(help: .init("Text encoding, such as windows-1252 (default: utf-8).", valueName: "name"))
     var encoding: String?
     @Option(
         parsing: .unconditionalSingleValue,
