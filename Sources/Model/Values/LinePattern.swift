@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#if canImport(CRE2)
-    internal import CRE2
-#endif
+internal import CRE2
 
 /// A regular expression that selects log lines, labels or names.
 ///
