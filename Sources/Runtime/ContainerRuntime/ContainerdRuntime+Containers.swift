@@ -231,6 +231,10 @@ extension ContainerdRuntime {
         let service = container.service
         let text = service.user(in: image.config)
         var user = try users.resolve(text)
+        if user.uid == 0, service.options?.nonRoot == true {
+            throw RuntimeError(
+                .userNotFound, "the container has runAsNonRoot, but its user is root", hint: "set runAsUser")
+        }
         for group in service.options?.groupAdd ?? [] {
             let gid = try users.group(group)
             if !user.additionalGids.contains(gid) { user.additionalGids.append(gid) }

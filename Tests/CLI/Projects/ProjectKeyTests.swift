@@ -29,7 +29,7 @@ import Testing
         ("networks: {default: {mac_address: '01:00:00:00:00:02'}}", "networks.default.mac_address"),
         ("environment: ['A B=c']", "environment"), ("healthcheck: {interval: 48h}", "healthcheck.interval"),
         ("hostname: 'a b'", "hostname"), ("ipc: none", "ipc"), ("stop_grace_period: 999h", "stop_grace_period"),
-        ("logging: {driver: syslog}", "logging"), ("tmpfs: ['/t:size=10%']", "tmpfs[/t]"),
+        ("logging: {driver: syslog}", "logging"), ("tmpfs: ['/t:size=50%']", "tmpfs[/t]"),
         (
             "deploy: {restart_policy: {condition: any, max_attempts: 3}}",
             "deploy.restart_policy.max_attempts"
@@ -98,12 +98,13 @@ import Testing
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
     }
 
-    @Test func `profiles are switched off one by one, and one of a file is named`() throws {
+    @Test func `profiles are switched off one by one, and other restrictions are not dropped`() throws {
         let plan = try Self.plan("security_opt: ['apparmor:unconfined', seccomp=unconfined]")
         expectEqual(plan.services.first?.options?.unconfined, [.seccomp, .apparmor])
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
-        let own = try Self.plan("security_opt: [seccomp=own.json]")
-        #expect(own.findings.contains { $0.verdict == .changed && $0.message.contains("own.json") })
+        let network = "networks: {default: {driver_opts: {com.docker.network.bridge.enable_icc: 'false'}}}"
+        let own = try Self.plan("security_opt: [seccomp=own.json], runtime: runsc, tmpfs: '/t:size=1%'", network)
+        expectEqual(own.refused.count, 4)
     }
 
     @Test func `volumes of another service are mounted as it has them`() throws {

@@ -119,8 +119,10 @@ struct ContainerDocument {
 
     var config: JSONValue {
         let environment = spec.environment.merging(container.ownVariables) { $1 }
+        let unset: [String] = SentSettings(spec).unsetVariables
         let inherited: [String] = (image?["Env"]?.textList ?? []).filter {
-            environment[String($0.prefix { $0 != "=" })] == nil
+            let name: String = String($0.prefix { $0 != "=" })
+            return environment[name] == nil && !unset.contains(name)
         }
         var config: Members = ["AttachStdin": false, "StdinOnce": false, "OnBuild": .null]
         for key in ["AttachStdout", "AttachStderr"] { config[key] = .bool(!container.isStandalone) }
@@ -130,7 +132,6 @@ struct ContainerDocument {
         config["WorkingDir"] = .text(spec.workingDirectory ?? image?["WorkingDir"]?.text ?? "")
         config["Tty"] = .bool(container.isTerminal)
         config["OpenStdin"] = .bool(spec.attach != nil)
-        let unset: [String] = SentSettings(spec).unsetVariables
         config["Env"] = .texts(environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited + unset)
         config["Cmd"] = command.isEmpty ? .null : .texts(command)
         config["Entrypoint"] = entrypoint.isEmpty ? .null : .texts(entrypoint)
