@@ -39,18 +39,6 @@ extension UpdateRecord {
 }
 
 extension ServiceSpec {
-    /// Data stores that `runsDatabaseServer` does not know, by the last part of the image's name.
-    private static let otherDatabases: Set<String> = [
-        "arangodb", "cockroach", "dragonfly", "kafka", "meilisearch", "milvus", "neo4j", "pgautoupgrade", "qdrant",
-        "questdb", "rabbitmq", "rethinkdb", "scylla", "surrealdb", "timescaledb-ha", "typesense", "weaviate",
-    ]
-
-    /// A new version of a database may change its files, which a rollback cannot undo.
-    var isDatabase: Bool {
-        operatorName != nil || runsDatabaseServer
-            || containers.contains { Self.otherDatabases.contains($0.imageBaseName) }
-    }
-
     /// A database that an update of this service would change too.
     func database(among services: [ServiceSpec]) -> ServiceSpec? {
         services.first { $0.isDatabase && !$0.imageTags.isDisjoint(with: imageTags) }

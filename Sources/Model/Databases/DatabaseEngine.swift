@@ -3,8 +3,8 @@
 /// A kind of database that allows only one server on its files, and the signs by which it is recognised.
 ///
 /// SQLite is not one of them: its locks work between the containers of a node.
-struct DatabaseEngine: Hashable, Sendable {
-    var name: String
+package struct DatabaseEngine: Hashable, Sendable {
+    package var name: String
     /// The last parts of the names of its images.
     var images: [String]
     var servers: [String]
@@ -69,7 +69,7 @@ struct DatabaseEngine: Hashable, Sendable {
     ]
 
     /// The database whose data directory has these entries.
-    static func owning(_ names: [String]) -> DatabaseEngine? {
+    package static func owning(_ names: [String]) -> DatabaseEngine? {
         all.first { engine in
             guard names.contains(where: engine.files.contains) else { return false }
             // A stray dump.rdb is common among the files of other programs.

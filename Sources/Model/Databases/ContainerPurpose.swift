@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package import Model
 
 /// Whether a container runs a database server, as far as its spec tells.
-enum ContainerPurpose: Sendable {
+package enum ContainerPurpose: Sendable {
     /// - Parameter directories: where the data may be in the container, the most likely first.
     case server(DatabaseEngine, directories: [String])
     /// It starts no server, or its server keeps no shared files.
@@ -27,7 +26,7 @@ enum ContainerPurpose: Sendable {
     ///   - isOneOff: a job or a similar container. People use these to work on a database's files, so only a clear
     ///     sign makes one a server.
     ///   - isReplicated: a backup tool runs once, so the name of a replicated service does not make it one.
-    init(_ container: ServiceSpec, isOneOff: Bool, isReplicated: Bool) {
+    package init(_ container: ServiceSpec, isOneOff: Bool, isReplicated: Bool) {
         let command: StartCommand = StartCommand(container)
         let image: String = container.imageBaseName
         let ofImage: DatabaseEngine? = DatabaseEngine.all.first { $0.images.contains(image) }
@@ -72,8 +71,21 @@ enum ContainerPurpose: Sendable {
 }
 
 extension ServiceSpec {
+    /// Data stores that `runsDatabaseServer` does not know, by the last part of the image's name.
+    private static let otherDatabases: Set<String> = [
+        "arangodb", "cockroach", "dragonfly", "kafka", "meilisearch", "milvus", "neo4j", "pgautoupgrade", "qdrant",
+        "questdb", "rabbitmq", "rethinkdb", "scylla", "surrealdb", "timescaledb-ha", "typesense", "weaviate",
+    ]
+
+    /// A new version of a database may change its files, which a rollback cannot undo.
+    /// Rollbacks use it in the state machine, so a change in the result needs a new feature level.
+    package var isDatabase: Bool {
+        operatorName != nil || runsDatabaseServer
+            || containers.contains { Self.otherDatabases.contains($0.imageBaseName) }
+    }
+
     /// Whether one of its containers has the image, the command or the data directory of a database server.
-    package var runsDatabaseServer: Bool {
+    private var runsDatabaseServer: Bool {
         containers.contains { container in
             if case .server = ContainerPurpose(container, isOneOff: false, isReplicated: replicas > 1) { return true }
             return DatabaseEngine.all.contains { $0.images.contains(container.imageBaseName) }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
 
 /// The programs that a container's entrypoint and command start, also through `sh -c`.
 struct StartCommand: Sendable {
