@@ -223,6 +223,8 @@ public struct ContainerSpec: Hashable, Codable, Sendable {
     public var networkOf: TaskID?
     /// The running container of `ContainerOptions.hostService`; nil for a service without one.
     public var hostContainer: ContainerID?
+    /// The name of the files that it writes outside its volumes: the ID of a task, or its own ID if they end with it.
+    public var snapshot: String
     /// Lines of /etc/resolv.conf come from these.
     public var nameServers: [IPv4Address]
     /// Tried in this order behind a name without a dot.
@@ -245,6 +247,7 @@ public struct ContainerSpec: Hashable, Codable, Sendable {
     ) {
         self.id = id
         self.task = task
+        snapshot = task.raw
         self.attempt = attempt
         self.service = service
         self.app = app

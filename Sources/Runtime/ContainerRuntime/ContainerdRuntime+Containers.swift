@@ -170,7 +170,7 @@ extension ContainerdRuntime {
         let program = try OCISpec(container: container, image: image.config, host: host, filesDirectory: "", node: "")
             .program()
         if seeds.isEmpty, let (users, programs) = seen.withLock({ $0[image.topChainID] }), programs.contains(program) {
-            async let mounts = Result.of { [self] in try await prepareSnapshot(container.task, image: image) }
+            async let mounts = Result.of { [self] in try await prepareSnapshot(container.snapshot, image: image) }
             async let record = Result.of { [self] in try await createRecord(container, image: image, users: users) }
             let result = await (mounts, record)
             // A leftover of either is told apart from all other failures: it decides what follows.
@@ -179,7 +179,7 @@ extension ContainerdRuntime {
             try result.1.get()
             return prepared
         }
-        let mounts = try await prepareSnapshot(container.task, image: image)
+        let mounts = try await prepareSnapshot(container.snapshot, image: image)
         let users = try await Worker.$share.withValue(container.app.namespace) {
             try await look(container, program, image: image, mounts: mounts, seeds: seeds)
         }
@@ -208,13 +208,13 @@ extension ContainerdRuntime {
     }
 
     /// What the containers of a task write outside of volumes: each goes on where the one before ended, as in Docker.
-    func prepareSnapshot(_ task: TaskID, image: UnpackedImage) async throws -> [Containerd_Types_Mount] {
+    func prepareSnapshot(_ key: String, image: UnpackedImage) async throws -> [Containerd_Types_Mount] {
         var request = Containerd_Services_Snapshots_V1_PrepareSnapshotRequest()
         request.snapshotter = configuration.snapshotter
-        request.key = task.raw
+        request.key = key
         request.parent = image.topChainID
         // No record names it between two containers.
-        request.labels = ["containerd.io/gc.root": Self.now().description, ContainerLabel.task: task.raw]
+        request.labels = ["containerd.io/gc.root": Self.now().description, ContainerLabel.task: key]
         do {
             return try await uninterrupted { [client, request] in
                 try await client.call(SnapshotsRPC.prepare, request).mounts
@@ -222,7 +222,7 @@ extension ContainerdRuntime {
         } catch let error as RPCError where error.code == .alreadyExists {
             var known = Containerd_Services_Snapshots_V1_MountsRequest()
             known.snapshotter = configuration.snapshotter
-            known.key = task.raw
+            known.key = key
             return try await client.call(SnapshotsRPC.mounts, known).mounts
         }
     }
@@ -263,7 +263,7 @@ extension ContainerdRuntime {
         request.container.id = container.id.raw
         request.container.image = service.image
         request.container.snapshotter = configuration.snapshotter
-        request.container.snapshotKey = container.task.raw
+        request.container.snapshotKey = container.snapshot
         request.container.labels = [
             ContainerLabel.task: container.task.raw,
             ContainerLabel.attempt: "\(container.attempt)",
@@ -423,7 +423,7 @@ extension ContainerdRuntime {
             try await deleteTask(id)
             try await remains.clear(id.raw)
             async let record = Result.of { [self] in try await deleteRecord(id) }
-            // 0.1.0 gave each container one of its own.
+            // A container of a pod has one of its own.
             async let snapshot = Result.of { [self] in try await deleteSnapshot(id.raw) }
             let results = await (record, snapshot)
             consoles.forget(id)
@@ -448,7 +448,7 @@ extension ContainerdRuntime {
         }
     }
 
-    private func snapshotKeys() async throws -> [String] {
+    func snapshotKeys() async throws -> [String] {
         var request = Containerd_Services_Snapshots_V1_ListSnapshotsRequest()
         request.snapshotter = configuration.snapshotter
         request.filters = ["labels.\"\(ContainerLabel.task)\""]

@@ -90,6 +90,8 @@ public struct TaskRow: Hashable, Sendable {
     public var isQuiet = false
     /// Nil for one that has the generation it began with.
     public var reload: TaskReload?
+    /// Nil for a task whose files end with it.
+    public var files: KeptFiles?
     @usableFromInline var sharedSpec: SharedSpec
 
     /// Of its service.
@@ -253,7 +255,9 @@ extension TaskRow {
             \(columns), r.replica, p.task IS NOT NULL AND t.goal = 'run', \(devices ? ownDevices : "NULL"),
                 \(quiet ? "q.service IS NOT NULL" : "0"),
                 l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at
-                \(level >= .level7 ? ", t.reason_cause, t.reason_subject" : "") FROM tasks t
+                \(level >= .level7 ? ", t.reason_cause, t.reason_subject" : "")
+                \(level >= .level9 ? ", f.origin, f.generation" : "") FROM tasks t
+                \(level >= .level9 ? "LEFT JOIN task_files f ON f.task = t.id" : "")
                 LEFT JOIN task_reloads l ON l.task = t.id
                 LEFT JOIN task_replicas r ON r.task = t.id LEFT JOIN paused_tasks p ON p.task = t.id
                 \(quiet ? quietOnes : "")
@@ -295,6 +299,9 @@ extension TaskRow {
         if status.reason != nil, row.count > 35 {
             status.reason?.cause = (row[34] as String?).map(Problem.Cause.init(rawValue:))
             status.reason?.subject = row[35]
+        }
+        if row.count > 37, let origin: String = row[36] {
+            files = KeptFiles(origin: TaskID(origin), generation: row[37])
         }
     }
 }

@@ -45,6 +45,7 @@ extension Applier {
     /// With the task itself.
     func forgetLife(of task: TaskID) throws {
         try forgetHealth(of: task)
+        try dropFiles(of: task)
         try db.run("DELETE FROM task_incidents WHERE task = ?", [task.raw])
         try db.run("DELETE FROM task_replicas WHERE task = ?", [task.raw])
         try db.run("DELETE FROM paused_tasks WHERE task = ?", [task.raw])

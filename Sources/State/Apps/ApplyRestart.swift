@@ -4,7 +4,7 @@ internal import Model
 
 extension Applier {
     /// - Parameter only: the one service that gets new tasks; nil for all.
-    func restartApp(_ change: AppChange, only: String? = nil) throws -> Applied.Outcome {
+    func restartApp(_ change: AppChange, only: String? = nil, keepsFiles: Bool = true) throws -> Applied.Outcome {
         guard let app = try appRow(change.app), !app.deleting else { return .refused(unknownApp(change.app)) }
         if let outcome = try changeRun(.restart, change, of: app) { return outcome }
         if let problem = try refusal(ofChanging: change.app) { return .refused(problem) }
@@ -22,6 +22,7 @@ extension Applier {
         }
         for service in present where chosen?.contains(service.name) ?? true {
             let generation = try nextGeneration(change.app, service.name)
+            if keepsFiles { try passFiles(of: service, to: generation) }
             try db.run(
                 "INSERT INTO specs VALUES (?, ?, ?, ?, ?)",
                 [change.app.namespace, change.app.name, service.name, generation, try encodeText(service.spec)])

@@ -18,9 +18,13 @@ extension Applier {
     }
 
     /// Writes service, spec and VIP. Returns a problem when no address can be had.
+    /// - Parameter isRecreated: its containers start without their files even if the spec is the same.
     func putService(
-        _ key: ObjectKey, _ spec: ServiceSpec, generation: Int, previous: ServiceRow?
+        _ key: ObjectKey, _ spec: ServiceSpec, generation: Int, previous: ServiceRow?, isRecreated: Bool = false
     ) throws -> Problem? {
+        if let previous, !previous.removed, !isRecreated, previous.spec.taskFields == spec.taskFields {
+            try passFiles(of: previous, to: generation)
+        }
         var vip = previous?.vip
         if vip == nil, spec.standalone == nil {
             guard try allowsAnotherVirtualAddress(in: key.namespace),

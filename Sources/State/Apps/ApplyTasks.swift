@@ -14,9 +14,11 @@ extension Applier {
         var nodes: [NodeID: Bool] = [:]
         let keepsNumbers = try StateMachine.level(db) >= .level5
         var numbers: [ObjectKey: [String: ReplicaNumbers]] = [:]
+        var holders: [ObjectKey: [TaskRow]] = [:]
         let moved = try StateView(db: db).movedVolumes()
         for var task in change.tasks {
             if apps[task.app] == nil {
+                holders[task.app] = try StateView(db: db).endedFileHolders(of: task.app)
                 let isStopped = try StateView(db: db).stopTime(of: task.app) != nil
                 apps[task.app] = .some(
                     isStopped ? nil : try appRow(task.app).map { ($0, try serviceRows(task.app)) })
@@ -31,6 +33,8 @@ extension Applier {
                 try taskHead(task.id) == nil,
                 try isFree(task.address)
             else { continue }
+            let predecessor: TaskRow? = takePredecessor(of: task, in: service, from: &holders[task.app, default: []])
+            if !service.spec.isGlobal { task.replica = task.replica ?? predecessor?.replica }
             var mounts = service.spec.mounts
             if keepsNumbers {
                 if numbers[task.app]?[task.service] == nil {
@@ -64,6 +68,7 @@ extension Applier {
                     task.node.raw, task.address.description, service.spec.image, now.milliseconds,
                     version << 10 | Int64(assigned & 1023), version,
                 ])
+            try holdFiles(task.id, of: service, after: predecessor)
             for mount in mounts {
                 guard case .volume(let name) = mount.source else { continue }
                 try db.run(
@@ -78,6 +83,7 @@ extension Applier {
             touched.tasks.insert(task.id)
             touched.apps.insert(task.app)
         }
+        for app in apps.keys.sorted() { try dropUnusedFiles(of: app) }
         return .done(assigned == 0 ? .unchanged : .changed)
     }
 
@@ -239,7 +245,10 @@ extension Applier {
             touched.apps.insert(task.app)
             try finishRun(after: report, of: task.app)
         }
-        for app in endedApps.sorted() { try updateVolumeUsers(app) }
+        for app in endedApps.sorted() {
+            try updateVolumeUsers(app)
+            try dropUnusedFiles(of: app)
+        }
         return .done(.changed)
     }
 

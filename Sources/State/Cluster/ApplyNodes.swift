@@ -287,6 +287,8 @@ extension Applier {
         guard let task = try taskHead(id), !task.status.state.isTerminal else { return }
         var status = task.status
         (status.state, status.ready, status.reason) = (.failed, false, reason)
+        // Its container may still run, so no other task may get its files.
+        try dropFiles(of: id)
         // Not wanted any more, so that another takes its place.
         _ = try stopTasks(StopTasks(tasks: [id], reason: reason))
         _ = try recordTasks(RecordTasks(reports: [TaskReport(task: id, status: status)]))

@@ -135,7 +135,7 @@ struct ImportTable: Sendable {
             "meta nodes removed_nodes authorities certificates join_tokens node_devices node_platforms node_keys",
             // These belong to tasks or to the disks of old nodes.
             "tasks addresses task_health task_incidents task_replicas task_reloads task_devices paused_tasks",
-            "old_volume_copies autoscaler_faults host_path_homes",
+            "old_volume_copies autoscaler_faults host_path_homes task_files",
             // Work in progress must not run a second time.
             "jobs job_waits job_exits rollout_guides quiet_generations volume_moves volume_restores staged_files",
             "hub_tokens imports import_parts import_holds",

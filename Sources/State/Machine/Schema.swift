@@ -99,7 +99,7 @@ enum Schema {
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
     private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
-        (HostPathHome.statements, HostPathHome.tables)
+        (HostPathHome.statements, HostPathHome.tables), (KeptFiles.statements, KeptFiles.tables),
     ]
 
     private static let level7Features: [(statements: String, tables: [(name: String, key: String)])] = [

@@ -8,6 +8,7 @@ enum Level9Migration {
     static func run(_ applier: Applier) throws {
         try applier.keepOpenTraffic()
         try applier.recordPresentHostPaths()
+        try applier.holdPresentFiles()
         try applier.markProjectFiles()
         try applier.keepRoutesPublic()
     }

@@ -362,6 +362,16 @@ public struct StateView {
         return (used, released)
     }
 
+    /// The ended tasks that hold files, by replica number and the newest first.
+    func endedFileHolders(of app: ObjectKey) throws -> [TaskRow] {
+        guard try StateMachine.level(db) >= .level9 else { return [] }
+        return try taskRows(
+            """
+            \(taskSelect()) WHERE t.namespace = ? AND t.app = ?
+                AND t.state IN ('stopped', 'failed') AND f.task IS NOT NULL ORDER BY r.replica, t.sequence DESC, t.id
+            """, [app.namespace, app.name])
+    }
+
     private func taskSelect() throws -> String { TaskRow.select(at: try StateMachine.level(db)) }
 
     /// Replicas share their spec: it is read and decoded once for each generation of a service, not once per task.

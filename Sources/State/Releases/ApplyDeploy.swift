@@ -11,6 +11,7 @@ extension Applier {
         var rollout: RolloutRow?
         /// Services that this deploy tries again, or is told to recreate.
         var broken: Set<String>
+        var recreated: [String]
 
         var lastFailed: Bool { rollout.map { $0.state == .failed || $0.state == .rolledBack } ?? false }
     }
@@ -27,7 +28,7 @@ extension Applier {
         if let outcome = try putStandalone(change, over: existing) { return outcome }
         let present = Present(
             services: try serviceRows(key), rollout: try currentRollout(key),
-            broken: try servicesWithFailedTasks(key).union(change.recreate ?? []))
+            broken: try servicesWithFailedTasks(key).union(change.recreate ?? []), recreated: change.recreate ?? [])
         if try StateMachine.level(db) >= .level7 {
             change.spec = change.spec.keepingRoutes(of: present.services.filter { !$0.removed }.map(\.spec))
         }
@@ -128,7 +129,10 @@ extension Applier {
             let previous = old.first { $0.name == service.name }
             let isRenewed = renewed.contains(service.name), done = isRenewed ? finished?[service.name] : nil
             let generation = isRenewed ? try done ?? nextGeneration(key, service.name) : previous?.generation ?? 1
-            if let problem = try putService(key, service, generation: generation, previous: previous) {
+            let isRecreated: Bool = present.recreated.contains(service.name)
+            if let problem = try putService(
+                key, service, generation: generation, previous: previous, isRecreated: isRecreated)
+            {
                 return problem
             }
             if let done { try takeFinished(of: service.name, done, key) }

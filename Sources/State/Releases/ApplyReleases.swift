@@ -63,6 +63,7 @@ extension Applier {
             "DELETE FROM releases WHERE namespace = ? AND app = ? AND release <= ? AND release IS NOT ?",
             [key.namespace, key.name, release - Self.releasesKept, good])
         try forgetReleaseNotes(key)
+        try dropUnusedFiles(of: key)
         if release > Self.releasesKept, try StateMachine.level(db) >= .level7 { try forgetOldGenerations(of: key) }
     }
 
@@ -113,7 +114,7 @@ extension Applier {
         }
         let present = try serviceRows(key).filter { !$0.removed }
         let services = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map { service in
-            var spec = service
+            var spec = try newerDatabase(than: service, in: release, of: key)?.spec ?? service
             // Without a list, the service would keep its present routes.
             if level >= .level7 { spec.routes = spec.routes ?? [] }
             if !spec.isGlobal,

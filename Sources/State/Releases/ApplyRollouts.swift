@@ -119,7 +119,8 @@ extension Applier {
         case .failed where rollout.rollingBack: try end(.failed)
         case .failed(var reason, let task):
             if rollout.previousRelease != nil { try noteGivenUp(rollout) }
-            let notes = try rollout.previousRelease.map { try goBack(rollout.app, to: $0) } ?? []
+            let failed: String? = try task.flatMap(taskHead)?.service
+            let notes = try rollout.previousRelease.map { try goBack(rollout.app, to: $0, failed: failed) } ?? []
             // The release of `secret set` or `config set` has the app's name in its id. The value that was set stays.
             if rollout.previousRelease != nil, rollout.deployIndex != nil { try restoreOwnFiles(of: rollout.app) }
             reason.message = ([reason.message] + notes).joined(separator: "; ")
@@ -148,9 +149,22 @@ extension Applier {
 
     /// Gives the services the generations of an earlier release; its tasks that still run simply stay.
     /// - Parameter replicas: how many services are to have now; those that are not named have what they had then.
+    /// - Parameter failed: the service that made the release fail.
     /// - Returns: what could not be had again, for people.
-    func goBack(_ key: ObjectKey, to release: Int, replicas: [String: Int] = [:]) throws -> [String] {
+    func goBack(
+        _ key: ObjectKey, to release: Int, replicas: [String: Int] = [:], failed: String? = nil
+    ) throws -> [String] {
         var wanted = try releaseServices(key, release)
+        var notes: [String] = []
+        if let target = try StateView(db: db).releases(of: key, number: release).first {
+            wanted = try wanted.map { old in
+                guard let kept = try newerDatabase(than: old.spec, in: target, of: key, failed: failed) else {
+                    return old
+                }
+                notes.append(kept.spec.keptImageText)
+                return kept
+            }
+        }
         for index in wanted.indices {
             guard let count = replicas[wanted[index].name], !wanted[index].spec.isGlobal else { continue }
             (wanted[index].replicas, wanted[index].spec.replicas) = (count, count)
@@ -160,7 +174,7 @@ extension Applier {
             try markRemoved(key, service.name)
         }
         let (specs, lost) = try publishPorts(key, wanted.map(\.spec), before: current)
-        var notes = lost.map {
+        notes += lost.map {
             worded(
                 "port \($0.hostPort ?? 0)/\($0.protocol.rawValue) now belongs to another app and is "
                     + "no longer published",

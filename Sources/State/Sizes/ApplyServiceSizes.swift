@@ -52,7 +52,7 @@ extension Applier {
         guard spec != service.spec else { return .done(.unchanged) }
         var outcome: Applied.Outcome = .done(.changed)
         if resize.replacesTasks {
-            outcome = try restartApp(AppChange(app: key), only: service.name)
+            outcome = try restartApp(AppChange(app: key), only: service.name, keepsFiles: false)
             guard case .done = outcome else { return outcome }
         } else {
             if let node = try StateView(db: db).nodeWithoutRoom(for: service, resizedTo: spec.resources) {

@@ -95,8 +95,7 @@ extension BlackBox {
                 try await daemon.cli("app", "restart", "db").checked()
                 let third = try await daemon.waitRunning("db", 1)[0]
                 #expect(third.id != first.id)
-                try await expectEqual(daemon.inContainer(third, "cat", "/data/own").stdout, "kept\n")
-                #expect(try await daemon.inContainer(third, "cat", "/tmp/own").status != 0, "a release begins anew")
+                try await expectEqual(daemon.inContainer(third, "cat", "/data/own", "/tmp/own").stdout, "kept\nkept\n")
                 let other = try await daemon.cli(
                     "app", "deploy", "db2", "--image", image, "--volume", "db-data:/data", "--no-wait"
                 ).checked()

@@ -62,6 +62,63 @@ import Testing
         try expectEqual(node.picture("web")?.rollout?.state, .rolledBack)
     }
 
+    @Test(arguments: SimulationBudget.seeds.prefix(4))
+    func `each replica keeps its files until it is recreated`(seed: UInt64) throws {
+        let node = try node(seed: seed), app = AppChange(app: ObjectKey(name: "web"))
+        var random = SplitMix64(seed: seed)
+        func files(after changes: [Change]) throws -> [Int?: TaskID?] {
+            for change in changes {
+                _ = try node.perform(change)
+                _ = try node.run(milliseconds: .random(in: 0...3000, using: &random)) { try !node.violations().isEmpty }
+                try expectEqual(node.violations(), [], "SEED=\(seed)")
+                if Bool.random(using: &random) { try node.crash() }
+            }
+            try expectEqual(settle(node), nil, "SEED=\(seed)")
+            let tasks: [TaskRow] = try node.serving("web")
+            expectEqual(node.filed, Set(tasks.compactMap(\.files?.origin)), "SEED=\(seed)")
+            return Dictionary(uniqueKeysWithValues: tasks.map { ($0.replica, $0.files?.origin) })
+        }
+        // More replicas than ended tasks are kept.
+        var deploy = PutApp(spec: AppSpec(key: app.app, services: [ServiceSpec(name: "web", image: "a", replicas: 7)]))
+        let first = try files(after: [.putApp(deploy)])
+        for changes: [Change] in [
+            [.restartApp(app)], [.stopApp(app), .startApp(app)], [.restartApp(app), .stopApp(app), .putApp(deploy)],
+        ] {
+            try expectEqual(files(after: changes), first, "SEED=\(seed)")
+        }
+        deploy.recreate = ["web"]
+        let second = try files(after: [.stopApp(app), .putApp(deploy)])
+        let third = try files(after: [put("b")])
+        expectEqual(Set([first, second, third].flatMap(\.values)).count, 16)
+        try expectEqual(files(after: [.stopApp(app), .deleteApp(app)]), [:])
+    }
+
+    @Test(arguments: [
+        ("redis", "", true), ("store", "tcp://db:1", true), ("store", "", false), ("web-api", "db", false),
+    ])
+    func `a rollback of another service keeps a newer database`(image: String, address: String, isKept: Bool) throws {
+        let node = try node(seed: 3), key = ObjectKey(name: "web")
+        func deploy(_ version: Int, db: String? = nil, web: String = "serve") -> Change {
+            let mounts: [MountSpec] = [MountSpec(source: .volume("data"), target: "/files")]
+            let services: [ServiceSpec] = [
+                ServiceSpec(name: "db", image: "\(image):\(version)", command: db.map { [$0] }, mounts: mounts),
+                ServiceSpec(name: "web", image: "site:\(version)", command: [web], environment: ["DB": address]),
+            ]
+            return .putApp(PutApp(spec: AppSpec(key: key, services: services)))
+        }
+        func versions(after change: Change) throws -> String {
+            _ = try node.perform(change)
+            try expectEqual(settle(node), nil)
+            return try node.picture("web")?.services.map { $0.spec.image.suffix(1) }.joined() ?? ""
+        }
+        try expectEqual(versions(after: deploy(1)), "11")
+        try expectEqual(versions(after: deploy(2, db: "break")), "11")
+        try expectEqual(versions(after: deploy(3, web: "break")), isKept ? "31" : "11")
+        try expectEqual(node.picture("web")?.rollout?.reason?.message.contains("`db` keeps image"), isKept)
+        try expectEqual(versions(after: deploy(4)), "44")
+        try expectEqual(versions(after: .rollBackApp(RollBackApp(app: key, release: 1))), isKept ? "41" : "11")
+    }
+
     /// Whatever happens, no two commands run at a time, and each generation has one that ended well at most.
     /// A seed takes some seconds, as the state is looked at ten times in each of its own.
     @Test(arguments: SimulationBudget.seeds.prefix(4))

@@ -44,7 +44,7 @@ final class SimulatedNode {
     private(set) var containers: [ContainerID: Container] = [:]
     private(set) var attached: Set<TaskID> = []
     private(set) var logged: Set<TaskID> = []
-    /// Standalone containers that have a file system.
+    /// The file systems of containers, by the task that first had them.
     private(set) var filed: Set<TaskID> = []
     var behaviours: [String: Behaviour] = [:]
 
@@ -247,7 +247,7 @@ final class SimulatedNode {
         case .start(let request):
             starts.append(request.container)
             logged.insert(request.task)
-            if request.service.standalone != nil { filed.insert(request.task) }
+            if !request.isFresh { filed.insert(request.origin) }
             // By what it runs, else by its image.
             let words = request.service.command?.joined(separator: " ") ?? ""
             let behaviour = behaviours[words] ?? behaviours[request.service.image] ?? .runs
@@ -331,6 +331,8 @@ final class SimulatedNode {
                 if case .running = $0.observed.state { true } else { false }
             }, by: \.observed.task)
         for (task, list) in running where list.count > 1 { found.append("task \(task) runs \(list.count) containers") }
+        let origins: [TaskID] = tasks.filter { running[$0.id] != nil }.compactMap(\.files?.origin)
+        if Set(origins).count != origins.count { found.append("two containers write the same files") }
         return found
     }
 
@@ -340,6 +342,8 @@ final class SimulatedNode {
         let living = Set(tasks.filter { !$0.status.state.isTerminal }.map(\.id))
         let stray = Set(containers.values.map(\.observed.task)).union(attached).subtracting(living)
         if !stray.isEmpty { return "left over: \(stray.sorted())" }
+        let unused: Set<TaskID> = filed.subtracting(tasks.map { $0.files?.origin ?? $0.id })
+        if !unused.isEmpty { return "files left over: \(unused.sorted())" }
         let lost = logged.subtracting(tasks.map(\.id))
         if !lost.isEmpty { return "logs left over: \(lost.sorted())" }
         for app in try state.read({ try $0.apps() }) {

@@ -43,6 +43,7 @@ enum RollbackGaps {
         var kept: Set<FileKey> = []
         for service in wanted {
             let now = got.first { $0.name == service.name }
+            guard now?.hasImage(of: service) != false else { continue }
             kept.formUnion(service.fileKeys.filter { now?.version(of: $0) != service.version(of: $0) })
         }
         var reasons = kept.sorted().map { (file: FileKey) -> Reason in
@@ -52,6 +53,12 @@ enum RollbackGaps {
             return Reason(
                 .rolledBack, "\(file.kind.rawValue) `\(file.name)` was not rolled back: \(why)",
                 hint: "to change it: hivemind \(file.kind.rawValue) set \(file.name)")
+        }
+        for service in got where wanted.contains(where: { $0.name == service.name && !$0.hasImage(of: service) }) {
+            reasons.append(
+                Reason(
+                    .rolledBack, service.keptImageText,
+                    hint: "to downgrade it, restore a backup from before the update and deploy the older image"))
         }
         if let paths = ServiceSpec.hostPathsText(of: got) { reasons.append(Reason(.rolledBack, paths)) }
         if !routes.isEmpty {

@@ -117,6 +117,13 @@ public struct AppPicture: Hashable, Sendable {
             down: Set(nodes.filter { $0.liveness == .down }.map(\.id)),
             drained: Set(nodes.filter { $0.availability == .drained && $0.liveness != .down }.map(\.id)))
         silent = NodeRow.silent(nodes)
+        // A restart cannot keep the files on a node that takes no new task, so the old task need not stop first.
+        for (index, task) in facts.tasks.enumerated() where task.files?.generation ?? 0 > task.generation {
+            let fits: Bool = nodes.contains {
+                $0.id == task.node && $0.availability == .active && Scheduler.suits(task.spec, $0)
+            }
+            if !fits, task.goal == .run { tasks[index].files = nil }
+        }
         isStopped = facts.isStopped
         stoppedServices = facts.stoppedServices
         if services.contains(where: { !$0.removed && $0.spec.options?.hostService != nil }) {

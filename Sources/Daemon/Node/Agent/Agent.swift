@@ -357,6 +357,7 @@ package final class Agent: Service {
             nameServers: [AddressRanges.nameServer], searchDomains: domains,
             hostname: Self.hostname(for: request))
         (container.networkOf, container.hostContainer) = (request.networkOf, request.hostContainer)
+        container.snapshot = request.isFresh ? request.container.raw : request.origin.raw
         let started = try await startHidingSecrets(container)
         for volume in unseeded { try await effects.volumes.markSeeded(volume) }
         return started
@@ -381,7 +382,7 @@ package final class Agent: Service {
         let options: ContainerOptions? = request.service.options
         var bytes: [CChar] = Array(repeating: 0, count: 256)
         guard options?.network == .host || options?.usesHost(.uts) == true, gethostname(&bytes, 255) == 0 else {
-            return request.service.generatedHostname(of: request.task)
+            return request.service.generatedHostname(of: request.origin)
         }
         return String(decoding: bytes.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
     }

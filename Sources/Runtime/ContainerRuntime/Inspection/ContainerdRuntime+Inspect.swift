@@ -88,9 +88,9 @@ extension ContainerdRuntime {
                 where error.code == .notFound
             {
                 // Only a snapshot tells where the layers are. `removeOrphans` finds this one after a crash.
-                let key = TaskID("\(task.raw).inspect-\(UInt32.random(in: 0 ... .max))")
+                let key: String = "\(task.raw).inspect-\(UInt32.random(in: 0 ... .max))"
                 mounts = try await prepareSnapshot(key, image: image)
-                try await uninterrupted { [self] in try await deleteSnapshot(key.raw) }
+                try await uninterrupted { [self] in try await deleteSnapshot(key) }
             }
             return try await ImageRoot(mounts: mounts, mountPoint: files.root).open()
         } catch {

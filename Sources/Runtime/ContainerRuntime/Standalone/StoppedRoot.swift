@@ -144,7 +144,7 @@ extension ContainerdRuntime {
         try await pull(image: service.storedImage, digest: digest)
         let image: UnpackedImage = try await images.unpacked(image: service.image, digest: digest)
         let mounts: [Containerd_Types_Mount] = try await explaining("prepare the files of task `\(task)`") {
-            try await prepareSnapshot(task, image: image)
+            try await prepareSnapshot(task.raw, image: image)
         }
         guard let only = mounts.first, mounts.count == 1 else {
             throw RuntimeError(.internal, "the snapshotter returned \(mounts.count) mounts, expected 1")

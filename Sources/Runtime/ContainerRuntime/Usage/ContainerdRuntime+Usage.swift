@@ -4,6 +4,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import GRPCCore
 internal import Glibc
 public import Model
+internal import SwiftProtobuf
 internal import Workers
 
 /// What containers use. Nothing is kept between two questions.
@@ -105,16 +106,21 @@ extension ContainerdRuntime {
 
     /// containerd goes through the files of a container that runs: a few at a time.
     private func fileSizes() async throws -> [TaskID: Int64] {
-        let tasks = try await tasksWithFiles()
+        let keys: [String] = try await snapshotKeys()
+        var owners: [String: String] = [:]
+        for record in try await client.call(ContainersRPC.list, .init()).containers {
+            owners[record.snapshotKey] = record.labels[ContainerLabel.task]
+        }
         return try await withThrowingTaskGroup(of: (TaskID, Int64).self) { group in
             var sizes: [TaskID: Int64] = [:]
-            var waiting = tasks[...]
+            var waiting = keys[...]
             func next() {
-                guard let task = waiting.popFirst() else { return }
+                guard let key = waiting.popFirst() else { return }
+                let task: TaskID = TaskID(owners[key] ?? key)
                 group.addTask { [self] in
                     var request = Containerd_Services_Snapshots_V1_UsageRequest()
                     request.snapshotter = configuration.snapshotter
-                    request.key = task.raw
+                    request.key = key
                     do { return (task, try await client.call(SnapshotsRPC.usage, request).size) } catch let error
                         as RPCError
                         where error.code == .notFound
@@ -123,7 +129,7 @@ extension ContainerdRuntime {
             }
             for _ in 0..<4 { next() }
             while let (task, size) = try await group.next() {
-                sizes[task] = size
+                sizes[task, default: 0] += size
                 next()
             }
             return sizes

@@ -43,7 +43,8 @@ enum StartingTasks {
             callsItself[task.generation] = hidesPeers
             found[task.id] = OwnNames(
                 service: service.name, aliases: aliases,
-                hostname: task.spec.hostname == nil ? task.spec.generatedHostname(of: task.id) : nil,
+                hostname: task.spec.hostname == nil
+                    ? task.spec.generatedHostname(of: task.files?.origin ?? task.id) : nil,
                 peers: peers[task.isQuiet] ?? [], hidesPeers: hidesPeers)
         }
         return found

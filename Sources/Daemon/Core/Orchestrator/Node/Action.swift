@@ -19,7 +19,7 @@ public enum Action: Hashable, Sendable {
     case discard([ContainerID])
     /// Removes everything a task has on this node but its logs. The containers may be those of its members.
     case clean(TaskID, [ContainerID])
-    /// Like `clean`, but keeps the file system for the next run of a standalone container.
+    /// Like `clean`, but keeps the file system for the next run or the next task of the replica.
     case release(TaskID, [ContainerID])
     case forgetLogs(TaskID)
     case deleteVolume(ObjectKey)
@@ -39,6 +39,10 @@ public struct StartRequest: Hashable, Sendable {
     /// The container whose IPC or PID namespace it joins.
     public var hostContainer: ContainerID?
     public var discard: [ContainerID]
+    /// The task whose files and host name it has.
+    public var origin: TaskID
+    /// Whether it starts without the files of the container before it.
+    public var isFresh: Bool
 
     public var container: ContainerID { ContainerID(task: task, attempt: attempt) }
 }

@@ -62,7 +62,8 @@ extension NodeReconciler.Local {
     var request: StartRequest {
         var request: StartRequest = StartRequest(
             task: row.id, attempt: attempt, app: row.app, service: row.ownSpec.mainContainer,
-            address: networkOwner?.address ?? row.address, networkOf: networkOwner?.task, discard: leftovers)
+            address: networkOwner?.address ?? row.address, networkOf: networkOwner?.task, discard: leftovers,
+            origin: row.files?.origin ?? row.id, isFresh: row.spec.isPod || row.id.memberIndex != nil)
         if row.spec.options?.ipcOf ?? row.spec.options?.processesOf != nil { request.hostContainer = host?.container }
         // As in Docker, the host name comes with the network.
         request.service.hostname = request.service.hostname ?? networkOwner?.hostname

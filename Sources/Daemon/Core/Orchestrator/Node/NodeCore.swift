@@ -337,6 +337,10 @@ public struct NodeCore {
         }
         var desired: [TaskID: TaskRow?] = [:]
         for row in rows { desired[row.id] = .some(row) }
+        // A snapshot may have replaced the state, and removed tasks with it.
+        for id in Set(reconciler.heldFiles.keys).subtracting(ended) where desired[id] == nil {
+            desired[id] = .some(nil)
+        }
         for id in ended where desired[id] == nil {
             if let row = try state.read({ try $0.task(id) }) { desired[id] = .some(row) }
         }

@@ -323,8 +323,9 @@ extension NodeReconciler {
         }
         // These are not wanted on this node.
         let strays = Set(inventory.attached).union(byTask.keys).subtracting(locals.keys)
+        let held: Set<TaskID> = Set(heldFiles.values)
         for (task, ids) in Dictionary(grouping: strays, by: \.pod).sorted(by: { $0.key < $1.key }) {
-            if standalones.contains(task) {
+            if standalones.contains(task) || held.contains(task) {
                 guard let containers = byTask[task]?.map(\.id) else { continue }
                 // A later inventory may be outdated, and the next run may need the network already.
                 actions.append(isFirst ? .release(task, containers) : .discard(containers))

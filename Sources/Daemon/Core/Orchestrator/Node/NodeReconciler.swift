@@ -105,6 +105,8 @@ public struct NodeReconciler: Sendable {
     var endedRows: Set<TaskID> = []
     /// Standalone containers, whose file systems are kept as long as they have a row.
     var standalones: Set<TaskID> = []
+    /// The origin of the files that each task holds, also after it has ended.
+    var heldFiles: [TaskID: TaskID] = [:]
     /// When to delete the logs of removed standalone containers.
     var expiringLogs: [TaskID: Timestamp] = [:]
     var deletingVolumes: [ObjectKey: VolumeDeletion] = [:]
@@ -143,7 +145,7 @@ public struct NodeReconciler: Sendable {
 
     /// Rows of this node that were touched; nil for rows that are gone.
     public mutating func update(_ rows: [TaskID: TaskRow?], now: Timestamp) -> [Action] {
-        var actions: [Action] = []
+        var actions: [Action] = updateHeldFiles(rows)
         for (id, row) in rows.sorted(by: { $0.key < $1.key }) {
             if row == nil, standalones.contains(id) {
                 actions.append(removeStandalone(id, now: now))
@@ -189,6 +191,17 @@ public struct NodeReconciler: Sendable {
             }
         }
         return actions
+    }
+
+    /// Deletes the files that no task holds any more. If a container may still use them, the next inventory does.
+    private mutating func updateHeldFiles(_ rows: [TaskID: TaskRow?]) -> [Action] {
+        var dropped: Set<TaskID> = []
+        for (id, row) in rows {
+            if let origin = heldFiles[id], locals[id]?.phase ?? .ended == .ended { dropped.insert(origin) }
+            heldFiles[id] = row?.files?.origin
+        }
+        // One command passes files from a task to the next, so both rows arrive together.
+        return dropped.subtracting(rows.values.compactMap { $0?.files?.origin }).sorted().map { .clean($0, []) }
     }
 
     public mutating func updateVolumes(deleting: [ObjectKey], gone: [ObjectKey]) {

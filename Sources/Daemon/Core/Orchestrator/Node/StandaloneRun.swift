@@ -49,7 +49,8 @@ extension NodeReconciler.Local {
     /// The action that follows the end of the task.
     var cleaning: Action {
         let containers: [ContainerID] = leftovers + [container]
-        return row.spec.standalone == nil ? .clean(row.id, containers) : .release(row.id, containers)
+        return row.spec.standalone == nil && row.files == nil
+            ? .clean(row.id, containers) : .release(row.id, containers)
     }
 
     mutating func noteExit(_ exit: ExitStatus) {

@@ -81,7 +81,7 @@ public struct Rollout: Sendable {
         endCommands(&step)
         if isPreparing { prepare(&step) } else { proceed(&step) }
         prune(&step)
-        step.create = picture.keepingTogether(step.create)
+        step.create = picture.keepingTogether(step.create).flatMap(returningToFiles)
         step.wakeAt = [step.wakeAt, nextWake(), keptEnd, retryAt].compactMap(\.self).min()
         return step
     }
@@ -420,6 +420,7 @@ public struct Rollout: Sendable {
             let isRemoved = picture.services.first { $0.name == service }?.removed ?? true
             let ended = tasks.filter {
                 $0.goal == .stop && $0.status.state.isTerminal && $0.id != picture.rollout?.failedTask
+                    && $0.files == nil
             }
             let others = ended.dropLast(isRemoved ? 0 : Self.endedTasksKept)
             let finished = others.filter { !isRemoved && $0.status.reason?.code == .completed }

@@ -15,12 +15,33 @@ extension Rollout {
     /// the network of guests, who can only be with one of both, or are guests, who would listen at the same ports, or write an NFS
     /// export.
     func stopsFirst(_ service: ServiceRow) -> Bool {
-        switch rules(of: service)?.order {
+        if awaitsFiles(service) { return true }
+        return switch rules(of: service)?.order {
         case .stopFirst?: true
         case .startFirst?: false
         case nil:
             service.spec.resources.reservedDevices != nil || !picture.isAlone(service) || service.spec.writesExport
         }
+    }
+
+    /// The next task of a replica takes over the files of a task that has yet to stop.
+    private func awaitsFiles(_ service: ServiceRow) -> Bool {
+        tasks(of: service).contains { task in
+            let isLeaving: Bool =
+                task.goal == .run ? task.generation != service.generation : !task.status.state.isTerminal
+            return isLeaving && picture.silent[task.node] == nil && task.passesFiles(to: service)
+        }
+    }
+
+    /// Sends replicas back to the nodes that have their files. The state gives them their numbers again.
+    func returningToFiles(_ creation: Creation) -> [Creation] {
+        guard creation.nodes == nil, creation.near.isEmpty, creation.replicas.isEmpty else { return [creation] }
+        let homes: [NodeID] = tasks(of: creation.service)
+            .filter { $0.goal == .stop && $0.status.state.isTerminal && $0.passesFiles(to: creation.service) }
+            .sorted { $0.replica ?? 0 < $1.replica ?? 0 }.prefix(creation.count).map(\.node)
+        var rest: Creation = creation
+        rest.count -= homes.count
+        return homes.map { Creation(service: creation.service, count: 1, near: [$0]) } + (rest.count > 0 ? [rest] : [])
     }
 
     func batch(_ service: ServiceRow) -> Int {
