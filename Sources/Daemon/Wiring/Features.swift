@@ -8,7 +8,7 @@ internal import Routes
 internal import Telemetry
 internal import VolumeData
 
-/// The features that need more than the backend. `Services` creates each once, and hands it to its routes and users.
+/// The features that need more than the backend. `NodeParts` creates each once, and hands it to its routes and users.
 struct Features: Sendable {
     let volumes: ClusterVolumes
     let transfers: VolumeTransfers

@@ -3,7 +3,7 @@ package import APIModel
 package import Backend
 internal import Control
 internal import DaemonSupport
-internal import Findings
+package import Findings
 internal import HTTPAPI
 internal import Logging
 package import Model
@@ -11,6 +11,7 @@ internal import Orchestrator
 internal import Programs
 internal import Replication
 internal import Store
+internal import Synchronization
 
 /// Collects the observations of one question, and runs the rules on them.
 package struct Diagnoses: Sendable {
@@ -21,15 +22,28 @@ package struct Diagnoses: Sendable {
     /// Each makes other nodes read logs, mount images and list connections.
     private static let examinations: FairSlots = FairSlots(of: "diagnoses", slots: 64, perShare: 2)
 
+    /// Features need the diagnoses for their own parts, so they register afterwards.
+    private final class Registered: Sendable {
+        let features: Mutex<[FindingFeature]> = Mutex([])
+        let subjects: Mutex<[WhySubject.Source]> = Mutex([])
+    }
+
     private let backend: NodeBackend
     private let webRoutes: WebRoutes
-    private let features: [FindingFeature]
+    private let registered: Registered = Registered()
 
-    package init(_ backend: NodeBackend, webRoutes: WebRoutes, features: [FindingFeature]) {
+    package init(_ backend: NodeBackend, webRoutes: WebRoutes) {
         self.backend = backend
         self.webRoutes = webRoutes
-        self.features = features
     }
+
+    /// - Parameter subjects: list the objects of features for `hivemind why`.
+    package func register(_ features: [FindingFeature], subjects: [WhySubject.Source]) {
+        registered.features.withLock { $0 += features }
+        registered.subjects.withLock { $0 += subjects }
+    }
+
+    var subjects: [WhySubject.Source] { registered.subjects.withLock { $0 } }
 
     /// Asks the nodes, runs all rules, and returns what the caller may see.
     package func findings(in scope: FindingScope) async throws -> FindingReport { try await examine(scope).report }
@@ -141,6 +155,7 @@ package struct Diagnoses: Sendable {
     }
 
     private func featureReports(_ scope: FindingScope) async -> FindingFeature.Report {
+        let features: [FindingFeature] = registered.features.withLock { $0 }
         let reports: [Int: FindingFeature.Report] = await withTaskGroup(of: (Int, FindingFeature.Report).self) {
             group in
             for (place, feature) in features.enumerated() {

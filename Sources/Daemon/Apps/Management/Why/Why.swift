@@ -2,7 +2,7 @@
 package import APIModel
 package import Backend
 internal import DaemonSupport
-package import Findings
+internal import Findings
 package import HTTPAPI
 package import Model
 internal import ModelWeights
@@ -16,13 +16,10 @@ package struct Why: Sendable {
 
     let backend: NodeBackend
     let diagnoses: Diagnoses
-    private let sources: [WhySubject.Source]
 
-    /// - Parameter sources: list the objects of features.
-    package init(_ backend: NodeBackend, diagnoses: Diagnoses, sources: [WhySubject.Source]) {
+    package init(_ backend: NodeBackend, diagnoses: Diagnoses) {
         self.backend = backend
         self.diagnoses = diagnoses
-        self.sources = sources
     }
 
     /// - Parameter kind: one of `WhySubject.kinds`, or `any`.
@@ -80,7 +77,7 @@ package struct Why: Sendable {
     private func subjects(near key: ObjectKey, for caller: Caller) async throws -> [WhySubject] {
         try await backend.state.read { view in
             var all: [WhySubject] =
-                try WhySubject.all(in: key.namespace, view) + sources.flatMap { try $0(key.namespace, view) }
+                try WhySubject.all(in: key.namespace, view) + diagnoses.subjects.flatMap { try $0(key.namespace, view) }
             let model: WeightsRow? = try InstallationJob.model(of: key.name).flatMap {
                 try view.weights(ObjectKey(namespace: key.namespace, name: $0))
             }
