@@ -34,7 +34,7 @@ import Testing
             var stale = 0
             for round in 0..<300 {
                 let index = try await node.putConfig("counter", "\(round)")
-                if await node.backend.appliedIndex() < index { stale += 1 }
+                if node.backend.appliedIndex < index { stale += 1 }
             }
             expectEqual(stale, 0)
         }

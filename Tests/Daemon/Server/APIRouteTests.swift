@@ -36,7 +36,7 @@ import Testing
         try await withServer { server async throws in
             let path = "/v1/apps/web?namespace=shop", key = ObjectKey(namespace: "shop", name: "web")
             let body = #"{"services":[{"name":"web","image":"nginx","capabilities_add":["net_admin"]}]}"#
-            let before = server.node.backend.core.status.appliedIndex
+            let before = server.node.backend.appliedIndex
             let answer = try await server.request("PUT", path, body: body)
             expectEqual(answer.status, 202)
             let index = try #require(try await server.node.storedEvents(after: before).first { $0.kind == .app }).index

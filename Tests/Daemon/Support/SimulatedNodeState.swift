@@ -18,7 +18,7 @@ extension SimulatedNode {
     func write(_ change: Change) async throws -> UInt64 {
         let index = try await backend.write(change).index
         try await eventually("the status shows entry \(index)", every: .milliseconds(1)) {
-            backend.core.status.appliedIndex >= index
+            backend.appliedIndex >= index
         }
         return index
     }

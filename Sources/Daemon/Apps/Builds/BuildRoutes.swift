@@ -150,7 +150,7 @@ private struct BuildStream: BodySource {
                     let images: [ImageSummary] = try await builder.queue(request) {
                         try await send(BuildEvent(log: $0))
                     }
-                    last.images = ItemList(items: images, index: await builder.backend.appliedIndex())
+                    last.images = ItemList(items: images, index: builder.backend.appliedIndex)
                 } catch {
                     try Task.checkCancellation()
                     let problem: Problem = error as? Problem ?? Problem(.internal, failureText(error))

@@ -94,7 +94,7 @@ final class LinkSession: Sendable {
     private func watch(changed: () -> Void) async throws {
         var seen: UInt64 = 0
         while !Task.isCancelled {
-            let index: UInt64 = backend.core.proposals.appliedIndex
+            let index: UInt64 = backend.appliedIndex
             if index != seen {
                 guard try await StoredLink.read(backend)?.value.key == hub.link.key else { return }
                 seen = index

@@ -55,7 +55,7 @@ package struct ImageLibrary: Sendable {
                 pulls += named((try? answer.get())?.pulls ?? [], node.name)
             }
         }
-        return ItemList(items: pulls, index: backend.core.status.appliedIndex)
+        return ItemList(items: pulls, index: backend.appliedIndex)
     }
 
     /// - Parameter isBuilt: marks the results of a build, which a node may delete once no release needs them.
@@ -80,7 +80,7 @@ package struct ImageLibrary: Sendable {
                 if start != nil { held.append(digest) }
             }
         } catch { throw backend.problem(for: error) }
-        return ItemList(items: held, index: backend.core.status.appliedIndex)
+        return ItemList(items: held, index: backend.appliedIndex)
     }
 
     package func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
@@ -118,7 +118,7 @@ package struct ImageLibrary: Sendable {
             push.node = backend.identity.name
             return push
         }
-        return ItemList(items: pushes, index: backend.core.status.appliedIndex)
+        return ItemList(items: pushes, index: backend.appliedIndex)
     }
 
     private func ownImages(_ images: [ImageSummary]) -> ItemList<ImageSummary> {
@@ -128,7 +128,7 @@ package struct ImageLibrary: Sendable {
             (image.name, image.namespace, image.node) = (scoped.name, scoped.owner, backend.identity.name)
             return image
         }
-        return ItemList(items: items, index: backend.core.status.appliedIndex)
+        return ItemList(items: items, index: backend.appliedIndex)
     }
 
     package func removeImage(_ reference: String) async throws {

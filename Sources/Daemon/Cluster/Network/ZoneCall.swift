@@ -42,7 +42,7 @@ package enum ZoneCall: NodeCall {
 
     /// Waits until the nodes that respond serve the state that this node has, for at most 15 seconds.
     package static func waitForServers(_ backend: NodeBackend) async throws {
-        let index = await backend.appliedIndex()
+        let index = backend.appliedIndex
         let end = ContinuousClock.now + .seconds(15)
         var behind = try await backend.state.read { try ZonePlan(domain: "", $0).entries.map(\.node) }
         while !behind.isEmpty, ContinuousClock.now < end {

@@ -20,7 +20,7 @@ package struct ClusterSnapshots: Sendable {
         let views = all.flatMap { kind, store in store.snapshots.map { SnapshotView($0, kind, in: store) } }
         return ItemList(
             items: views.sorted { ($0.index, $0.createdAt) > ($1.index, $1.createdAt) },
-            index: backend.core.status.appliedIndex)
+            index: backend.appliedIndex)
     }
 
     /// Everything the cluster is, as this node has it, made while it is read.

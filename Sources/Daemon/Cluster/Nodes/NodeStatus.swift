@@ -23,8 +23,8 @@ package struct NodeStatus: Sendable {
     private let publisher: Publisher
     private let webObstacles: WebObstacles
     private let startedAt: ContinuousClock.Instant = .now
-    /// By the applied index.
-    private let sharedCounts: SharedAnswers<UInt64, Counts> = SharedAnswers(countMax: 64, kept: .seconds(60))
+    private let sharedCounts: SharedAnswers<StateQuestion<String>, Counts> = SharedAnswers(
+        countMax: 64, kept: .seconds(60))
 
     package init(_ backend: NodeBackend, publisher: Publisher, webObstacles: WebObstacles) {
         self.backend = backend
@@ -36,7 +36,7 @@ package struct NodeStatus: Sendable {
     package func status(visibleIn namespace: String?) async throws -> StatusView {
         let info = await backend.effects.runtime.info()
         let status = backend.core.status
-        let counts = try await sharedCounts.answer(to: try await backend.stateIndex()) {
+        let counts = try await sharedCounts.answer(to: try await StateQuestion("counts", backend)) {
             try await backend.state.read { state -> Counts in
                 let silent = NodeRow.silent(try state.nodes())
                 return Counts(

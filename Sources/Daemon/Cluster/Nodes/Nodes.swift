@@ -191,6 +191,6 @@ package struct Nodes: Sendable {
         // With its removal a node loses the connection that would bring the answer.
         let isOwn = node.id == backend.identity.id
         _ = try await backend.duties().ask(.removeNode(node.id)) { isOwn && backend.membership.isRemoved() }
-        return backend.core.proposals.appliedIndex
+        return backend.appliedIndex
     }
 }

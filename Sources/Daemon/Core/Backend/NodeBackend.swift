@@ -172,6 +172,7 @@ package final class NodeBackend: Sendable {
 
     package var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }
 
+    /// The node publishes it before a write returns.
     package var appliedIndex: UInt64 { core.proposals.appliedIndex }
 
     /// Waits until this node has applied more than `index`, at most as long as `limit`.
@@ -186,17 +187,11 @@ package final class NodeBackend: Sendable {
         return (try? await state.read { try $0.nodes().isEmpty }) == false
     }
 
-    /// Of the state itself, which others hear of a moment later: what is shared under it is as new as a read would be.
-    package func stateIndex() async throws -> UInt64 { try await reader.read { try $0.meta().appliedIndex } }
-
     /// Waits if the level is about to rise, as in a node's first second.
     package func hasLevel7() async throws -> Bool {
         do { try await core.require(.level7) } catch is Problem { return false }
         return true
     }
-
-    /// For the `Hivemind-Index` header.
-    package func appliedIndex() async -> UInt64 { core.status.appliedIndex }
 
     /// Waits until what is read here afterwards is as current as asked. Nothing to wait for with `.local`.
     /// - Returns: the entry through which a state is as current as asked; 0 when any is.

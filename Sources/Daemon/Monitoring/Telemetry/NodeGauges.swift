@@ -35,7 +35,7 @@ package struct NodeGauges: Sendable {
             [("", "\(status.commitIndex)")])
         metric(
             "hivemind_store_applied_index", "gauge", "Index of the last applied Raft log entry.",
-            [("", "\(status.appliedIndex)")])
+            [("", "\(backend.appliedIndex)")])
         metric(
             "hivemind_raft_is_leader", "gauge", "Whether this node is the Raft leader (1) or not (0).",
             [("", status.isLeader ? "1" : "0")])

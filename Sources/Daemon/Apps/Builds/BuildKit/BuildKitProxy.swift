@@ -159,7 +159,7 @@ struct BuildKitProxy: Sendable {
         let digest = try reply.map(1)["containerimage.digest"] ?? ""
         if names.isEmpty { names = ["\(terms.untaggedRepository ?? ""):\(digest.dropFirst(7).prefix(12))"] }
         let images = try await terms.caller.storingImages { try await store(digest, as: names) }
-        try await client.report(BuildEvent(images: ItemList(items: images, index: await backend.appliedIndex())))
+        try await client.report(BuildEvent(images: ItemList(items: images, index: backend.appliedIndex)))
         // Buildx prints the digest of the config as the image's ID, and ours is that of the manifest.
         return reply.with(1, ["image.name": names.joined(separator: ","), "containerimage.config.digest": digest])
     }

@@ -78,7 +78,7 @@ package struct RouteCheck: Sendable {
         typealias Step = WebRouteCheckView.Step
         var steps: [Step] = []
         // A proxy loads a new route or certificate a moment after the change.
-        let index: UInt64 = backend.core.proposals.appliedIndex
+        let index: UInt64 = backend.appliedIndex
         let end = ContinuousClock.now + .seconds(5)
         var answers = try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3))
         while answers.contains(where: { (try? $1.get().webIndex) ?? index < index }), ContinuousClock.now < end {

@@ -23,9 +23,9 @@ package struct WebWaker: NodeLoop {
     package var duty: StaticString? { "waking idle services" }
 
     package mutating func round() async throws -> Wake {
-        let index = backend.core.proposals.appliedIndex
+        let index = backend.appliedIndex
         if index != known.index { known = (index, try await backend.state.read { try Self.sleepers($0) }) }
-        if known.sleepers.isEmpty { return index == backend.core.proposals.appliedIndex ? .onWrite : .onTimer }
+        if known.sleepers.isEmpty { return index == backend.appliedIndex ? .onWrite : .onTimer }
         let asked = Set(await backend.effects.networking.webRoutesAsked().flatMap { known.sleepers[$0] ?? [] })
         refused.formIntersection(asked)
         for service in asked {

@@ -26,9 +26,7 @@ package struct Apps: Sendable {
 
     package func app(_ key: ObjectKey) async throws -> AppView {
         let reasons = PlacementReasons(backend.core)
-        let question = SharedReads.At(
-            index: try await backend.stateIndex(),
-            question: SharedReads.App(key: key, placement: reasons.known(of: key)))
+        let question = try await StateQuestion(SharedReads.App(key: key, placement: reasons.known(of: key)), backend)
         let view: AppView? = try await backend.sharedReads.apps.answer(to: question) {
             try await backend.state.read { state -> AppView? in
                 var reasons = reasons

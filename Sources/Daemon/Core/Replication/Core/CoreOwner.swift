@@ -20,7 +20,6 @@ package final class CoreOwner: Sendable {
 
         package var term: UInt64 { consensus.term }
         package var commitIndex: UInt64 { consensus.commitIndex }
-        package var appliedIndex: UInt64 { state.appliedIndex }
         package var isLeader: Bool { consensus.isLeader }
         package var isCaughtUp: Bool { state.isCaughtUp }
         package var isAdopted: Bool { state.isAdopted }

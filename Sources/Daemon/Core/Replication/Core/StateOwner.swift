@@ -42,7 +42,6 @@ package final class StateOwner: @unchecked Sendable {
     }
 
     package struct Status: Sendable {
-        package var appliedIndex: UInt64 = 0
         /// Of the entries whose results were given out, none after this index has changed an app.
         package var appsChangedThrough: UInt64 = 0
         package var isCaughtUp: Bool = false
@@ -96,7 +95,6 @@ package final class StateOwner: @unchecked Sendable {
         self.snapshots = snapshots
         self.proposals = proposals
         self.log = log
-        shared.withLock { $0.appliedIndex = core.appliedIndex }
         proposals.replaced(through: core.appliedIndex)
     }
 
@@ -253,10 +251,7 @@ package final class StateOwner: @unchecked Sendable {
             case .applied(let entries):
                 // First: whoever gets a result looks at it.
                 let through = core.appsChangedThrough
-                shared.withLock { status in
-                    status.appsChangedThrough = through
-                    if let last = entries.last { status.appliedIndex = last.position.index }
-                }
+                shared.withLock { $0.appsChangedThrough = through }
                 proposals.applied(entries)
                 if let last = entries.last { sinks.applied(last.position.index) }
             case .touched(let touched): sinks.touched(touched)
@@ -365,10 +360,7 @@ package final class StateOwner: @unchecked Sendable {
     }
 
     private func publish() {
-        let (applied, isAdopted) = (core.appliedIndex, core.isAdopted)
-        shared.withLock { status in
-            status.appliedIndex = applied
-            status.isAdopted = isAdopted
-        }
+        let isAdopted: Bool = core.isAdopted
+        shared.withLock { $0.isAdopted = isAdopted }
     }
 }

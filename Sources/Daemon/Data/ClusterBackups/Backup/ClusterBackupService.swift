@@ -83,7 +83,7 @@ package struct ClusterBackupService: Sendable {
                 }
                 let files: [VolumeBackupFile] = try await VolumeBackups(backend).deleteBackups(
                     of: data, named: request.key("volume"))
-                return try .json(ItemList(items: files, index: await backend.appliedIndex()))
+                return try .json(ItemList(items: files, index: backend.appliedIndex))
             },
         ]
     }

@@ -14,7 +14,7 @@ package enum DatabaseRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             .list(DatabaseAPI.list) { request in
-                let namespace: String? = try request.namespaceFilter(), index: UInt64 = await backend.appliedIndex()
+                let namespace: String? = try request.namespaceFilter(), index: UInt64 = backend.appliedIndex
                 let databases: [Database] = try await backend.state.read { try Database.all($0, namespace: namespace) }
                 return ItemList(items: await views(of: databases, backend), index: index)
             },

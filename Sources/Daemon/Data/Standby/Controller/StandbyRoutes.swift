@@ -31,7 +31,7 @@ package enum StandbyRoutes {
         return [
             .list(StandbyAPI.list) { request in
                 let namespace: String? = try request.namespaceFilter()
-                let index: UInt64 = await backend.appliedIndex()
+                let index: UInt64 = backend.appliedIndex
                 let all: [StandbyView] = try await standbys.standbyViews(clocks)
                 let items: [StandbyView] = all.filter { namespace == nil || $0.namespace == namespace }
                 return ItemList(items: items, index: index)

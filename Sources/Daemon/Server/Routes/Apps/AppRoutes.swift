@@ -24,7 +24,7 @@ package enum AppRoutes {
             },
             Route(AppAPI.plan, isImageWork: true, reads: .linearizable, isAudited: false) { request in
                 let options = try request.deployOptions(), body = try request.json(for: AppAPI.plan)
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 return try .json(
                     try await Deployer(backend).plan(body, for: try request.key("app"), options), index: index)
             },
@@ -107,7 +107,7 @@ package enum AppRoutes {
             Route(AppAPI.logs, reads: .local) { request in
                 let key = try request.key("app")
                 let filter = try request.logFilter()
-                var reply = APIReply(.ok, index: await backend.appliedIndex())
+                var reply = APIReply(.ok, index: backend.appliedIndex)
                 reply.body = .stream(
                     LogStream(lines: try await logs.read(key, filter), follow: filter.follow))
                 return reply

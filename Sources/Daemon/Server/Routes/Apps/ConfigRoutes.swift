@@ -23,7 +23,7 @@ package enum ConfigRoutes {
             },
             Route(ConfigAPI.get, endsByItself: true, reads: .linearizable) { request in
                 let key = try request.configKey()
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 let config = try await Configs(backend).config(key)
                 return .encoded(config.json, index: index, version: config.version)
             },

@@ -57,7 +57,7 @@ package enum JobRoutes {
             },
             .get(JobAPI.specOfApp) { try await Jobs(backend).jobSpec(of: $0.key("app"), service: $0.query["service"]) },
             Route(JobAPI.get, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 if let model = try InstallationRequest(request, backend).named() {
                     return try .json(
                         Installations.job(try await InstallationRequest(request, backend).model(model), index: index),

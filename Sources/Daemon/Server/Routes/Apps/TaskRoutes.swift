@@ -26,7 +26,7 @@ package enum TaskRoutes {
             },
             Route(TaskAPI.logs, reads: .local) { request in
                 let selection = try request.logSelection()
-                var reply = APIReply(.ok, index: await backend.appliedIndex())
+                var reply = APIReply(.ok, index: backend.appliedIndex)
                 reply.body = .stream(
                     LogStream(lines: try await logs.read(selection), follow: selection.follow))
                 return reply

@@ -28,7 +28,7 @@ package enum NodeRoutes {
                 try await rebalance(request, backend, begins: true)
             },
             .list(SystemAPI.controllerFailures) { request in
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 let namespace = try request.caller.namespace ?? request.namespaceFilter()
                 let failures = try await backend.controllers.failures(in: namespace, asking: backend.calls)
                 return ItemList(items: failures, index: index)
@@ -69,6 +69,6 @@ package enum NodeRoutes {
         try permitAllNamespaces(request)
         let view = try await Tasks(backend).rebalance(
             namespace: try request.namespaceFilter(), app: try request.app(), begins: begins)
-        return try .json(view, begins ? .accepted : .ok, index: await backend.appliedIndex())
+        return try .json(view, begins ? .accepted : .ok, index: backend.appliedIndex)
     }
 }

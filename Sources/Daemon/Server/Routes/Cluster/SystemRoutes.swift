@@ -15,7 +15,7 @@ package enum SystemRoutes {
         let disks = DiskUsage(backend)
         return [
             Route(SystemAPI.query, reads: .local) { request in
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 let sql = try request.json(for: SystemAPI.query).sql
                 let answer = try await backend.callerInput.query(
                     sql, withSecrets: request.caller.role == .admin, hidesValues: !request.caller.readsValues,

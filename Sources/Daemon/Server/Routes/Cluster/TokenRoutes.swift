@@ -17,7 +17,7 @@ package enum TokenRoutes {
                 let wanted = try request.optionalJSON(for: TokenAPI.create) ?? APITokenRequest()
                 request.audit(name: wanted.name ?? "")
                 let token = try await tokens.createAPIToken(wanted)
-                return try JSONReply.json(token, .created, index: await backend.appliedIndex()).uncached
+                return try JSONReply.json(token, .created, index: backend.appliedIndex).uncached
             },
             .delete(TokenAPI.delete) { try await tokens.revokeAPIToken($0.names["id"] ?? "") },
             Route(TokenAPI.rotate) { request in

@@ -12,7 +12,7 @@ package enum HubRoutes {
         let hubs = ModelHubs(backend)
         return [
             .list(HubAPI.collections) { _ in
-                let index: UInt64 = await backend.appliedIndex()
+                let index: UInt64 = backend.appliedIndex
                 return ItemList(items: try await hubs.hubCollections(), index: index)
             },
             Route(HubAPI.cache, reads: .local) { request in

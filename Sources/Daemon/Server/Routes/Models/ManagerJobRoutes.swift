@@ -31,7 +31,7 @@ package enum ManagerJobRoutes {
                 return ManagerRoutes.answer(try ManagerRoutes.joined(ours, theirs), index: index)
             },
             Route(ManagerAPI.job, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 let found: Found
                 if let model = try InstallationRequest(request, backend).named() {
                     found = Found(try await InstalledModels(backend).weights(model), index: index)

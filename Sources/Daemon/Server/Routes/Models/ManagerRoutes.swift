@@ -73,7 +73,7 @@ package enum ManagerRoutes {
                 if let reason = result.failure, result.items.allSatisfy({ $0.reason != nil }) {
                     throw Problem(.registryUnreachable, reason.message, hint: reason.hint)
                 }
-                let index: UInt64 = await backend.appliedIndex()
+                let index: UInt64 = backend.appliedIndex
                 let summary: [String: JSONValue] = [
                     "status": result.failure == nil ? "completed" : "failed", "count": .integer(Int64(result.count)),
                 ]

@@ -27,7 +27,7 @@ package enum WeightsRoutes {
                 try await judge(request.caller, hub: question.endpoint, backend)
                 let renewed = try await refresher.refreshHub(question, withCached: request.caller.namespace == nil)
                     .items
-                return try .json(ItemList(items: renewed, index: await backend.appliedIndex()))
+                return try .json(ItemList(items: renewed, index: backend.appliedIndex))
             },
             .list(WeightsAPI.list) { try await models.weights(namespace: $0.namespaceFilter()) },
             Route(WeightsAPI.install) { request in
@@ -47,7 +47,7 @@ package enum WeightsRoutes {
             },
             Route(WeightsAPI.diskUsage, reads: .local) { _ in
                 let rooms = try await models.weightsRooms()
-                return try .json(ItemList(items: rooms, index: await backend.appliedIndex()))
+                return try .json(ItemList(items: rooms, index: backend.appliedIndex))
             },
         ]
     }

@@ -19,7 +19,7 @@ package enum CheckupRoutes {
         [
             Route(SystemAPI.findings, reads: .local) { request in
                 let (index, namespace): (UInt64, String?) = (
-                    await backend.appliedIndex(), try request.namespaceFilter()
+                    backend.appliedIndex, try request.namespaceFilter()
                 )
                 async let core: FindingReport = checkup.checkup(
                     namespace: namespace, visibleNamespace: request.caller.namespace)

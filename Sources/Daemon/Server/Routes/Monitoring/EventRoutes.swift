@@ -37,7 +37,7 @@ package enum EventRoutes {
         _ request: APIRequest, _ backend: NodeBackend, _ news: OverviewNews, isForManagers: Bool = false
     ) async throws -> APIReply {
         let filter = try request.eventFilter()
-        let now = await backend.appliedIndex()
+        let now = backend.appliedIndex
         // Without a position to resume from, the stream begins now.
         let start = try request.resumePosition() ?? EventPosition(index: now)
         let first = try await news.events.events(after: start, limit: EventStream.pageEventsMax)

@@ -18,7 +18,7 @@ package enum MetricsRoutes {
             Route(MetricsAPI.range, reads: .local) { request in
                 let slot = try await reads.take(for: request.caller, within: .seconds(10))
                 defer { slot.release() }
-                let index = await backend.appliedIndex()
+                let index = backend.appliedIndex
                 let view = try await history.metrics(try query(request, now: Clock.now()))
                 return .encoded(view.json, index: index)
             },

@@ -64,7 +64,7 @@ package enum MonitorRoutes {
                 // It goes on, unless an end was asked for.
                 if request.query["follow"] == nil { selection.follow = selection.until == nil && !selection.isPrevious }
                 if selection.tail == nil, selection.since == nil { selection.tail = tailLines }
-                var reply = APIReply(.ok, index: await backend.appliedIndex())
+                var reply = APIReply(.ok, index: backend.appliedIndex)
                 reply.headers[.cacheControl] = "no-store"
                 reply.body = .stream(
                     LogStream(

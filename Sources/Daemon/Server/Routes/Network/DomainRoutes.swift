@@ -67,7 +67,7 @@ package enum DomainRoutes {
                 var route: WebAddress?
                 if let text = request.query["route"] { route = try await web.address(text, in: request.namespace()) }
                 selection.requests = LogSelection.Requests(address: route)
-                var reply = APIReply(.ok, index: await backend.appliedIndex())
+                var reply = APIReply(.ok, index: backend.appliedIndex)
                 reply.body = .stream(
                     LogStream(lines: try await logs.read(selection), follow: selection.follow))
                 return reply

@@ -86,7 +86,7 @@ package enum ImageRoutes {
             },
             Route(ImageAPI.archive, isImageWork: true) { request in
                 let scope = try await ImageScope(request, backend)
-                var reply = APIReply(.ok, index: await backend.appliedIndex())
+                var reply = APIReply(.ok, index: backend.appliedIndex)
                 var images: [String] = []
                 for name in try named(request) { images.append(try await scope.found(name)) }
                 reply.body = .stream(try await library.archive(of: images))
@@ -128,7 +128,7 @@ package enum ImageRoutes {
                 let stored = scope.audited(try await scope.found(reference))
                 try Validation.image(reference)
                 try await library.removeImage(stored)
-                return APIReply(.noContent, index: await backend.appliedIndex())
+                return APIReply(.noContent, index: backend.appliedIndex)
             },
         ]
     }

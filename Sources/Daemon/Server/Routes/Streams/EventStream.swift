@@ -165,7 +165,7 @@ struct EventStream: BodySource {
     /// Tells the client how far it is when nothing happens that it wants. A frame without data moves the client's
     /// position and is not an event.
     private func bookmark(_ position: EventPosition) async -> ByteBuffer {
-        Self.bookmark(position, applied: await backend.appliedIndex())
+        Self.bookmark(position, applied: backend.appliedIndex)
     }
 
     static func bookmark(_ position: EventPosition, applied: UInt64) -> ByteBuffer {

@@ -14,12 +14,6 @@ internal import VolumeData
 
 /// What happened, and what it happened to.
 struct Events: Sendable {
-    /// A read of the state with this applied index.
-    private struct At<Question: Hashable & Sendable>: Hashable, Sendable {
-        var index: UInt64
-        var question: Question
-    }
-
     private struct Page: Hashable, Sendable {
         var position: EventPosition
         var limit: Int
@@ -29,8 +23,8 @@ struct Events: Sendable {
     private let volumes: ClusterVolumes
     let jobs: JobReports
     // After a change, all open streams make the same reads at the same time.
-    private let pages: SharedAnswers<At<Page>, EventBatch> = SharedAnswers(countMax: 16)
-    private let objects: SharedAnswers<At<EventView>, EventView.Object?> = SharedAnswers(countMax: 256)
+    private let pages: SharedAnswers<StateQuestion<Page>, EventBatch> = SharedAnswers(countMax: 16)
+    private let objects: SharedAnswers<StateQuestion<EventView>, EventView.Object?> = SharedAnswers(countMax: 256)
 
     init(_ backend: NodeBackend, volumes: ClusterVolumes, jobs: JobReports) {
         self.backend = backend
@@ -42,10 +36,10 @@ struct Events: Sendable {
     /// - Throws: `compacted` when events after `position` are no longer kept.
     func events(after position: EventPosition, limit: Int) async throws -> EventBatch {
         // What a stream asks every second while nothing happens.
-        if position.sub == nil, position.index == backend.core.proposals.appliedIndex {
+        if position.sub == nil, position.index == backend.appliedIndex {
             return EventBatch(events: [], end: position, hasMore: false)
         }
-        let question = At(index: try await backend.stateIndex(), question: Page(position: position, limit: limit))
+        let question = try await StateQuestion(Page(position: position, limit: limit), backend)
         return try await pages.answer(to: question) { [self] in
             try await readEvents(after: position, limit: limit)
         }
@@ -83,7 +77,7 @@ struct Events: Sendable {
                 views += announced.filter { $0.index <= through }
                 views.sort { ($0.index, $0.sub) < ($1.index, $1.sub) }
             }
-            let applied = backend.core.proposals.appliedIndex
+            let applied = backend.appliedIndex
             return EventBatch(
                 events: views, end: through < position.index ? position : EventPosition(index: through),
                 hasMore: through < applied)
@@ -97,7 +91,7 @@ struct Events: Sendable {
 
     /// What the event is about, if its version is still the event's.
     func object(of event: EventView) async throws -> EventView.Object? {
-        let question = At(index: try await backend.stateIndex(), question: event)
+        let question = try await StateQuestion(event, backend)
         return try await objects.answer(to: question) { [self] in try await readObject(of: event) }
     }
 

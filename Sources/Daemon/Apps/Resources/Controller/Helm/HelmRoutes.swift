@@ -40,7 +40,7 @@ package enum HelmRoutes {
         content.onlyReads = true
         return [
             Route(HelmAPI.list, reads: .local) { request in
-                let index: UInt64 = await backend.appliedIndex()
+                let index: UInt64 = backend.appliedIndex
                 let all: [HelmRelease] = try await records.all(in: try request.namespaceFilter())
                 return try .json(ItemList(items: all.map { request.view(of: $0) }, index: index), index: index)
             },
