@@ -6,29 +6,22 @@ import planted
 # isort: split
 from checks import spellings
 
-TABLE = """
-        "node remove": "node rm",
-        "policy": "admission",
-        "secret link --refresh": "--every",
-"""
-
 
 class Spellings(unittest.TestCase):
     def lines(self, path, text):
-        tree = planted.tree_of(self, {spellings.TABLE: TABLE, path: text})
+        tree = planted.tree_of(self, {path: text})
         return sorted(violation.line for violation in spellings.check(tree))
 
     def test_manual(self):
-        text = "hivemind node remove a\n`node remove`\nhivemind policy ls\nsecret link a \\\n --refresh 1h\n"
-        self.assertEqual(self.lines("docs/page.md", text), [1, 2, 3, 4])
+        self.assertEqual(self.lines("docs/page.md", "hivemind route add a\n`route add`\n"), [1, 2])
 
     def test_prose_and_other_programs_pass(self):
-        text = "Each node removes it. A `policy` key. `ip route add`, `hivemind network policy ls`."
+        text = "Each route adds one. `ip route add`."
         self.assertEqual(self.lines("README.md", text), [])
 
     def test_messages_but_not_released_text(self):
-        text = 'f("hivemind node "\n + "remove")\nworded("a", was: "hivemind node remove")\n'
+        text = 'f("hivemind route "\n + "add")\nworded("a", was: "hivemind route add")\n'
         self.assertEqual(self.lines("Sources/A.swift", text), [1])
 
     def test_web_ui(self):
-        self.assertEqual(self.lines("Sources/a.js", "command: () => ['node', 'remove', name]"), [1])
+        self.assertEqual(self.lines("Sources/a.js", "command: () => ['route', 'add', name]"), [1])

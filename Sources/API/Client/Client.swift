@@ -68,6 +68,8 @@ public struct Client: Sendable {
     /// a database. It throws the error to report instead.
     public var confirmSharedWrites: (@Sendable (_ refusal: CLIError) throws -> Void)?
     private var staleness: Staleness?
+    /// Nil lets the client write to a cluster of any version.
+    package var versionCheck: VersionCheck?
 
     /// - Parameter note: receives a warning for the user, at most once, if a node without a leader sends old state.
     public init(transport: any Transport, namespace: String?, note: (@Sendable (String) -> Void)? = nil) {
@@ -130,6 +132,7 @@ public struct Client: Sendable {
     /// Sends a request that `request` built.
     /// - Throws: `CLIError` for any status outside 2xx.
     public func send(_ request: APIRequest) async throws -> APIReply {
+        if request.needsSupportedCluster { try await requireSupportedCluster() }
         let reply = try await transport.send(request)
         guard reply.isSuccess else {
             let error: CLIError = Self.error(reply, request)
@@ -233,9 +236,11 @@ public struct Client: Sendable {
         if let limits { headers[CallerLimits.header] = limits.text }
         if case .bytes = body { headers["Content-Type"] = "application/json" }
         if case .file = body { headers["Content-Type"] = "application/x-tar" }
-        return APIRequest(
+        var request: APIRequest = APIRequest(
             method: method, path: pairs.isEmpty ? path : "\(path)?\(pairs.joined(separator: "&"))",
             headers: headers, body: body, timeout: timeout)
+        request.needsSupportedCluster = VersionCheck.applies(to: endpoint.access)
+        return request
     }
 }
 

@@ -32,7 +32,7 @@ public struct CLIError: Error, Hashable, Sendable {
     public var code: String?
     /// The registry that wants a login, when that is the cause.
     public var registry: String?
-    /// The problem's fields of the same names. Daemons up to version 0.2.0 do not send them.
+    /// The problem's fields of the same names.
     public var cause: Problem.Cause?
     public var subject: Problem.Subject?
     public var owner: Problem.Subject?

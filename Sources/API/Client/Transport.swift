@@ -23,6 +23,7 @@ public struct APIRequest: Sendable, Hashable {
     public var timeout: Duration? = .seconds(60)
     /// Longest time without a byte; nil for any.
     public var silence: Duration?
+    var needsSupportedCluster: Bool = false
 
     public init(
         method: String, path: String, headers: [String: String] = [:], body: Body = .none,

@@ -2,12 +2,13 @@
 package import APIClient
 package import Kubernetes
 
-/// The body of `ManifestAPI.apply`: a whole import or Helm operation, converted by the CLI.
+/// The body of `ManifestAPI.apply`: a whole import, Helm operation or promotion, prepared by the CLI.
 package struct ManifestRun: Codable, Sendable {
     package enum Work: Codable, Sendable {
         case `import`(plan: KubePlan, hooks: KubeHookRunner.Choice)
         case deploy(change: HelmChange)
         case uninstall(removal: HelmRemoval)
+        case promote(promotion: BlueGreenPromotion)
     }
 
     /// The client chooses it at random, and needs it to interrupt the run.
@@ -32,12 +33,13 @@ package struct ManifestRun: Codable, Sendable {
         switch work {
         case .import(let plan, let hooks): try await KubeWriter(host, wait: wait).write(plan, hooks: hooks)
         case .deploy(let change): try await HelmDeploy(change, host, wait: wait).run()
-        case .uninstall(let removal): try await removal.run(host, limit: wait.deadline)
+        case .uninstall(let removal): try await removal.run(host, limit: wait.timeout)
+        case .promote(let promotion): try await promotion.run(host, wait: wait)
         }
     }
 }
 
-/// The process that performs a run. It is the daemon, unless the run is a dry run or the daemon is older than 0.5.0.
+/// The process that performs a run. It is the daemon, unless the run is a dry run or the daemon does not know its work.
 package struct ManifestHost: Sendable {
     let output: StatusOutput
     var client: @Sendable (_ namespace: String?) -> Client
@@ -61,7 +63,7 @@ package struct WaitSettings: Codable, Sendable {
         self.isNotWaiting = isNotWaiting
     }
 
-    package var deadline: Duration {
-        timeoutMilliseconds.map { .milliseconds($0) } ?? WaitDeadline.byDefault(.seconds(300))
+    package var timeout: WaitTimeout {
+        timeoutMilliseconds.map { .exactly(.milliseconds($0)) } ?? .byDefault(.seconds(300))
     }
 }

@@ -30,12 +30,7 @@ package struct ResourceApplier: Sendable {
     /// The cluster's kinds, if the documents may have objects of them.
     package static func definitions(for documents: [Value], _ client: Client) async throws -> [ResourceDefinition] {
         guard KubeResources.needsDefinitions(documents) else { return [] }
-        do {
-            return try await client.call(ResourceAPI.definitions, query: [("consistency", "linearizable")]).value.items
-        } catch let error as CLIError where error.exit == .notFound {
-            // The daemon is older than custom resources.
-            return []
-        }
+        return try await client.call(ResourceAPI.definitions, query: [("consistency", "linearizable")]).value.items
     }
 
     /// Rejects the manifests before the first write if one of them would fail.

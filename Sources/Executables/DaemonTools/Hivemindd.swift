@@ -59,9 +59,7 @@ struct Hivemindd: AsyncParsableCommand {
         let terminal = Terminal.current
         let tool: any DaemonTool
         do {
-            let words: [String] = OldSpellings.renamingCommand(arguments)
-            let verb: String = words.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
-            var command = try parseAsRoot(OldSpellings.renamingFlags(words, of: verb))
+            var command = try parseAsRoot(arguments)
             guard let found = command as? any DaemonTool else {
                 // The root, a noun or `help`: running it throws the request for its help.
                 try command.run()

@@ -8,21 +8,18 @@ import Testing
 
 /// What `deploy`, `up`, `app ls` and `app info` print about an app must not mislead.
 struct AppSummaryTests {
-    /// - Parameter isCounted: the daemon counts completed replicas, as those after 0.2.0 do.
-    private static func shop(isCounted: Bool = true) -> AppView {
+    private static func shop() -> AppView {
         var app = Sample.app(
             of: ServiceSpec(name: "web", image: "nginx:1.27", replicas: 2), ServiceSpec(name: "db", image: "postgres"),
             ServiceSpec(name: "migrate", image: "nginx:1.27", restart: .no))
-        let completed = isCounted ? 1 : 0
-        app.replicas = ReplicaCounts(desired: 4, running: 3, ready: 3, completed: completed)
-        app.services[2].replicas = ReplicaCounts(desired: 1, running: 0, ready: 0, completed: completed)
+        app.replicas = ReplicaCounts(desired: 4, running: 3, ready: 3, completed: 1)
+        app.services[2].replicas = ReplicaCounts(desired: 1, running: 0, ready: 0, completed: 1)
         app.services[2].reason = Reason(.completed, "exited with code 0")
         return app
     }
 
-    @Test(arguments: [true, false])
-    func `a completed service is not a missing replica`(isCounted: Bool) {
-        let app = Self.shop(isCounted: isCounted)
+    @Test func `a completed service is not a missing replica`() {
+        let app = Self.shop()
         #expect(AppText.summary(app).rendered(.plain).contains("3 of 3 ready, 1 completed\n"))
         #expect(AppText.apps([app], now: FakeTerminal.now).rendered(.plain).contains("3/3 (1 completed)"))
         #expect(AppText.services(app.services).rendered(.plain).contains("0/0 (1 completed)"))

@@ -258,7 +258,7 @@ struct DailyVerbTests {
             .on("PUT /v1/alert-rules/node_down", .ok(view))
         let list = await hivemind("alert", "rule", "ls", daemon: daemon)
         for word in ["node_down", "off", "a node is not responding"] { #expect(list.out.contains(word), "\(list)") }
-        let off = await hivemind("alert", "rule", "disable", "node_down", daemon: daemon)
+        let off = await hivemind("alert", "rule", "set", "--off", "node_down", daemon: daemon)
         expectEqual(off.out, "alert rule `node_down` disabled\n", "\(off)")
         guard case .bytes(let bytes)? = daemon.requests.last?.body else {
             Issue.record("nothing was sent")
@@ -289,7 +289,7 @@ struct DailyVerbTests {
         #expect(list.out.contains("loki+https") && list.out.contains("1234") && list.out.contains("90s"), "\(list)")
         #expect(list.err.contains("does not answer in time"))
         let added = await hivemind(
-            "log-target", "add", "loki", "--to", "-", "--headers", "/token", "--app", "web", daemon: daemon,
+            "log-target", "create", "loki", "--to", "-", "--headers-file", "/token", "--app", "web", daemon: daemon,
             options: .init(files: ["/token": "Authorization: Bearer x\n\n"], input: "loki+https://logs.example.com\n"))
         expectEqual(added.status, 0, "\(added)")
         guard case .bytes(let bytes)? = daemon.requests.last?.body else { throw CLIError(.general, "no body") }

@@ -27,6 +27,15 @@ struct UpdateTests {
             .on("\(DeployTests.put)?exact_size=true", .ok(app))
     }
 
+    /// Reports what a deploy of `new` takes from `old`.
+    private static func daemon(from old: ServiceSpec, to new: ServiceSpec) -> FakeDaemon {
+        var app: AppView = Sample.app(of: old)
+        var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
+        app.losses = DeployLoss.between([old], [new])
+        plan.losses = app.losses
+        return daemon(app).on("POST /v1/apps/web/plan", .ok(plan))
+    }
+
     /// What `app update web …` makes of a service.
     private func updated(
         _ flags: String..., of spec: ServiceSpec = full, options: FakeTerminal.Options = .init()
@@ -255,18 +264,12 @@ struct UpdateTests {
         "app", "deploy", "web", "--image", "nginx:1.28", "--env", "A=secret", "--port", "8081:80",
     ]
 
-    /// Names the losses of the deploy `short`.
-    private static func losingDaemon() -> FakeDaemon {
-        var (app, spec) = (Sample.app(of: full), ServiceSpec(name: "web", image: "nginx:1.28", environment: ["A": "a"]))
-        spec.ports = [PortSpec(hostPort: 8081, containerPort: 80)]
-        var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
-        plan.losses = DeployLoss.between([full], [spec])
-        app.losses = plan.losses
-        return daemon(app).on("POST /v1/apps/web/plan", .ok(plan))
-    }
+    private static let shortSpec: ServiceSpec = ServiceSpec(
+        name: "web", image: "nginx:1.28", environment: ["A": "secret"],
+        ports: [PortSpec(hostPort: 8081, containerPort: 80)])
 
     @Test func `without a terminal a deploy warns and goes on`() async throws {
-        let daemon = Self.losingDaemon()
+        let daemon = Self.daemon(from: Self.full, to: Self.shortSpec)
         let result = await hivemind(Self.short, daemon: daemon)
         expectEqual(result.status, 0)
         try expectEqual(daemon.written.first?.services.first?.replicas, 1)
@@ -275,7 +278,7 @@ struct UpdateTests {
     }
 
     @Test func `on a terminal a deploy asks before ports, mounts or replicas go`() async throws {
-        let daemon = Self.losingDaemon()
+        let daemon = Self.daemon(from: Self.full, to: Self.shortSpec)
         let no = await hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
         #expect(no.status == 1 && no.err.contains("deploy `web` anyway? [y/N]"), "\(no)")
         #expect(try daemon.written.isEmpty)
@@ -305,15 +308,16 @@ struct UpdateTests {
         }
     }
 
-    @Test func `a volume that the image asks for is lost only by a deploy that gets none`() async throws {
-        let mount = ImageVolumes.mounts(["/data"], for: ServiceSpec(name: "web", image: "x"), of: "web")
-        let database = ServiceSpec(name: "web", image: "x", mounts: mount)
-        for (replicas, warnings) in [("1", 0), ("2", 1)] {
+    @Test func `nothing is asked when nothing is lost, or only settings`() async throws {
+        let settings = ServiceSpec(
+            name: "web", image: "x", environment: ["A": "1"], resources: Resources(cpuMillis: 100))
+        for (spec, warnings) in [(ServiceSpec(name: "web", image: "x"), 0), (settings, 2)] {
             let result = await hivemind(
-                "app", "deploy", "web", "--image", "x", "--replicas", replicas,
-                daemon: Self.daemon(Sample.app(of: database)))
-            expectEqual(
-                result.err.ranges(of: "warning: `web` no longer mounts volume web-data").count, warnings, "\(result)")
+                "app", "deploy", "web", "--image", "y",
+                daemon: Self.daemon(from: spec, to: ServiceSpec(name: "web", image: "y")),
+                options: .init(isTTY: true))
+            #expect(result.status == 0 && !result.err.contains("[y/N]"), "\(result)")
+            expectEqual(result.err.ranges(of: "warning: ").count, warnings, "\(result)")
         }
     }
 
@@ -332,60 +336,5 @@ struct UpdateTests {
             DeployReview.update(insteadOf: ["deploy", "web", "--image", "x"], hidesValues: false),
             "app update web --image x")
         expectEqual(hidden, "app update web --env A=… --env=C=… -e E=… -eG=… --env HOME --env-file f -- …")
-    }
-
-    // MARK: Shared data
-
-    @Test func `for an older cluster, replicas that would write one volume are asked about, once`() async throws {
-        let one = ServiceSpec(
-            name: "web", image: "x", mounts: [MountSpec(source: .volume("data"), target: "/data")])
-        var two = one
-        two.replicas = 2
-        let text = "warning: 3 replicas write to volume data at the same time, which can corrupt a database"
-        let commands = [
-            ["app", "scale", "web", "3"], ["app", "update", "web", "--replicas", "3"],
-            ["app", "deploy", "web", "--image", "x", "--volume", "data:/data", "--replicas", "3"],
-        ]
-        for words in commands {
-            func run(_ spec: ServiceSpec, _ options: FakeTerminal.Options) async -> (RunResult, changes: Int) {
-                let daemon = Self.daemon(Sample.app(of: spec)).on("POST /v1/apps/web/scale", .ok(Sample.app(of: spec)))
-                let result = await hivemind(words, daemon: daemon, options: options)
-                return (result, daemon.requests.filter { $0.method != "GET" && !$0.path.hasSuffix("/plan") }.count)
-            }
-            let (script, changes) = await run(one, .init())
-            #expect(script.status == 0 && script.err.contains(text) && changes == 1, "\(script)")
-            #expect(script.err.contains("--volume data-{replica}:/path"), "names the way out: \(script)")
-            let (no, none) = await run(one, .init(isTTY: true, answers: ["n"]))
-            #expect(no.status == 1 && no.err.contains(text) && none == 0, "\(no)")
-            await expectEqual(run(one, .init(isTTY: true, answers: ["y"])).0.status, 0)
-            let (more, _) = await run(two, .init(isTTY: true))
-            #expect(more.status == 0 && more.err.contains(text) && !more.err.contains("[y/N]"), "\(more)")
-            var same = two
-            same.replicas = 3
-            #expect(await !run(same, .init()).0.err.contains("warning"))
-        }
-    }
-
-    @Test func `only files that several replicas write are a danger`() {
-        func sources(_ source: MountSpec.Source, readOnly: Bool = false, _ change: (inout ServiceSpec) -> Void)
-            -> [String]
-        {
-            var spec = ServiceSpec(
-                name: "web", image: "x", replicas: 2,
-                mounts: [MountSpec(source: source, target: "/d", readOnly: readOnly)])
-            change(&spec)
-            return SharedWrites(from: nil, to: spec).sources
-        }
-        expectEqual(sources(.volume("data")) { _ in }, ["volume data"])
-        expectEqual(sources(.volume("data-{replica}")) { _ in }, [])
-        expectEqual(sources(.bind("/srv")) { _ in }, ["host path /srv"])
-        expectEqual(sources(.bind("/srv")) { $0.placement = Placement(maxReplicasPerNode: 1) }, [])
-        expectEqual(
-            sources(.bind("/srv")) {
-                $0.mode = .global; $0.replicas = 1
-            }, [])
-        expectEqual(sources(.tmpfs(sizeBytes: nil)) { _ in }, [])
-        expectEqual(sources(.volume("data"), readOnly: true) { _ in }, [])
-        expectEqual(sources(.volume("data")) { $0.replicas = 1 }, [])
     }
 }

@@ -107,7 +107,7 @@ struct VerbTests {
 
     @Test func `a command line that is wrong takes no authority away`() async {
         let daemon = FakeDaemon()
-        let result = await hivemind("route", "authority", "--off", "--dns-wait", "3s", daemon: daemon)
+        let result = await hivemind("route", "acme", "--off", "--dns-wait", "3s", daemon: daemon)
         #expect(result.status == 2 && daemon.log.isEmpty, "\(result)")
     }
 

@@ -12,12 +12,13 @@ import Testing
 
     private func crash(log: [String]) -> WhyView {
         let reason = Reason(.crashLoop, "exited with code 1", hint: "for the full log, run: \(Self.command)")
-        var cause = WhyView.Cause(about: "service api", reason: reason)
-        (cause.replicas, cause.taskName, cause.log) = (3, "shop/api.1", log)
-        let items: [WhyView.Item] = ["t1", "t2", "t3"].map { WhyView.Item(about: "task \($0)", reason: reason) }
-        return WhyView(
-            kind: "app", name: "shop", answer: "app `shop` is degraded; exited with code 1", items: items,
-            summary: "app `shop` is degraded", causes: [cause])
+        var finding = Finding(reason, .cluster, about: "service api")
+        (finding.replicas, finding.taskName, finding.log) = (3, "shop/api.1", log)
+        var view = WhyView(
+            kind: "app", name: "shop", answer: "app `shop` is degraded; exited with code 1", items: [],
+            summary: "app `shop` is degraded")
+        view.findings = [finding]
+        return view
     }
 
     @Test func `a crash is printed once, with its replicas, its log and its fix`() async {
@@ -83,15 +84,5 @@ import Testing
         let lines: [String] = Array(WhyText.lines(of: finding, .plain).prefix(4))
         expectEqual(
             lines, ["node a (a guess): is full", "  Fix: free space:", "       hivemind system prune", "  fact"])
-    }
-
-    @Test func `the items of an older node are grouped by their reason`() {
-        let full = Reason(.memoryShort, "not enough memory")
-        let items: [WhyView.Item] = [
-            WhyView.Item(about: "node a", reason: full), WhyView.Item(about: "node b", reason: nil),
-            WhyView.Item(about: "node c", reason: full),
-        ]
-        let text = WhyText.rendered(WhyView(kind: "app", name: "web", answer: "waits", items: items), .plain)
-        expectEqual(text, "waits\n\nnode a, c: not enough memory\n")
     }
 }

@@ -37,7 +37,8 @@ struct ContextTests {
         try await withCluster { daemon, digest, environment, directory in
             let fake = FakeTerminal()
             let added = await hivemind(
-                "context", "add", "prod", "--address", "10.0.0.1", "--address", "b.example:99", "--ca-digest", digest,
+                "context", "create", "prod", "--address", "10.0.0.1", "--address", "b.example:99", "--ca-digest",
+                digest,
                 "--token", token, daemon: daemon, options: .init(environment: environment), fake: fake)
             expectEqual(added.status, 0, "\(added)")
             expectEqual(daemon.log, ["GET /v1/authority", "GET /v1/authority", "GET /v1/whoami"])
@@ -67,7 +68,7 @@ struct ContextTests {
             func add(_ name: String, _ arguments: [String]) async -> (RunResult, [Context]) {
                 let fake = FakeTerminal()
                 let result = await hivemind(
-                    ["context", "add", name] + arguments, daemon: daemon, options: .init(environment: environment),
+                    ["context", "create", name] + arguments, daemon: daemon, options: .init(environment: environment),
                     fake: fake)
                 return (result, fake.contexts)
             }
@@ -126,7 +127,7 @@ struct ContextTests {
             }
             for name in ["prod", "test"] {
                 let added = await hivemind(
-                    "context", "add", name, "--token", token, "--address", "\(name).example", "--ca-digest", digest,
+                    "context", "create", name, "--token", token, "--address", "\(name).example", "--ca-digest", digest,
                     daemon: daemon, options: .init(environment: environment))
                 expectEqual(added.status, 0)
             }
@@ -172,7 +173,8 @@ struct ContextTests {
         try await withCluster { daemon, digest, environment, _ in
             for name in ["one", "two"] {
                 let added = await hivemind(
-                    "context", "add", name, "--address", name, "--ca-digest", digest, "--token", token, daemon: daemon,
+                    "context", "create", name, "--address", name, "--ca-digest", digest, "--token", token,
+                    daemon: daemon,
                     options: .init(environment: environment))
                 expectEqual(added.status, 0)
             }

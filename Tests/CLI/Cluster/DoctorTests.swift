@@ -11,16 +11,6 @@ import Testing
         FakeDaemon().on("GET /v1/findings", .ok(FindingReport(findings: findings, unchecked: unchecked)))
     }
 
-    /// It has no route for findings.
-    private func olderDaemon(app: AppView = Sample.app(), alerts: [AlertView]) -> FakeDaemon {
-        let status = StatusView(
-            node: "alpha", role: "voter", term: 1, appliedIndex: 7, leader: "alpha", version: "1",
-            runtime: RuntimeInfo(kind: "containerd", version: "1", address: "", isReady: true, conditions: ["no swap"]),
-            apps: 1, tasksRunning: 1, uptimeSeconds: 1, conditions: ["no swap"])
-        return FakeDaemon().on("GET /v1/status", .ok(status))
-            .on("GET /v1/alerts", .ok(ItemList(items: alerts, index: 7))).on("GET /v1/apps", .ok(Sample.list(app)))
-    }
-
     @Test func `a healthy cluster gets one line and 0`() async {
         let result = await hivemind("doctor", daemon: daemon())
         #expect(result.status == 0 && result.out == "no problems found\n", "\(result)")
@@ -59,17 +49,6 @@ import Testing
         #expect(json.status == 1 && json.out.contains(#""problem": "the clock is wrong""#), "\(json)")
     }
 
-    @Test func `an older daemon is checked with less detail, and a crashing app is one problem`() async {
-        let alert = AlertView(
-            id: "crash_loop/default/web", rule: "crash_loop", kind: "app", namespace: "default", name: "web",
-            message: "crashed", hint: nil, since: Timestamp(milliseconds: 0), endedAt: nil, ackedBy: nil,
-            silencedUntil: nil)
-        let app = Sample.app(status: .degraded, ready: 1, reason: Reason(.crashLoop, "exited with code 1"))
-        let result = await hivemind("doctor", daemon: olderDaemon(app: app, alerts: [alert]))
-        #expect(result.status == 1 && result.out.split(separator: "\n").count == 2, "\(result)")
-        #expect(result.out.contains("1 of 3 ready: exited") && result.err.contains("not checked"), "\(result)")
-    }
-
     @Test func `alert ls prints the take-over command of each paused item`() async {
         let names: [String] = ["schedule/report", "source/web"]
         let alerts: [AlertView] = names.map { name in
@@ -92,20 +71,19 @@ import Testing
 
     @Test func `what cannot be looked at is said`() async {
         let result = await hivemind(
-            "doctor", daemon: FakeDaemon().on("GET /v1/status", .problem(Problem(.busy, "later"))))
+            "doctor", daemon: FakeDaemon().on("GET /v1/findings", .problem(Problem(.busy, "later"))))
         #expect(result.status != 0 && result.err.contains("later"), "\(result)")
     }
 
-    @Test func `an open alert has a line, and who takes nothing has one in its list, too`() async {
+    @Test func `the list of targets shows the alert of a failing one`() async {
         let since = Timestamp(milliseconds: 0)
         let alert = AlertView(
             id: "notify_failing/ops", rule: "notify_failing", kind: "notify", namespace: nil, name: "ops",
             message: "status 503", hint: "hivemind notify test ops", since: since, endedAt: nil, ackedBy: nil,
             silencedUntil: nil)
         let target = NotifyTargetView(name: "ops", kind: .webhook, host: "h", createdAt: since)
-        let result = await hivemind("doctor", daemon: olderDaemon(alerts: [alert]))
-        #expect(result.status == 1 && result.out.contains("503") && result.out.contains("notify test"), "\(result)")
-        let listing = olderDaemon(alerts: [alert]).on("GET /v1/notify", .ok(ItemList(items: [target], index: 7)))
+        let listing = FakeDaemon().on("GET /v1/alerts", .ok(ItemList(items: [alert], index: 7))).on(
+            "GET /v1/notify", .ok(ItemList(items: [target], index: 7)))
         let list = await hivemind("notify", "ls", daemon: listing)
         #expect(list.status == 0 && list.out.contains("status 503"), "\(list)")
     }

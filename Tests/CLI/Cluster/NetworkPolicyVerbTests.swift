@@ -13,7 +13,7 @@ import Testing
             createdAt: FakeTerminal.now, version: 1)
         let daemon = FakeDaemon().on("PUT /v1/network-policies/db", .ok(view, status: 201))
         let result = await hivemind(
-            "security", "network-policy", "create", "db", "--to", "shop/db", "--from", "shop/apii", daemon: daemon)
+            "network", "policy", "create", "db", "--to", "shop/db", "--from", "shop/apii", daemon: daemon)
         #expect(
             result.err.contains("`shop/apii` does not exist yet: this policy currently allows no callers"), "\(result)")
     }
@@ -23,7 +23,7 @@ import Testing
             name: "out", namespace: "default", from: "shop/api", to: ["db:5432", "dbb"], services: 1, absent: ["dbb"],
             createdAt: FakeTerminal.now, version: 1)
         let daemon = FakeDaemon().on("PUT /v1/egress-policies/out", .ok(view, status: 201))
-        let create = ["security", "network-policy", "create", "out"]
+        let create = ["network", "policy", "create", "out"]
         let result = await hivemind(
             create + ["--egress", "--from", "shop/api", "--to", "db:5432", "--to", "dbb"], daemon: daemon)
         expectEqual(
@@ -43,7 +43,7 @@ import Testing
         func shown(_ item: NetworkMatrixView.Item) async -> String {
             let matrix = NetworkMatrixView(closedNamespaces: [], items: [item])
             let daemon = FakeDaemon().on("GET /v1/network-matrix", .ok(matrix))
-            return await hivemind("security", "network-policy", "matrix", daemon: daemon).out
+            return await hivemind("network", "policy", "matrix", daemon: daemon).out
         }
         var item = NetworkMatrixView.Item(
             namespace: "default", app: "web", service: "web", callers: nil, clients: nil, refusedBy: [])

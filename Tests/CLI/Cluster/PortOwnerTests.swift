@@ -10,14 +10,8 @@ import Testing
     @Test func `the owner field decides, whatever the message is`() {
         var error = CLIError(.conflict, "port 80/tcp is not available to app `db`")
         error.owner = Problem.Subject(kind: "app", name: "web", namespace: "default")
-        #expect(KubeUploads.isPortOwner("web", in: error) && !KubeUploads.isPortOwner("db", in: error))
+        #expect(KubeUploads.isOwner("web", in: error) && !KubeUploads.isOwner("db", in: error))
         error.owner = Problem.Subject.namespace("web")
-        #expect(!KubeUploads.isPortOwner("web", in: error))
-    }
-
-    @Test(arguments: ["web", "blue/web"])
-    func `without the field, the released message names the owner`(owner: String) {
-        let error = CLIError(.conflict, "port 80/tcp is published by app `\(owner)`")
-        #expect(KubeUploads.isPortOwner("web", in: error) && !KubeUploads.isPortOwner("eb", in: error))
+        #expect(!KubeUploads.isOwner("web", in: error))
     }
 }

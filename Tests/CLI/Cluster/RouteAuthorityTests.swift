@@ -13,7 +13,7 @@ struct RouteAuthorityTests {
         let view = APIReply.ok(WebAuthorityView(acme: current, localAuthority: nil))
         let daemon = FakeDaemon().on("GET \(path)", view).on("PUT \(path)", view)
         let result = await hivemind(
-            ["route", "authority"] + words.split(separator: " ").map(String.init), daemon: daemon)
+            ["route", "acme"] + words.split(separator: " ").map(String.init), daemon: daemon)
         guard let request = daemon.requests.first(where: { $0.method == "PUT" }) else {
             expectEqual(result.status, 2, "\(words): \(result)")
             return nil

@@ -81,15 +81,17 @@ struct RouteListTests {
     @Test func `who is believed changes by what is named, and the rest stays`() async throws {
         let current = WebFronts(trustedIps: [try #require(IPSubnet("10.0.0.0/8"))])
         let daemon = FakeDaemon().on("GET /v1/route-fronts", .ok(current)).on("PUT /v1/route-fronts", .ok(current))
-        let result = await hivemind("route", "fronts", "--proxy-protocol", "10.0.6.7,2001:db8::/32", daemon: daemon)
+        let result = await hivemind(
+            "route", "trusted-proxies", "--proxy-protocol", "10.0.6.7,2001:db8::/32", daemon: daemon)
         #expect(result.status == 0 && result.out.contains("10.0.0.0/8"), "\(result)")
         let request = try #require(daemon.requests.first { $0.method == "PUT" })
         guard case .bytes(let bytes) = request.body else { throw CLIError(.general, "no body was sent") }
         let sent = try JSON.decode(WebFronts.self, from: Data(bytes))
         expectEqual(sent.trustedIps, current.trustedIps)
         expectEqual(sent.proxyProtocol?.map(\.description), ["10.0.6.7/32", "2001:db8::/32"])
-        await expectEqual(hivemind("route", "fronts", "--off", "--trusted-ips", "10.0.0.1", daemon: daemon).status, 2)
-        await expectEqual(hivemind("route", "fronts", "--trusted-ips", "lb.example", daemon: daemon).status, 2)
+        await expectEqual(
+            hivemind("route", "trusted-proxies", "--off", "--trusted-ips", "10.0.0.1", daemon: daemon).status, 2)
+        await expectEqual(hivemind("route", "trusted-proxies", "--trusted-ips", "lb.example", daemon: daemon).status, 2)
     }
 
     @Test func `redirects that end somewhere are not warned of`() throws {

@@ -263,7 +263,7 @@ struct FamiliarWordTests {
             .on("GET /v1/external-services", list(Named(name: "pay"))).on("GET /v1/services", list(Named(name: "api")))
         let lines = [
             ("route check", "a.example/api"), ("quota info", "team"), ("alert ack", "node_down/a"),
-            ("auth token revoke", "t1"), ("cluster token revoke", "j1"), ("model rm", "qwen"),
+            ("auth token revoke", "t1"), ("cluster token revoke", "j1"), ("model uninstall", "qwen"),
             ("image push", "nginx:1"),
             ("network policy rm", "db"), ("rollout pause", "web"), ("context use", "local"),
             ("service rm", "pay"), ("service info", "api"),

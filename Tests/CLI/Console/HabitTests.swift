@@ -154,17 +154,4 @@ struct HabitTests {
             }
         }
     }
-
-    @Test func `help shows the new names and not the old ones`() throws {
-        let byPath = Dictionary(uniqueKeysWithValues: Self.commands.map { ($0.path, $0) })
-        for (old, new) in OldSpellings.commands {
-            #expect(!UsageError.isKnown(old.split(separator: " ").map(String.init), root: Hivemind.self), "\(old)")
-            #expect(byPath[new.replacing(" --off", with: "")] != nil, "\(new)")
-        }
-        for (old, new) in OldSpellings.flags {
-            let words = old.split(separator: " ").map(String.init)
-            let flags = try #require(byPath[words.dropLast().joined(separator: " ")], "\(old)").flags
-            #expect(flags[words[words.count - 1]] == nil && flags[new] != nil, "\(old)")
-        }
-    }
 }

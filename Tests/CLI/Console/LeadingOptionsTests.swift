@@ -32,7 +32,7 @@ struct LeadingOptionsTests {
     ])
     func `they go behind the words of the verb, and of no program that it runs`(line: String, meaning: String) {
         let leading = LeadingOptions(line.split(separator: " ").map { String($0) })
-        let count = UsageError.verbName(leading.rest, root: Hivemind.self)?.count
+        let count = UsageError.verb(leading.rest, root: Hivemind.self)?.words
         expectEqual(leading.moved(into: leading.rest, verbWords: count).joined(separator: " "), meaning)
     }
 

@@ -28,52 +28,15 @@ struct SpellingTests {
     }
 
     @Test(arguments: [
-        ("alert rule disable a b", "alert rule set a b --off", "\"enabled\":false"),
-        ("alert rule enable a", "alert rule set a --on", "\"enabled\":true"),
-        ("app promote web", "rollout promote web", "/v1/apps/web"),
-        ("--namespace shop app abort web", "rollout abort web --namespace shop", "namespace=shop"),
-        ("auth oidc rm -f", "auth oidc set --off --yes", "oidc"),
-        ("cluster snapshot save", "cluster backup snapshot create", "POST /v1/snapshots"),
-        ("cluster snapshot list -q", "cluster backup snapshot ls -q", "GET /v1/snapshots"),
         ("admin backup -", "cluster backup export -", "backup"),
-        ("image logins", "registry ls", "GET /v1/registries"),
-        ("image scans", "image scan ls", "GET /v1/image-scans"),
-        ("image scanner delete -f", "image scanner set --off --yes", "DELETE "),
-        ("model rm -f a", "model uninstall a --yes", "/v1/weights/a"),
-        ("model delete a --yes", "model undeploy a --yes", "/v1/apps/a"),
-        ("policy get a", "admission inspect a", "/a"),
-        ("resources kinds", "resource kind ls", "GET "),
-        ("route fronts --off", "route trusted-proxies --off", "/v1/"),
-        ("secret unlink a b", "secret link a b --off", "DELETE /v1/secrets/b"),
-        (
-            "secret link a --url https://h --refresh=1h --store-ca ca.pem",
-            "secret link a --url https://h --every 1h --ca-file ca.pem", "1h"
-        ),
-        ("security network-policy remove a --yes", "network policy rm a --yes", "/a"),
         ("volume backup a --schedule off", "volume backup a --off", "DELETE "),
         ("cluster backup --schedule off", "cluster backup --off", "GET "),
     ])
-    func `an old spelling does the same as the new one`(old: String, new: String, request: String) async {
+    func `a second spelling does the same as the first`(old: String, new: String, request: String) async {
         let (before, after) = (await run(old), await run(new))
         #expect(before.requests == after.requests && before.requests.contains { $0.contains(request) }, "\(before)")
         expectEqual(before.result.status, after.result.status)
         expectEqual(before.result.out, after.result.out)
-    }
-
-    @Test func `only the verb's own flags are renamed`() {
-        let words = ["--ca", "a", "--git-ca=b", "--", "--git-ca"]
-        expectEqual(
-            OldSpellings.renamingFlags(words, of: "app source set"), ["--ca", "a", "--ca-file=b", "--", "--git-ca"])
-        expectEqual(LeadingOptions(["--ca-file", "a", "secret", "link"]).words, ["--ca", "a"])
-    }
-
-    @Test(arguments: [
-        ("help policy get", "admission info"), ("secret unlink --help", "secret link"),
-        ("image scans --help", "image scan ls"), ("cluster backup ls -h", "cluster backup ls"),
-    ])
-    func `help for an old name shows the new one`(line: String, verb: String) async {
-        let result = await run(line).result
-        #expect(result.status == 0 && result.out.contains("USAGE: hivemind \(verb) ["), "\(result)")
     }
 
     @Test(arguments: [

@@ -54,7 +54,7 @@ import Testing
         #expect(refused.status == 2 && refused.err.contains("Certificate/tls"), "\(refused)")
         #expect(refused.err.contains("--skip-unsupported") && daemon.log.allSatisfy { $0.hasPrefix("GET ") })
         let partly = await hivemind(
-            "import", "kube", "web.yaml", "--partly", daemon: daemon, options: Self.options(text))
+            "import", "kube", "web.yaml", "--skip-unsupported", daemon: daemon, options: Self.options(text))
         #expect(partly.status == 0 && partly.err.contains("skipped: Certificate/tls"), "\(partly)")
     }
 

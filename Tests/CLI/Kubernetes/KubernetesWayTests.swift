@@ -413,8 +413,7 @@ import Testing
         let result = await hivemind(
             ["import", "kube", "web.yaml"] + more, daemon: daemon,
             options: FakeTerminal.Options(environment: ["PWD": "/srv"], files: ["web.yaml": shop]))
-        // This daemon lacks the route for a whole import, so the CLI takes the steps itself.
-        let writes = daemon.log.filter { !$0.hasPrefix("GET") && !$0.hasSuffix("/plan") && !$0.hasSuffix("-runs") }
+        let writes = daemon.log.filter { !$0.hasPrefix("GET") && !$0.hasSuffix("/plan") }
         return (writes, result, try daemon.written.first?.services.first?.routes)
     }
 

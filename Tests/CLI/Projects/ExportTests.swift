@@ -236,7 +236,7 @@ import Testing
         let result = await hivemind("network", "exposure", daemon: daemon)
         #expect(result.out.contains("192.0.2.0/24 (restricted by policy `office`)"), "\(result)")
         #expect(!result.out.contains("PostgreSQL"), "\(result)")
-        let matrix = await hivemind("security", "network-policy", "matrix", daemon: daemon)
+        let matrix = await hivemind("network", "policy", "matrix", daemon: daemon)
         #expect(matrix.out.contains("no others") && matrix.out.contains("192.0.2.0/24"), "\(matrix)")
     }
 

@@ -114,17 +114,11 @@ struct ImageUploadTests {
         try await withTemporaryDirectory("upload") { directory in
             _ = try await makeArchive(in: directory)
             let path = directory.file("all.tar")
-            // The second is from a daemon of 0.2.0, which sends no cause.
-            let problems: [Problem] = [
-                Problem(.imageInvalid, "reworded").because(.notImageArchive),
-                Problem(.imageInvalid, "the archive has neither index.json nor manifest.json"),
-            ]
-            for problem in problems {
-                let daemon = FakeDaemon().on("POST /v1/images/import", .problem(problem))
-                let result = await hivemind("image", "import", path, daemon: daemon)
-                #expect(result.err.contains("\(path): \(problem.detail)"), "\(result)")
-                #expect(result.err.contains("hivemind image import FILE NAME"), "\(result)")
-            }
+            let problem: Problem = Problem(.imageInvalid, "reworded").because(.notImageArchive)
+            let daemon = FakeDaemon().on("POST /v1/images/import", .problem(problem))
+            let result = await hivemind("image", "import", path, daemon: daemon)
+            #expect(result.err.contains("\(path): \(problem.detail)"), "\(result)")
+            #expect(result.err.contains("hivemind image import FILE NAME"), "\(result)")
         }
     }
 

@@ -98,8 +98,8 @@ struct ModelVerbTests {
 
     @Test func `what is removed is asked for, and a cancelled one need not be`() async {
         let daemon = FakeDaemon().on("DELETE /v1/weights/m", .empty).on("DELETE /v1/weights/m?unfinished=true", .empty)
-        await expectEqual(hivemind("model", "rm", "m", daemon: daemon).status, 2)
-        await expectEqual(hivemind("model", "rm", "m", "--yes", daemon: daemon).status, 0)
+        await expectEqual(hivemind("model", "uninstall", "m", daemon: daemon).status, 2)
+        await expectEqual(hivemind("model", "uninstall", "m", "--yes", daemon: daemon).status, 0)
         await expectEqual(hivemind("model", "cancel", "m", daemon: daemon).status, 0)
         expectEqual(daemon.log, ["DELETE /v1/weights/m", "DELETE /v1/weights/m?unfinished=true"])
     }

@@ -70,7 +70,7 @@ import Testing
 
     @Test func `logins are listed without secrets`() async {
         let daemon = FakeDaemon().on("GET /v1/registries", .ok(Sample.list(Self.view)))
-        let result = await hivemind("image", "logins", daemon: daemon)
+        let result = await hivemind("registry", "ls", daemon: daemon)
         expectEqual(result.out, "REGISTRY          USER\nreg.example:5000  ada\n")
     }
 

@@ -215,14 +215,6 @@ struct VolumeVerbTests {
         #expect(both.err.contains("both a file and --from"))
     }
 
-    @Test func `a restore recognizes a missing volume by its subject, or by the words of an older daemon`() {
-        var error = CLIError(.notFound, "reworded")
-        #expect(!VolumeRestore.needsExistingVolume(error))
-        error.subject = Problem.Subject(kind: "volume", name: "data")
-        #expect(VolumeRestore.needsExistingVolume(error))
-        #expect(VolumeRestore.needsExistingVolume(CLIError(.notFound, "no volume `data`")))
-    }
-
     @Test func `a copy says how much there is to come`() async {
         let result = await hivemind("volume", "clone", "data", "copy", daemon: Self.daemon("clone", nil))
         #expect(result.status == 0 && result.err.contains("copied: 50 % of"), "\(result)")

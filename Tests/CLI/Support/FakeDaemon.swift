@@ -2,6 +2,8 @@
 import APIClient
 import APIModel
 import ArgumentParser
+import Deploys
+import FeatureAPI
 import FoundationEssentials
 import Model
 import Synchronization
@@ -47,11 +49,12 @@ final class FakeDaemon: Transport {
 
     func send(_ request: APIRequest) async throws -> APIReply {
         let whole = "\(request.method) \(request.path)"
+        if whole.hasPrefix("POST /v1/manifest-runs") { return try await perform(request) }
         return try state.withLock { state in
             state.requests.append(request)
             let key = state.script[whole] == nil ? "\(whole.prefix { $0 != "?" })?" : whole
             guard var queue = state.script[key], let reply = queue.first else {
-                return .problem(Problem(.notFound, "there is nothing at this path: nothing is scripted for \(whole)"))
+                return Self.unscripted(whole)
             }
             if queue.count > 1 {
                 queue.removeFirst()
@@ -59,6 +62,29 @@ final class FakeDaemon: Transport {
             }
             return try reply.get()
         }
+    }
+
+    /// Many verbs ask these questions on their way.
+    private static func unscripted(_ request: String) -> APIReply {
+        let path: Substring = request.prefix { $0 != "?" }
+        if path.hasPrefix("POST /v1/apps/"), path.hasSuffix("/plan") {
+            return .ok(
+                AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil))
+        }
+        if path == "GET /v1/images/builder" { return .ok(BuilderView(available: false)) }
+        let lists: [String] = ["resource-definitions", "declarations", "external-services", "risks"]
+        if lists.contains(where: { path == "GET /v1/\($0)" }) { return .ok(ItemList<Int>(items: [], index: 1)) }
+        return .problem(Problem(.notFound, "there is nothing at this path: nothing is scripted for \(request)"))
+    }
+
+    /// Takes the steps of an import against its own script.
+    private func perform(_ request: APIRequest) async throws -> APIReply {
+        guard case .bytes(let bytes) = request.body else { return .empty }
+        let run: ManifestRun = try JSON.decode(ManifestRun.self, from: Data(bytes))
+        let namespace: String? = request.path.split(separator: "namespace=").dropFirst().first.map(String.init)
+        let output = StatusOutput(terminal: Terminal.current, isQuiet: run.isQuiet, context: run.context)
+        try await run.perform(on: ManifestHost(output: output) { Client(transport: self, namespace: $0 ?? namespace) })
+        return .lines([ManifestEvent.progress(lines: []), .succeeded])
     }
 
     func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
@@ -138,6 +164,8 @@ final class FakeTerminal: Sendable {
         /// What credential helpers have, by their names and the servers they are asked for; nil: they do not answer.
         var helpers: [String: [String: RegistryLogin]?] = [:]
         var homes: [String: String] = [:]
+        /// The check adds a request before the first write.
+        var checksClusterVersion: Bool = false
     }
 
     private struct State {
@@ -203,6 +231,7 @@ final class FakeTerminal: Sendable {
         terminal.execDaemonProgram = { arguments in throw ExitCode(await Hivemindd.execute(arguments)) }
         terminal.daemonLog = { () throws(CLIError) in Array("a line of the log\n".utf8) }
         terminal.homeDirectory = { options.homes[$0] }
+        terminal.checksClusterVersion = options.checksClusterVersion
         terminal.variables = { options.environment }
         terminal.readInput = {
             self.state.withLock { state in

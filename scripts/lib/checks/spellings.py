@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rejects old names of commands and flags in the manual, help, messages and web UI."""
+"""Rejects the second names of commands in the manual, help, messages and web UI."""
 
 import re
 from collections.abc import Iterator
@@ -9,9 +9,7 @@ from .swift_source import SwiftSource
 from .tree import Tree, Violation
 from .wording import EXEMPTION, is_read_by_users, without_released_wording
 
-TABLE = "Sources/CLI/Commands/Daemon/OldSpellings.swift"
-ROW = re.compile(r'^ +"([a-z -]+)": "([a-z -]+)",$', re.MULTILINE)
-# The parser still has these, so they are not in the table.
+# The parser accepts both names.
 SECOND_NAMES = {
     "image login": "registry login",
     "image logout": "registry logout",
@@ -20,36 +18,31 @@ SECOND_NAMES = {
     "template source add": "template source create",
 }
 # They list the old names, or are generated from help that is checked at its source.
-SKIPPED = (TABLE, "Sources/Model/Errors/Spelling.swift", "CHANGELOG.md", cli_reference.FOLDER)
+SKIPPED = ("Sources/Model/Errors/Spelling.swift", "CHANGELOG.md", cli_reference.FOLDER)
 # The gap between two words, which may be the end of one literal and the start of the next, or a comma in a list.
 GAP = r"""(?: "\s*\+\s*"|"\s*\+\s*" |', '|", "| \\\n *|\n *| )"""
 # The text before a command: the program, a backtick, or the start of a literal or of a list of words.
 PROGRAM = re.compile(rf"(?<![\w./-])hivemind{GAP}$")
 START = re.compile(rf"""{PROGRAM.pattern}|(?<!\w)`$|(?:next\(|\?\??| :|,)\s*"$|(?:\[|then, )['"]$""")
-# The arguments between a verb and its flag.
-ARGUMENTS = r"(?:[^`\n]|\\\n)*? "
 
 
 def old_names(text: str, old: str) -> Iterator[int]:
-    """Yields the offset of each use of an old command, or of a verb with an old flag."""
-    verb, _, flag = old.partition(" --")
+    """Yields the offset of each use of a command."""
     if not all(word in text for word in old.split(" ")):
         return
-    pattern = GAP.join(verb.split(" ")) + (f"{ARGUMENTS}--{flag}" if flag else "")
+    pattern = GAP.join(old.split(" "))
     for match in re.finditer(rf"{pattern}(?![\w-])", text):
         before = text[max(0, match.start() - 60) : match.start()]
-        # A single word in quotes may be anything.
-        if flag or (START if " " in old else PROGRAM).search(before):
+        if START.search(before):
             yield match.start()
 
 
 def check(tree: Tree) -> Iterator[Violation]:
-    names = dict(ROW.findall(tree.text(TABLE))) | SECOND_NAMES
     for path in tree.paths:
         if not is_read_by_users(path) or path.startswith(SKIPPED):
             continue
         text = tree.text(path)
-        for old, new in names.items():
+        for old, new in SECOND_NAMES.items():
             for offset in old_names(text, old):
                 number = text.count("\n", 0, offset) + 1
                 if any(EXEMPTION in line for line in text.split("\n")[max(0, number - 4) : number]):

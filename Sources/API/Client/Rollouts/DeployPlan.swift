@@ -36,10 +36,9 @@ package struct DeployPlan: Sendable {
 
     /// Fails as the deploy would fail, and changes nothing.
     /// - Parameter login: offers a local registry login to the cluster.
-    /// - Returns: nil if the daemon is too old to make plans.
     package func check(
         _ client: Client, holding id: String? = nil, login: (any LoginOffer)? = nil, timeout: Duration
-    ) async throws -> AppPlanView? {
+    ) async throws -> AppPlanView {
         let ask: @Sendable () async throws -> Answer<AppPlanView> = { [strict] in
             try await strict.ask(client, holding: id, timeout: timeout)
         }
@@ -47,13 +46,7 @@ package struct DeployPlan: Sendable {
             guard let login else { return try await ask().value }
             return try await login.retrying(ask, clearing: {}).value
         } catch let error as CLIError {
-            // Released wording: daemons up to version 0.2.0 send no cause.
-            let isUnknownPath = error.cause == .unknownPath || error.message.hasPrefix("there is nothing at ")
-            // Only a daemon without the route for plans answers like this.
-            guard id == nil, error.exit == .notFound, isUnknownPath else {
-                throw await ImageProblem.deployError(error, app: app, client: client)
-            }
-            return nil
+            throw await ImageProblem.deployError(error, app: app, client: client)
         }
     }
 }

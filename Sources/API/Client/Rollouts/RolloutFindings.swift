@@ -8,7 +8,7 @@ extension RolloutVerdict {
     /// Prints what `why` finds for a release that failed or did not finish, and gives the error its fix.
     /// - Parameter release: nil for one that is still in progress.
     package func explained(_ error: CLIError, release: Int?) async -> CLIError {
-        // Without findings, as from an older daemon, the error is still true.
+        // Without findings, the error is still true.
         let all: [Finding] = (try? await client.call(SystemAPI.why, "app", app).value.findings) ?? []
         let own: [Finding] = all.filter { $0.failedRelease == release && (release != nil || $0.severity == .error) }
         for finding in own.prefix(Self.findingsMax) {

@@ -15,6 +15,7 @@ package struct RolloutWatch: Sendable {
     private let deadline: SharedDeadline
     /// As given, for messages.
     package let timeout: Duration
+    package var showsProgress: Bool = true
 
     private final class SharedDeadline: Sendable {
         let value: Mutex<WaitDeadline>
@@ -27,11 +28,11 @@ package struct RolloutWatch: Sendable {
     /// A shorter absence is not worth a line.
     private static let untoldAbsence = Duration.seconds(1)
 
-    package init(client: Client, app: String, terminal: any Reporter, timeout: Duration, started: Duration) {
+    package init(client: Client, app: String, terminal: any Reporter, timeout: WaitTimeout, started: Duration) {
         self.client = client
         self.app = app
         self.terminal = terminal
-        self.timeout = timeout
+        self.timeout = timeout.duration
         deadline = SharedDeadline(WaitDeadline(timeout: timeout, started: started))
     }
 
@@ -60,6 +61,8 @@ package struct RolloutWatch: Sendable {
                 watchEnd = terminal.elapsed() + .milliseconds(remaining)
             }
             let rollout = view.value.rollout
+            let ended: OperationView? = rollout.state == .running && rollout.rest == nil ? nil : view.value
+            guard showsProgress else { return ended }
             // Without a namespace, a client gets the tasks of all.
             var listed: [TaskView] = []
             if listsTasks {
@@ -75,7 +78,7 @@ package struct RolloutWatch: Sendable {
                 progress.clear()
                 await whenServing(view.value, .milliseconds(remaining))
             }
-            return rollout.state == .running && rollout.rest == nil ? nil : view.value
+            return ended
         }
     }
 

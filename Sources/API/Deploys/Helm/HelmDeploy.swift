@@ -204,13 +204,13 @@ package struct HelmDeploy: Sendable {
         try await writer(of: manifest, action, stale: stale, progress).write(manifest.plan)
         let files: [HelmObject] = stale.filter { $0.kind == .config || $0.kind == .secret }
         let temporary: [HelmObject] = manifest.limiting(manifest.inventory.temporary)
-        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: wait.deadline))
+        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: wait.timeout))
     }
 
     private func writer(
         of manifest: HelmManifest, _ action: HelmRelease.Action?, stale: [HelmObject], _ progress: Progress
     ) -> KubeWriter {
-        let timeout: Duration = wait.deadline
+        let timeout: WaitTimeout = wait.timeout
         // A hook may still read a file, so files go last.
         let others: [HelmObject] = stale.filter { $0.kind != .config && $0.kind != .secret }
         let leaving: [HelmObject] = stale.filter { $0.kind == .app && !$0.keep }
@@ -233,7 +233,7 @@ package struct HelmDeploy: Sendable {
         return writer
     }
 
-    private func waitForJobs(_ manifest: HelmManifest, _ timeout: Duration) async throws {
+    private func waitForJobs(_ manifest: HelmManifest, _ timeout: WaitTimeout) async throws {
         for job in manifest.plan.jobs where job.hook == nil {
             let client: Client = manifest.limiting(cluster).client(job.namespace ?? manifest.plan.namespace)
             guard let id: String = try await KubeJobRuns(job, client).all().first?.id else {
@@ -293,7 +293,7 @@ package struct HelmDeploy: Sendable {
     /// A timeout that was too short for the change would cut its undoing short as well.
     private func withTimeToUndo() -> HelmDeploy {
         var copy: HelmDeploy = self
-        if wait.deadline < .seconds(120) { copy.wait.timeoutMilliseconds = 120_000 }
+        if wait.timeout.duration < .seconds(120) { copy.wait.timeoutMilliseconds = 120_000 }
         return copy
     }
 
@@ -301,7 +301,7 @@ package struct HelmDeploy: Sendable {
     private func undo(
         _ failure: String, _ lock: HelmLock, _ created: [HelmObject], _ hasChanged: Bool
     ) async throws -> String {
-        let timeout: Duration = wait.deadline
+        let timeout: WaitTimeout = wait.timeout
         try await target.cancelHooks(cluster)
         let fresh: [HelmObject] = target.limiting(created.map { HelmObject($0.kind, $0.namespace, $0.name) })
         let volumes: Set<ObjectKey> = try await cluster.volumes(of: fresh)

@@ -21,7 +21,7 @@ package struct HelmRemoval: Codable, Sendable {
         self.keepHistory = keepHistory
     }
 
-    func run(_ host: ManifestHost, limit: Duration) async throws {
+    func run(_ host: ManifestHost, limit: WaitTimeout) async throws {
         let cluster = ReleaseObjects(key, host), lock = HelmLock(cluster: cluster, host)
         // An object may have been replaced since the client read the release.
         let objects = try await lock.begin(HelmBegin(id: lock.id, action: .uninstall, after: revision)).objects
@@ -31,7 +31,7 @@ package struct HelmRemoval: Codable, Sendable {
         }
     }
 
-    private func remove(_ objects: [HelmObject], _ lock: HelmLock, _ cluster: ReleaseObjects, _ limit: Duration)
+    private func remove(_ objects: [HelmObject], _ lock: HelmLock, _ cluster: ReleaseObjects, _ limit: WaitTimeout)
         async throws
     {
         var hooks: KubeHookRunner?

@@ -83,7 +83,7 @@ package struct ReleaseObjects: Sendable {
 
     /// Deletes the objects, each within its `limits`, except those to keep and those that another release has too.
     /// - Returns: the configs and secrets that are still in use.
-    func remove(_ objects: [HelmObject], timeout: Duration?) async throws -> [HelmObject] {
+    func remove(_ objects: [HelmObject], timeout: WaitTimeout?) async throws -> [HelmObject] {
         let owners: [String: String] = try await owners(near: objects)
         var remaining: [HelmObject] = []
         for kind in HelmObject.Kind.allCases {

@@ -16,11 +16,11 @@ package struct KubeHookRunner: Sendable {
     /// A release follows the hooks' delete policies, and reports the consequences of a failure itself.
     private var isRelease: Bool = false
     private let output: StatusOutput
-    private let timeout: Duration
+    private let timeout: WaitTimeout
     private let client: @Sendable (_ namespace: String?) -> Client
 
     init(
-        _ plan: KubePlan, _ choice: Choice, output: StatusOutput, timeout: Duration,
+        _ plan: KubePlan, _ choice: Choice, output: StatusOutput, timeout: WaitTimeout,
         client: @escaping @Sendable (_ namespace: String?) -> Client
     ) async throws {
         self.plan = plan
@@ -35,7 +35,7 @@ package struct KubeHookRunner: Sendable {
 
     /// - Parameter action: nil runs no hooks.
     init(
-        _ plan: KubePlan, release action: KubeHook.Action?, output: StatusOutput, timeout: Duration,
+        _ plan: KubePlan, release action: KubeHook.Action?, output: StatusOutput, timeout: WaitTimeout,
         client: @escaping @Sendable (_ namespace: String?) -> Client
     ) async throws {
         self.plan = plan
@@ -169,7 +169,7 @@ package struct KubeHookRunner: Sendable {
         do { ended = try await watch.job(id) } catch let error as CLIError where error.exit == .timeout {
             throw CLIError(
                 .timeout,
-                "\(name) did not finish within \(Format.duration(seconds: timeout.components.seconds)) and keeps "
+                "\(name) did not finish within \(Format.duration(seconds: watch.timeout.components.seconds)) and keeps "
                     + "running; \(consequence)",
                 hint: hint)
         }
@@ -187,7 +187,7 @@ package struct KubeHookRunner: Sendable {
             ended = try await watch.terminal.untilInterrupted { try await watch.job(id) }
         } catch let error as CLIError where error.exit == .timeout {
             throw CLIError(
-                .timeout, "\(name) did not finish within \(Format.duration(seconds: timeout.components.seconds))")
+                .timeout, "\(name) did not finish within \(Format.duration(seconds: watch.timeout.components.seconds))")
         }
         guard let ended else { throw CLIError(.interrupted, "interrupted during \(name)") }
         let isCompleted: Bool = ended.state == .completed

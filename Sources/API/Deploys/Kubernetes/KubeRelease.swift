@@ -54,7 +54,8 @@ struct KubeJobRuns: Sendable {
             }
             terminal.note("waiting for cancelled job `\(job.id)` to stop")
             _ = try await RolloutWatch(
-                client: client, app: job.id, terminal: terminal, timeout: .seconds(120), started: terminal.elapsed()
+                client: client, app: job.id, terminal: terminal, timeout: .exactly(.seconds(120)),
+                started: terminal.elapsed()
             ).job(job.id)
         }
     }

@@ -9,8 +9,7 @@ internal import Projects
 struct KubeRouting: Sendable {
     private let plan: KubePlan
     private var declared: [KubePlan.Route] = []
-    /// Routes that are written when all apps are ready: one that moves to another app, which no single release can do, and all of
-    /// them below feature level 7.
+    /// Routes that move to another app. No single release can do that, so they are written when all apps are ready.
     private(set) var late: [KubePlan.Route] = []
 
     /// - Parameter leaving: secrets that are about to be deleted.
@@ -32,10 +31,8 @@ struct KubeRouting: Sendable {
                 if let old, old.app != route.spec.app {
                     try await release(route, from: old, client(namespace))
                     late.append(route)
-                } else if plan.level >= .level7 {
+                } else {
                     declared.append(route)
-                } else if old != route.spec {
-                    late.append(route)
                 }
             }
         }
@@ -56,7 +53,6 @@ struct KubeRouting: Sendable {
     /// The value of `ServiceSpec.routes` for the service of an app.
     /// - Parameter isPlan: leaves out the secrets of the files, which are written after the plans and before the apps.
     func routes(of app: KubePlan.App, isPlan: Bool) -> [DeclaredRoute]? {
-        guard plan.level >= .level7 else { return nil }
         let coming: [String?] = plan.files.filter { isPlan && $0.namespace == app.namespace }.map(\.file.name)
         return declared.filter { $0.namespace == app.namespace && $0.spec.app == app.name }.map { route in
             var spec: WebRouteSpec = route.spec

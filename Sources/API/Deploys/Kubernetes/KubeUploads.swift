@@ -41,27 +41,18 @@ struct KubeUploads: Sendable {
                     terminal.note("warning: \(error.message.printable)")
                     checked[Self.key(of: app)] = try await client.call(AppAPI.plan, app.name, body: request).value
                 }
-            } catch let error as CLIError where leaving.contains(where: { Self.isInTheWay($0, in: error) }) {
-                blocking.formUnion(leaving.filter { Self.isInTheWay($0, in: error) })
+            } catch let error as CLIError where leaving.contains(where: { Self.isOwner($0, in: error) }) {
+                blocking.formUnion(leaving.filter { Self.isOwner($0, in: error) })
             } catch let error as CLIError where error.code == Problem.Code.portConflict.rawValue {
                 // Another app of this import may give the port up first.
-                guard plan.apps.contains(where: { Self.isPortOwner($0.name, in: error) }) else { throw error }
+                guard plan.apps.contains(where: { Self.isOwner($0.name, in: error) }) else { throw error }
             }
         }
     }
 
-    private static func isInTheWay(_ app: String, in error: CLIError) -> Bool {
-        guard error.exit == .conflict else { return false }
-        if error.owner != nil { return isPortOwner(app, in: error) }
-        // Released wording: below feature level 7, only the message names the app that has a volume.
-        return ["`", "/"].contains { error.message.contains("\($0)\(app)`") }
-    }
-
-    /// Whether a port conflict names this app as the one that publishes the port.
-    static func isPortOwner(_ app: String, in error: CLIError) -> Bool {
-        if let owner = error.owner { return owner.kind == "app" && owner.name == app }
-        // Released wording: below feature level 6, only the end of the message names the owner.
-        return ["`", "/"].contains { error.message.hasSuffix("\($0)\(app)`") }
+    /// Whether a conflict names this app as the one that has the port or the volume.
+    static func isOwner(_ app: String, in error: CLIError) -> Bool {
+        error.exit == .conflict && error.owner?.kind == "app" && error.owner?.name == app
     }
 
     /// Whether a file is written before the apps: no app brings it, or it is missing and a job may need it first.

@@ -35,7 +35,7 @@ package struct KubeWriter: Sendable {
 
     func write(_ given: KubePlan, hooks choice: KubeHookRunner.Choice) async throws {
         try await check(given)
-        try await write(KubeHookRunner(given, choice, output: output, timeout: wait.deadline, client: client))
+        try await write(KubeHookRunner(given, choice, output: output, timeout: wait.timeout, client: client))
     }
 
     /// Applies a revision of a Helm release, which has checked that the objects are its own.
@@ -43,7 +43,7 @@ package struct KubeWriter: Sendable {
         try await check(given)
         try await write(
             KubeHookRunner(
-                given, release: release?.action, output: output, timeout: wait.deadline, client: client))
+                given, release: release?.action, output: output, timeout: wait.timeout, client: client))
     }
 
     /// Plans the apps as `write` does, and names the losses.
@@ -51,7 +51,7 @@ package struct KubeWriter: Sendable {
 
     private func planApps(_ plan: KubePlan, isDryRun: Bool) async throws -> KubeUploads {
         let uploads: KubeUploads = try await KubeUploads(
-            plan, release, isDryRun: isDryRun, client: client, terminal: terminal, timeout: wait.deadline)
+            plan, release, isDryRun: isDryRun, client: client, terminal: terminal, timeout: wait.timeout.duration)
         for loss in uploads.losses { terminal.note("warning: \(loss.printable)") }
         return uploads
     }
@@ -127,7 +127,7 @@ package struct KubeWriter: Sendable {
         for index in indices {
             guard let app = pending[index], !app.isOverdue else { continue }
             do {
-                try await finish(app, within: min(Self.patience, wait.deadline / 2), since: started)
+                try await finish(app, within: .exactly(min(Self.patience, wait.timeout.duration / 2)), since: started)
                 pending[index] = nil
             } catch let error as CLIError where error.exit == .timeout {
                 pending[index]?.isOverdue = true
@@ -143,8 +143,8 @@ package struct KubeWriter: Sendable {
             // Without --timeout, wait as long as the release may take.
             let checks = app.app.services.flatMap(\.containers).compactMap(\.health)
             let slowest = Duration.milliseconds((checks.map(\.patienceMilliseconds).max() ?? 0) + 60_000)
-            let limit =
-                wait.timeoutMilliseconds == nil ? max(WaitDeadline.byDefault(slowest), wait.deadline) : wait.deadline
+            let limit: WaitTimeout =
+                wait.timeout.isDefault ? .byDefault(max(slowest, wait.timeout.duration)) : wait.timeout
             try await finish(app, within: limit, since: terminal.elapsed())
         }
         pending = [:]
@@ -177,13 +177,13 @@ package struct KubeWriter: Sendable {
         let client = client(app.namespace)
         let request = try await uploads.request(for: app, client)
         do {
-            return try await client.call(AppAPI.put, app.name, body: request, timeout: wait.deadline)
+            return try await client.call(AppAPI.put, app.name, body: request, timeout: wait.timeout.duration)
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: app.name, client: client)
         }
     }
 
-    private func finish(_ pending: Pending, within limit: Duration, since started: Duration) async throws {
+    private func finish(_ pending: Pending, within limit: WaitTimeout, since started: Duration) async throws {
         let (name, answer) = (pending.app.name, pending.answer)
         // A new version of a file it mounts is a release, too.
         let operation = answer.operation ?? answer.value.rollout.flatMap { $0.state == .running ? $0.id : nil }

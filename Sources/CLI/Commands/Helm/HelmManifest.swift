@@ -113,7 +113,7 @@ extension HelmManifest {
         }
     }
 
-    /// A daemon of 0.3.0 sends no limits and enforces none.
+    /// A revision that version 0.3.0 stored has no limits.
     private func isUnguarded(_ revision: HelmRelease.Revision, _ cluster: HelmCluster) async throws -> Bool {
         guard revision.restricted, content.limits == nil else { return false }
         return try await cluster.client(nil).call(TokenAPI.whoAmI).value.namespace == nil

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import AppCommands
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import Deploys
 internal import FeatureAPI
@@ -42,7 +43,9 @@ struct HelmUninstall: AsyncParsableCommand {
         let wait = WaitSettings(timeoutMilliseconds: try DurationParser.milliseconds(timeout, flag: "--timeout"))
         let cluster: HelmCluster = try await HelmCluster(name, global, scope).resolved()
         let output: Output = cluster.output, terminal: Terminal = cluster.terminal
-        guard var release = try await cluster.unlockedRelease(timeout: wait.deadline, isDryRun: dryRun, yes: yes) else {
+        guard
+            var release = try await cluster.unlockedRelease(timeout: wait.timeout.duration, isDryRun: dryRun, yes: yes)
+        else {
             guard ignoreNotFound else { throw CLIError(HelmRelease.unknown(name)) }
             return output.note("release `\(name)` is not installed")
         }

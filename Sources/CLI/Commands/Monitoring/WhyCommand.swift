@@ -73,13 +73,8 @@ package struct WhyCommand: AsyncParsableCommand {
         }
         var failure: CLIError
         do { return try await why(kind, name) } catch let error as CLIError { failure = error }
-        // Nodes before 0.4.0 reject all kinds but the first four as a usage error.
-        if kind == "volume", failure.exit == .usage {
-            let view: WhyView = Self.explain(try await client.call(VolumeAPI.get, name).value)
-            return (view, Array(try JSON.encode(view)))
-        }
         // A database also goes by the name of its app or its service.
-        if kind == "database", failure.exit == .usage || failure.exit == .notFound {
+        if kind == "database", failure.exit == .notFound {
             return try await why("app", try await client.call(DatabaseAPI.get, name).value.app)
         }
         guard failure.exit == .notFound, kind == "app" || kind == "node" else { throw failure }
@@ -97,20 +92,6 @@ package struct WhyCommand: AsyncParsableCommand {
             failure.hint = "did you mean `\(nearest)`? \(failure.hint ?? "")"
         }
         throw failure
-    }
-
-    private static func explain(_ volume: VolumeView) -> WhyView {
-        var answer: String =
-            "volume `\(volume.name)` is " + (volume.node.isEmpty ? "not on a node yet" : "on node `\(volume.node)`")
-        if let node: String = volume.standby?.node, let age: Int64 = volume.standby?.ageSeconds {
-            answer += "; its standby copy on `\(node)` is \(DurationText.text(milliseconds: age * 1_000)) old"
-        }
-        let items: [WhyView.Item] = [
-            WhyView.Item(about: "volume \(volume.name)", reason: volume.lost),
-            WhyView.Item(about: "standby of volume \(volume.name)", reason: volume.standby?.reason),
-        ].filter { $0.reason != nil }
-        return WhyView(
-            kind: "volume", name: volume.name, answer: answer, items: items, causes: WhyView.Cause.grouped(items))
     }
 
     /// `APP/SERVICE` is answered with its app, `APP.N` with its task.

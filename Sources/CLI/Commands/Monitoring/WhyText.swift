@@ -14,8 +14,7 @@ enum WhyText {
 
     static func rendered(_ view: WhyView, _ style: Style, namespaceFlag: String = "") -> String {
         let width: Int = max(widthMin, style.width ?? defaultWidth)
-        // Nodes before 0.4.0 send only causes, and those before 0.3.0 only items.
-        let findings: [Finding] = view.findings ?? (view.causes ?? WhyView.Cause.grouped(view.items)).map(finding)
+        let findings: [Finding] = view.findings ?? []
         var text: [String] = (view.summary ?? view.answer).wrapped(to: width)
         for var finding in findings {
             let object: Finding.Object = finding.object
@@ -66,13 +65,6 @@ enum WhyText {
         // Without a command, the log may be all that names the cause.
         let isLogFirst: Bool = finding.code == "task_failing" && finding.command == nil
         return statement + (isShort || isLogFirst ? evidence + fix : fix + evidence)
-    }
-
-    private static func finding(_ cause: WhyView.Cause) -> Finding {
-        var finding = Finding(cause.reason, .cluster, about: cause.about)
-        (finding.replicas, finding.at) = (cause.replicas, cause.at)
-        (finding.taskName, finding.log) = (cause.taskName, cause.log ?? [])
-        return finding
     }
 
     /// Many programs colour their logs. Any other control character becomes `?` when the line is printed.

@@ -103,14 +103,12 @@ struct Hivemind: AsyncParsableCommand {
             return CLIExitStatus.ok.rawValue
         }
         let given =
-            DockerImport.translated(leading.rest) ?? OldSpellings.renamingCommand(HelmCommand.translated(leading.rest))
+            DockerImport.translated(leading.rest) ?? HelmCommand.translated(leading.rest)
         let isKnown = UsageError.isKnown(given, root: tree(for: given))
         let command = isKnown ? given : inOwnWords(given)
-        let verb: [String]? = UsageError.verbName(command, root: tree(for: command))
-        let verbWords: Int? = verb?.count
+        let verbWords: Int? = UsageError.verb(command, root: tree(for: command))?.words
         let end = EndTime(command, verbWords: verbWords)
-        let moved: [String] = OldSpellings.renamingFlags(
-            leading.moved(into: end.words, verbWords: verbWords), of: verb?.joined(separator: " ") ?? "")
+        let moved: [String] = leading.moved(into: end.words, verbWords: verbWords)
         var terminal = Terminal.current
         let arguments: [String], server: Context?
         do {
@@ -154,7 +152,7 @@ struct Hivemind: AsyncParsableCommand {
     static func isCommand(_ name: String) -> Bool { UsageError.isKnown([name], root: tree(for: [name])) }
 
     private static func inOwnWords(_ given: [String]) -> [String] {
-        let words = OldSpellings.renamingCommand(DockerVerbs.translated(given) ?? given)
+        let words = DockerVerbs.translated(given) ?? given
         return UsageError.renamed(words, root: Hivemind.self) ?? words
     }
 

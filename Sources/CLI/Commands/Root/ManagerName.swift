@@ -46,6 +46,7 @@ enum ManagerName {
         Phrase("models", "model"), Phrase("models list", "model status"), Phrase("models ls", "model status"),
         Phrase("models get", "model status"), Phrase("models info", "model status"),
         Phrase("models delete", "model undeploy"), Phrase("policy", "admission"),
+        Phrase("policy get", "admission info"),
         Phrase("models describe", "app info"), Phrase("models history", "app history"),
         Phrase("models apply", "model apply", watch: .always),
         Phrase("models promote", "model promote", watch: .always),
@@ -171,7 +172,6 @@ enum ManagerName {
     }
 
     private static func command(_ words: [String], _ options: [String], typed: [String]) -> Reading {
-        let words: [String] = OldSpellings.renamingCommand(words)
         guard let verb = UsageError.verb(words, root: Hivemind.self) else { return .command(options + words) }
         let head: [String] = Array(words.prefix(verb.words))
         let rest: [String] = options + words.dropFirst(verb.words)

@@ -143,11 +143,16 @@ extension ServerOptions {
         let isTyped: Bool = arguments.contains { names.contains(String($0.prefix { $0 != "=" })) }
         guard isTyped || terminal.setting("HIVEMIND_SERVER") != nil, let verb = verb() else { return (arguments, nil) }
         let flags: VerbFlags = VerbFlags(verb.type)
+        let verifiesServer: Bool = flags.has("--address") && flags.has("--ca-digest")
+        // These verbs take the file of the global `--ca` as their own `--ca-file`.
+        let arguments: [String] = arguments.map { (word: String) -> String in
+            verifiesServer && word.prefix { $0 != "=" } == "--ca" ? "--ca-file" + word.dropFirst(4) : word
+        }
         var (values, rest) = flags.extract(names, from: Array(arguments.dropFirst(verb.words)))
         let head: [String] = Array(arguments.prefix(verb.words))
         let own: ArraySlice<String> = rest.prefix { $0 != "--" }
         if own.first == "--help" || own.first == "-h" { return (head + rest, nil) }
-        if flags.has("--address"), flags.has("--ca-digest") {
+        if verifiesServer {
             guard let server = values["--server"] else { return (arguments, nil) }
             // `login` and `context create` verify the server themselves, and ask about an unknown authority.
             rest += ["--address", try address(server)]

@@ -147,11 +147,6 @@ enum UsageError {
         return last.configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
     }
 
-    /// The words that name the verb, without aliases; nil where they name none.
-    static func verbName(_ arguments: [String], root: any ParsableCommand.Type) -> [String]? {
-        verbPath(arguments, root)?.dropFirst().map { $0._commandName }
-    }
-
     /// The verb, and how many words name it; nil where they name none.
     static func verb(
         _ arguments: [String], root: any ParsableCommand.Type

@@ -34,12 +34,8 @@ package enum DeclarationWatch {
     {
         let end: Duration = terminal.elapsed() + limit
         while true {
-            let all: [DeclarationView]
-            do {
-                all = try await client.call(AutomationAPI.list).value.items.filter { $0.namespace == app.namespace }
-            } catch let error as CLIError where error.exit == .notFound {
-                // An older daemon has no declarations.
-                return []
+            let all: [DeclarationView] = try await client.call(AutomationAPI.list).value.items.filter {
+                $0.namespace == app.namespace
             }
             guard let open = all.first(where: { $0.state == .removing || $0.app == app.name && $0.state == .pending })
             else {

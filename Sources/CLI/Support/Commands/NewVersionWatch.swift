@@ -8,13 +8,13 @@ internal import Model
 package struct NewVersionWatch: Sendable {
     package let client: Client
     package let output: Output
-    package let timeout: Duration
+    package let timeout: WaitTimeout
     /// On `terminal.elapsed`.
     package let started: Duration
     /// `secret` or `config`.
     package let kind: String
 
-    package init(client: Client, output: Output, timeout: Duration, started: Duration, kind: String) {
+    package init(client: Client, output: Output, timeout: WaitTimeout, started: Duration, kind: String) {
         self.client = client
         self.output = output
         self.timeout = timeout

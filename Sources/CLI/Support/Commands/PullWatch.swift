@@ -53,7 +53,7 @@ package struct PullWatch: Sendable {
             if terminal.isErrorTTY { wait() }
             while let ended = try await group.next() {
                 if let answer = ended { return answer }
-                // A daemon of 0.1.0 does not know it: then there is nothing more to show.
+                // Progress is not worth an error.
                 guard let progress = try? await client.silent.call(endpoint).value.items else { continue }
                 if let own = progress.first(where: { $0.image == image }) { show(Self.lines(own)) }
                 wait()

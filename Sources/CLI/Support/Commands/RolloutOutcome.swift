@@ -55,7 +55,7 @@ package struct RolloutOutcome: Sendable {
             return await showKept(answer.value)
         }
         let watch = RolloutWatch(
-            client: client, app: app, terminal: terminal, timeout: try wait.deadline(), started: started)
+            client: client, app: app, terminal: terminal, timeout: try wait.limit(), started: started)
         let isUnchanged = answer.status == 200 && operation == nil
         // Without a new release, declarations may still be retried or resumed. The last operation reports them.
         let declares: Bool = answer.value.services.contains { $0.spec.automation != nil || $0.spec.routes != nil }
@@ -101,14 +101,7 @@ package struct RolloutOutcome: Sendable {
             return output.next("app start \(app)")
         }
         if tellRest(view.value) { return }
-        let isStrict: Bool = verb == "deploy"
-        if let ended, ended.notes != nil {
-            try verdict.report(ended, isStrict: isStrict)
-        } else if view.value.services.contains(where: { $0.spec.automation != nil }) {
-            // The operations of version 0.3.0 end before the declarations are written.
-            let key: ObjectKey = ObjectKey(namespace: view.value.namespace, name: app)
-            try await DeclarationWatch.wait(for: key, isStrict: isStrict, client, output)
-        }
+        if let ended { try verdict.report(ended, isStrict: verb == "deploy") }
         output.next("logs \(app) -f", "ps \(app)")
     }
 

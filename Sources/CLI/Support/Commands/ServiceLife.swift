@@ -62,7 +62,7 @@ package struct ServiceLife: Sendable {
     }
 
     package func run(_ parts: [Part], wait: WaitOptions, started: Duration) async throws {
-        let timeout = try wait.deadline()
+        let timeout = try wait.limit()
         var answers: [Answer<AppView>] = []
         if parts.count > 1 {
             // A name that is wrong leaves the others as they are.

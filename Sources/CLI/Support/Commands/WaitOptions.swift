@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 package import ArgumentParser
 package import Deploys
 internal import Parse
@@ -13,7 +14,9 @@ package struct WaitOptions: ParsableArguments {
 
     package init() {}
 
-    package func deadline() throws -> Duration { try settings().deadline }
+    package func deadline() throws -> Duration { try limit().duration }
+
+    package func limit() throws -> WaitTimeout { try settings().timeout }
 
     package func settings() throws -> WaitSettings {
         let milliseconds = try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") }

@@ -67,6 +67,8 @@ package struct Terminal: Sendable {
     package var variables: @Sendable () -> [String: String]
     /// Home directory of a user of this machine.
     package var homeDirectory: @Sendable (_ user: String) -> String?
+    /// Whether clients refuse to write to a cluster that is too old.
+    package var checksClusterVersion: Bool = true
 
     package init(
         isOutputTTY: Bool, isErrorTTY: Bool, isInputTTY: Bool, width: Int,

@@ -24,7 +24,8 @@ extension Terminal {
 
     /// A client that prints its notes and asks its questions on the current terminal.
     package static func client(transport: any Transport, namespace: String?) -> Client {
-        let client: Client = Client(transport: transport, namespace: namespace) { Terminal.current.note($0) }
+        var client: Client = Client(transport: transport, namespace: namespace) { Terminal.current.note($0) }
+        if Terminal.current.checksClusterVersion { client.versionCheck = VersionCheck() }
         return client.confirmingSharedWrites(yes: nil)
     }
 }

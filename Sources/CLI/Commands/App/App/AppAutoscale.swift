@@ -107,8 +107,17 @@ struct AppAutoscale: AsyncParsableCommand {
             if rules.value.items.isEmpty { output.next("app autoscale \(name) --min 2 --max 10 --cpu 70") }
             return
         }
-        let present = try await client.call(AppAPI.getAutoscale, name)
-        let rules = present.value.items
+        let answer = try await client.edit(AppAPI.getAutoscale, AppAPI.putAutoscale, name) { present in
+            try rule(of: name, service: service, changing: present?.items ?? [])
+        }
+        try output.show(json: answer.body, names: [name]) { _ in
+            "`\(name)` autoscales between \(answer.value.min) and \(plural(answer.value.max, "replica"))\n"
+        }
+        Self.tell(answer.value, output)
+        output.next("app autoscale \(name)", "stats \(name)")
+    }
+
+    private func rule(of name: String, service: String?, changing rules: [AutoscaleView]) throws -> AutoscaleRequest {
         let old =
             rules.first { $0.service == service ?? name } ?? (service == nil && rules.count == 1 ? rules.first : nil)
         guard let max = max ?? old?.max else {
@@ -134,12 +143,7 @@ struct AppAutoscale: AsyncParsableCommand {
         if rule.cpuPercent == nil, rule.memoryPercent == nil, rule.requestsPerSecond == nil, rule.command == nil {
             rule.cpuPercent = 70
         }
-        let answer = try await client.call(AppAPI.putAutoscale, name, body: rule)
-        try output.show(json: answer.body, names: [name]) { _ in
-            "`\(name)` autoscales between \(answer.value.min) and \(plural(answer.value.max, "replica"))\n"
-        }
-        Self.tell(answer.value, output)
-        output.next("app autoscale \(name)", "stats \(name)")
+        return rule
     }
 
     private var isChange: Bool {

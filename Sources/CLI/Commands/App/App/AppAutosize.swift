@@ -63,20 +63,20 @@ struct AppAutosize: AsyncParsableCommand {
                 "vertical autoscaling of `\(name)` is off; the size is unchanged\n"
             }
         }
-        let present: Answer<ItemList<AutosizeView>> = try await client.call(SizingAPI.list, name)
-        let views: [AutosizeView] = present.value.items
-        guard isChange else { return try show(present, of: name, output) }
+        guard isChange else { return try show(try await client.call(SizingAPI.list, name), of: name, output) }
         let services: [String] = try await client.call(AppAPI.get, name).value.services.map(\.name)
         let target: String = service ?? (services.count == 1 ? services[0] : name)
-        let old: AutosizeView? = views.first { $0.service == target }
-        var rule: AutosizeRule = AutosizeRule(service: service)
-        for resource in SizedResource.allCases {
-            rule[min: resource] = given[min: resource] ?? old?.rule[min: resource]
-            rule[max: resource] = given[max: resource] ?? old?.rule[max: resource]
+        let answer: Answer<AutosizeView> = try await client.edit(SizingAPI.list, SizingAPI.put, name) { present in
+            let old: AutosizeView? = present?.items.first { $0.service == target }
+            var rule: AutosizeRule = AutosizeRule(service: service)
+            for resource in SizedResource.allCases {
+                rule[min: resource] = given[min: resource] ?? old?.rule[min: resource]
+                rule[max: resource] = given[max: resource] ?? old?.rule[max: resource]
+            }
+            rule.windowSeconds = given.windowSeconds ?? old?.rule.windowSeconds
+            do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+            return rule
         }
-        rule.windowSeconds = given.windowSeconds ?? old?.rule.windowSeconds
-        do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
-        let answer: Answer<AutosizeView> = try await client.call(SizingAPI.put, name, body: rule)
         try output.show(json: answer.body, names: [name]) { _ in
             "`\(target == name ? name : "\(name)/\(target)")` is sized automatically: \(answer.value.rule.summary)\n"
         }

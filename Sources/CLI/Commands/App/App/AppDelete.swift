@@ -57,7 +57,7 @@ package struct AppDelete: AsyncParsableCommand {
         let terminal = Terminal.current
         let words = try apps.required()
         let (client, output) = try global.connect(scope)
-        _ = try wait.deadline()
+        _ = try wait.limit()
         guard !deletesVolumes || !wait.isNotWaiting else {
             throw CLIError.usage(
                 "--volumes cannot be used with --no-wait: volumes can be deleted only after the app is gone",
@@ -88,7 +88,7 @@ package struct AppDelete: AsyncParsableCommand {
         let reply = try await client.send(AppAPI.delete, name)
         if !wait.isNotWaiting {
             let watch = RolloutWatch(
-                client: client, app: name, terminal: terminal, timeout: try wait.deadline(), started: started)
+                client: client, app: name, terminal: terminal, timeout: try wait.limit(), started: started)
             try await terminal.wait(
                 interrupted: "stopped waiting; the deletion of `\(name)` continues",
                 hint: "run `hivemind app ls\(output.context)` to see its progress"

@@ -104,7 +104,7 @@ package struct AppDeploy: AsyncParsableCommand {
         let checked: AppPlanView? =
             plan != nil || review.needsPlan(terminal, yes: isConfirmed)
             ? try await planned.check(client, holding: plan, login: login, timeout: timeout) : nil
-        let headers = try await review.settle(checked, client, terminal, yes: isConfirmed)
+        let headers = try review.settle(checked, terminal, yes: isConfirmed)
         let answer: Answer<AppView>
         do {
             answer = try await login.retrying { [plan, request] in

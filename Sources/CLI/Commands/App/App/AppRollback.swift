@@ -58,10 +58,6 @@ package struct AppRollback: AsyncParsableCommand {
         for gap in answer.value.warnings ?? [] where gap.code == .rolledBack {
             output.note("warning: \(gap.message.printable)")
         }
-        // The number of replicas is kept, and the release may be one of a single one.
-        for service in answer.value.services {
-            try await client.warnForOlderCluster(of: SharedWrites(from: nil, to: service.spec), before: "", yes: true)
-        }
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollback")
         try await outcome.finish(answer, wait: wait, started: started)
     }

@@ -42,13 +42,6 @@ struct AppScale: AsyncParsableCommand {
         let output = try global.result(scope)
         let client = global.client(scope).confirmingSharedWrites(yes: yes)
         let (name, service) = try part(of: try await KindName.meant([word], client).first ?? word)
-        if replicas > 1, let app = try await CurrentApp.find(name, client), let index = app.service(service) {
-            var scaled = app.services[index]
-            scaled.replicas = replicas
-            try await client.warnForOlderCluster(
-                of: SharedWrites(from: app.services[index], to: scaled), before: "scale `\(name)` to \(replicas)",
-                yes: yes)
-        }
         let answer = try await client.call(AppAPI.scale, name, body: ScaleRequest(service: service, replicas: replicas))
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "scaling")
         try await outcome.finish(answer, wait: wait, started: started)

@@ -39,7 +39,7 @@ package struct AppStop: AsyncParsableCommand {
             let life = ServiceLife(client: client, output: output, action: .stop)
             return try await life.run(parts, wait: wait, started: started)
         }
-        let timeout = try wait.deadline()
+        let timeout = try wait.limit()
         let known = given.count > 1 ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []

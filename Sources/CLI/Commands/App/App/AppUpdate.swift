@@ -113,11 +113,6 @@ struct AppUpdate: AsyncParsableCommand {
         var attempt = 1
         while true {
             let (app, index, services) = try await changed(change, name, client)
-            if attempt == 1 {
-                try await client.warnForOlderCluster(
-                    of: SharedWrites(from: app.services[index], to: services[index]),
-                    before: "update `\(name)` anyway", yes: yes)
-            }
             // The user names this size on purpose, even if it repeats an earlier deploy.
             let isResize: Bool = services[index].resources != app.services[index].resources
             var request: PutAppRequest = PutAppRequest(services: services, canary: canary)

@@ -43,7 +43,7 @@ package struct DownCommand: AsyncParsableCommand {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let (client, output) = try global.connect(scope)
-        let timeout = try wait.deadline()
+        let timeout = try wait.limit()
         var chosen = self.project
         // Volumes of every profile go with it.
         if chosen.profile.isEmpty { chosen.profile = ["*"] }

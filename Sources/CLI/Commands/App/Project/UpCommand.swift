@@ -151,11 +151,6 @@ package struct UpCommand: AsyncParsableCommand {
         if let refusal { throw refusal }
         guard !dryRun, let checked else { return }
 
-        for service in made.services where !scale.isEmpty {
-            try await client.warnForOlderCluster(
-                of: SharedWrites(from: deploy.current?.services.first { $0.name == service.name }, to: service),
-                before: "run \(plural(service.replicas, "replica")) of `\(service.name)`", yes: yes)
-        }
         // A release starts every service of an app. Where others are to stay stopped, the named ones are only started.
         guard deploy.resting.isEmpty else {
             let built: [String: String] = try await build(deploy, client)

@@ -49,7 +49,7 @@ struct RolloutStatus: AsyncParsableCommand {
 
     private func follow(_ name: String, _ client: Client, _ output: Output, _ started: Duration) async throws {
         let watch: RolloutWatch = RolloutWatch(
-            client: client, app: name, terminal: output.terminal, timeout: try wait.deadline(), started: started)
+            client: client, app: name, terminal: output.terminal, timeout: try wait.limit(), started: started)
         var app: Answer<AppView> = try await client.call(AppAPI.get, name)
         // A newer deploy may supersede the rollout during the wait.
         while !wait.isNotWaiting, let rollout = app.value.rollout, rollout.state == .running, rollout.rest == nil {

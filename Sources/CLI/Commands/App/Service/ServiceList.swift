@@ -45,12 +45,6 @@ struct ServiceList: WatchableVerb {
     }
 
     private func externals(_ client: Client) async throws -> [ExternalServiceView] {
-        do {
-            let answer = try await client.call(ExternalServiceAPI.list, query: read.query)
-            return answer.value.items
-        } catch let error as CLIError where error.exit == .notFound {
-            // A node of an earlier version has none.
-            return []
-        }
+        try await client.call(ExternalServiceAPI.list, query: read.query).value.items
     }
 }

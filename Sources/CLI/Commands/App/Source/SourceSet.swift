@@ -108,9 +108,8 @@ struct SourceSet: AsyncParsableCommand {
         guard previews == nil || previewDomain == nil else {
             throw CLIError.usage("--preview-domain cannot be used with --previews or --no-previews")
         }
-        // A daemon before 0.5.0 knows only the domain.
+        // `--no-previews` also removes the domain.
         (body.previews, body.previewDomain) = (previews, previews == false ? "" : previewDomain)
-        if previews == true { try await RouteOption.requireSupport(watch.client) }
         body.domains = list(try await route.adding(to: domain, app: watch.name, watch.client))
         // In the API, an empty text removes all variables. An empty file must not do that.
         func variableFile(_ file: String?) throws -> Secret? {
@@ -121,7 +120,6 @@ struct SourceSet: AsyncParsableCommand {
         body.variables = try Self.changes(env, removing: envRm, flag: "--env", watch.output.terminal)
         body.previewVariables = try Self.changes(
             previewEnv, removing: previewEnvRm, flag: "--preview-env", watch.output.terminal)
-        if body.variables != nil || body.previewVariables != nil { try await Self.requireVariables(watch.client) }
         if let buildMemory {
             // In the API, 0 removes the setting. A size of 0 must still be rejected as too small.
             body.buildMemoryBytes =
@@ -129,9 +127,6 @@ struct SourceSet: AsyncParsableCommand {
         }
         let answer: Answer<SourceView> = try await watch.client.call(SourceAPI.set, watch.name, body: body)
         watch.output.note("saved the source of app `\(watch.name)`")
-        if body.domains?.isEmpty == false, answer.value.settings.domains == nil {
-            watch.output.note("warning: the node is older than version 0.4.0, and has ignored --domain")
-        }
         if answer.value.settings.credentials != nil, answer.value.settings.git?.hasPrefix("http://") == true {
             watch.output.note("warning: the repository uses plain HTTP, so the credentials are sent unencrypted")
         }
@@ -150,13 +145,5 @@ struct SourceSet: AsyncParsableCommand {
             changes.append(KeptProject.Variable(name: name, value: Secret(value)))
         }
         return changes.isEmpty ? nil : changes
-    }
-
-    /// An older daemon would ignore these fields, and make the caller the owner of the source.
-    private static func requireVariables(_ client: Client) async throws {
-        guard let level = await client.featureLevel(), level < .level8 else { return }
-        throw CLIError(
-            .conflict, "setting or removing single variables needs version 0.5.0 on all nodes: nothing was changed",
-            hint: "upgrade the nodes, or give all variables with --env-file")
     }
 }

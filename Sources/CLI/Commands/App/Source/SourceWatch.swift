@@ -18,7 +18,7 @@ struct SourceWatch: Sendable {
         name = try app.required()
         (client, output) = try global.connect(scope)
         isWaiting = !wait.isNotWaiting
-        deadline = WaitDeadline(timeout: try wait.deadline(), started: output.terminal.elapsed())
+        deadline = WaitDeadline(timeout: try wait.limit(), started: output.terminal.elapsed())
     }
 
     func finish(_ accepted: Answer<SourceView>) async throws {

@@ -78,16 +78,10 @@ struct AdminProfile: AsyncParsableCommand {
         output.note("profiling node \(Validation.shown(name)) for \(seconds)s")
         let request = ProfileRequest(
             seconds: seconds, type: type.flatMap { ProfileRequest.Kind(rawValue: $0.rawValue) })
-        let profile: ProfileView
-        // Released wording: daemons up to version 0.2.0 lack the route, and send no cause.
-        do {
-            profile = try await client.call(
-                ProfileAPI.record, name, body: request,
-                timeout: .seconds(seconds + ProfileRequest.processingSecondsMax + 10)
-            ).value
-        } catch let error as CLIError where error.message.hasPrefix("there is nothing at ") {
-            throw CLIError(.conflict, "the daemon cannot record profiles", hint: "upgrade it to 0.3.0 or later")
-        }
+        let profile: ProfileView = try await client.call(
+            ProfileAPI.record, name, body: request,
+            timeout: .seconds(seconds + ProfileRequest.processingSecondsMax + 10)
+        ).value
         let time: String = String(profile.startedAt.description.filter(\.isNumber).prefix(14))
         var written = Written(node: profile.node, seconds: profile.seconds, graphs: [])
         for graph in profile.graphs {

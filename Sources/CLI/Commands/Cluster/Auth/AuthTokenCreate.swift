@@ -54,15 +54,6 @@ struct AuthTokenCreate: AsyncParsableCommand {
         request.rotate = rotate
         let made = try await client.call(TokenAPI.create, body: request)
         let view = made.value
-        let ignoresRights: Bool = words != nil && view.without == nil
-        if ignoresRights || (rotate != nil && view.rotate == nil) {
-            // An older node ignores the fields that it does not know.
-            let flag: String = ignoresRights ? "--without" : "--rotate"
-            _ = try await client.send(TokenAPI.delete, view.id)
-            throw CLIError(
-                .conflict, "this node's version does not support \(flag); no token was created",
-                hint: "upgrade the node first")
-        }
         try output.show(json: made.body, names: [view.id]) { _ in
             """
             token \(view.id) created (expires \(view.expiresAt), shown only once):

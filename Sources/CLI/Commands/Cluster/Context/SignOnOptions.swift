@@ -44,16 +44,11 @@ struct SignOnOptions: ParsableArguments {
         (result.token, result.nextToken) = (nil, nil)
         let client: Client = Terminal.client(transport: terminal.remote(result), namespace: nil)
         let session: APITokenView
-        do {
-            if sso {
-                session = try await deviceFlow(client, namespace: namespace, terminal)
-            } else {
-                let request = TokenExchange(token: try readToken(terminal), rule: trustRule, namespace: namespace)
-                session = try await client.call(OIDCAPI.exchange, body: request).value
-            }
-        } catch let error as CLIError where error.cause == .unknownPath {
-            throw CLIError(
-                .general, "this node does not support single sign-on", hint: "upgrade it, or use an API token")
+        if sso {
+            session = try await deviceFlow(client, namespace: namespace, terminal)
+        } else {
+            let request = TokenExchange(token: try readToken(terminal), rule: trustRule, namespace: namespace)
+            session = try await client.call(OIDCAPI.exchange, body: request).value
         }
         result.token = session.token
         result.session = Context.Session(token: session.id, expiresAt: session.expiresAt, isExchanged: !sso)

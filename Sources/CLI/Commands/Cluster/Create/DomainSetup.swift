@@ -28,13 +28,7 @@ struct DomainSetup: Sendable {
         if wanted.servesDNS, cluster.serveDns != true { patch.serveDns = true }
         guard patch != ClusterPatch() else { return cluster }
         board.show("cluster", "setting up \(domain)")
-        let changed: ClusterView = try await client.call(ClusterAPI.patch, body: patch).value
-        guard changed.domain == domain else {
-            throw CLIError(
-                .conflict, "the installed version of Hivemind has no cluster domain",
-                hint: "upgrade the nodes: hivemind cluster upgrade PACKAGE")
-        }
-        return changed
+        return try await client.call(ClusterAPI.patch, body: patch).value
     }
 
     /// Its `warning` names the step without which it does not work.

@@ -56,11 +56,8 @@ struct FleetConnect: AsyncParsableCommand {
         do {
             answer = try await global.client().call(FleetAPI.put, body: request)
         } catch var error as CLIError {
-            // Released wording: a daemon of 0.3.0 sends no cause.
-            let isDenied = error.cause == .hubDenied || error.message.hasPrefix("the hub rejected the token")
-            let isUnreachable = error.cause == .hubUnreachable || error.message.hasPrefix("cannot reach the hub")
-            if isDenied { error.exit = .authentication }
-            if isUnreachable, error.exit != .timeout { error.exit = .connection }
+            if error.cause == .hubDenied { error.exit = .authentication }
+            if error.cause == .hubUnreachable, error.exit != .timeout { error.exit = .connection }
             throw error
         }
         try output.show(json: answer.body, names: [name]) { style in

@@ -11,8 +11,7 @@ struct DrainRest {
     private let count: Int
 
     init(_ items: [WhyView.Item]) {
-        // Nodes before 0.3.0 identify a task only in `about`.
-        let tasks = items.filter { $0.task != nil || $0.about.hasPrefix("task ") }
+        let tasks = items.filter { $0.task != nil }
         kept = tasks.filter { item in item.reason.map { $0.code != .nodeDrained } ?? false }
         ending = tasks.filter { $0.reason?.code == .nodeDrained && $0.reason?.hint != nil }
         count = tasks.count
@@ -22,7 +21,7 @@ struct DrainRest {
 
     /// A job is waited for. What runs once is not: a service of a Compose file without `restart` counts as such, and never ends.
     var canMoveVolumes: Bool {
-        isSettled && ending.allSatisfy(Self.runsOnce) && kept.contains { $0.reason?.code == .volumeElsewhere }
+        isSettled && ending.allSatisfy { $0.runsOnce == true } && kept.contains { $0.reason?.code == .volumeElsewhere }
     }
 
     /// What the drain waits for, once nothing is on its way.
@@ -35,9 +34,4 @@ struct DrainRest {
     }
 
     private var isSettled: Bool { !ending.isEmpty && kept.count + ending.count == count }
-
-    private static func runsOnce(_ item: WhyView.Item) -> Bool {
-        // Released wording: nodes before 0.3.0 show it only by their hint.
-        item.runsOnce ?? (item.reason?.hint?.contains("hivemind app restart ") == true)
-    }
 }

@@ -32,7 +32,7 @@ struct NodeRemove: AsyncParsableCommand {
         let names = try nodes.required("node")
         let (client, output) = try global.connect()
         let kind = names.count == 1 ? "node" : "nodes"
-        for line in try await Self.warnings(for: names, client, now: output.terminal.now()) {
+        for line in try await Self.warnings(for: names, client) {
             output.terminal.note(line.printable)
         }
         try output.terminal.confirm("permanently remove \(kind) \(EachOf.list(names))", yes: yes)
@@ -46,41 +46,18 @@ struct NodeRemove: AsyncParsableCommand {
         output.next("node ls", "cluster status")
     }
 
-    private static func warnings(for names: [String], _ client: Client, now: Timestamp) async throws -> [String] {
-        do {
-            let query: [(String, String)] = [("node", names.joined(separator: ","))]
-            let ready: [String] = try await client.call(NodeAPI.list).value.items.filter { $0.state == "ready" }
-                .map(\.name)
-            return try await client.call(RiskAPI.list, query: query).value.items.compactMap { risk in
-                let loss: DataRisk.Loss = risk.ifNodeDies
-                guard loss.amount != .nothing, let node = risk.node else { return nil }
-                let way: String = loss.recovery.map { "; afterwards, run: \($0)" } ?? ""
-                let canMove: Bool = risk.kind == .volume && ready.contains(node)
-                let move: String =
-                    canMove ? "; to lose nothing, first run: hivemind node drain \(node) --move-volumes" : ""
-                return "warning: \(risk.subject) is on node `\(node)`: you lose \(loss.text)\(way)\(move)"
-            }
-        } catch let error as CLIError where error.exit == .notFound {
-            // Nodes before 0.4.0 have no such route.
-            return try await volumes(on: names, client).map { warning($0, now: now) }
+    private static func warnings(for names: [String], _ client: Client) async throws -> [String] {
+        let query: [(String, String)] = [("node", names.joined(separator: ","))]
+        let ready: [String] = try await client.call(NodeAPI.list).value.items.filter { $0.state == "ready" }
+            .map(\.name)
+        return try await client.call(RiskAPI.list, query: query).value.items.compactMap { risk in
+            let loss: DataRisk.Loss = risk.ifNodeDies
+            guard loss.amount != .nothing, let node = risk.node else { return nil }
+            let way: String = loss.recovery.map { "; afterwards, run: \($0)" } ?? ""
+            let canMove: Bool = risk.kind == .volume && ready.contains(node)
+            let move: String =
+                canMove ? "; to lose nothing, first run: hivemind node drain \(node) --move-volumes" : ""
+            return "warning: \(risk.subject) is on node `\(node)`: you lose \(loss.text)\(way)\(move)"
         }
-    }
-
-    private static func volumes(on names: [String], _ client: Client) async throws -> [VolumeView] {
-        let nodes = try await client.call(NodeAPI.list).value.items.filter { node in
-            names.contains(node.name) || names.contains("\(node.id)")
-        }
-        return try await client.call(VolumeAPI.list).value.items.filter { volume in
-            volume.oldCopyOf == nil && nodes.contains { $0.name == volume.node }
-        }
-    }
-
-    private static func warning(_ volume: VolumeView, now: Timestamp) -> String {
-        let key = ObjectKey(namespace: volume.namespace, name: volume.name)
-        let scope = ObjectKey.flag(namespace: volume.namespace)
-        let users = volume.usedBy.isEmpty ? "" : ", used by \(EachOf.list(volume.usedBy)),"
-        let fact = "warning: volume `\(key)`\(users) will be lost with node `\(volume.node)`"
-        guard let age = Format.age(volume.lastBackupAt, now: now) else { return "\(fact); it has no known backup" }
-        return "\(fact); its latest backup is \(age) old: hivemind volume restore \(volume.name) --from latest\(scope)"
     }
 }

@@ -35,12 +35,10 @@ struct NodeSetPublicAddress: AsyncParsableCommand {
         let output = try global.result()
         var patch = NodePatch()
         patch.publicAddresses = addresses
-        let view = try await global.client().call(NodeAPI.patch, node, body: patch)
+        let client: Client = global.client()
+        try await client.requireSupportedCluster()
+        let view = try await client.call(NodeAPI.patch, node, body: patch)
         let found: [String] = view.value.publicAddresses ?? []
-        // An older daemon ignores the field.
-        guard auto || !found.isEmpty else {
-            throw CLIError(.conflict, "the daemon does not support public addresses", hint: "upgrade it to 0.5.0")
-        }
         try output.show(json: view.body, names: [view.value.name]) { _ in
             found.isEmpty
                 ? "node `\(view.value.name)` knows no public address\n"

@@ -33,7 +33,7 @@ struct StayingVolumes {
     ) async throws -> Self? {
         let bound = staying.filter { $0.reason?.code == .volumeElsewhere }
         var kept: [TaskView] = []
-        for task in tasks where bound.contains(where: { Self.isAbout(task, $0) }) {
+        for task in tasks where bound.contains(where: { $0.task == task.id }) {
             let app = try await global.client(namespace: task.namespace)
                 .call(AppAPI.get, task.app)
             if app.value.services.contains(where: { $0.name == task.service && !writesPath($0.spec) }) {
@@ -46,12 +46,6 @@ struct StayingVolumes {
         let nodes = try await client.call(NodeAPI.list)
         let found = Self(on: node, tasks: kept, volumes: volumes.value.items, nodes: nodes.value.items)
         return found.volumes.isEmpty ? nil : found
-    }
-
-    private static func isAbout(_ task: TaskView, _ item: WhyView.Item) -> Bool {
-        if let id = item.task { return id == task.id }
-        // Nodes before 0.3.0 identify a task only in `about`.
-        return item.about.hasPrefix("task \(task.id) ")
     }
 
     /// Then its tasks stay on their node, wherever their volumes go.

@@ -54,25 +54,23 @@ struct QuotaSet: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.client(namespace: quota.namespace)
-        var limits = NamespaceQuota()
-        if !reset {
-            let present = try await client.call(QuotaAPI.get, quota.namespace)
-            limits = present.value.limits ?? limits
-        }
-        if let cpus { limits.cpuMillis = try SizeParser.cpuMillis(cpus, flag: "--cpus") }
-        if let memory { limits.memoryBytes = try SizeParser.bytes(memory, flag: "--memory") }
-        limits.apps = apps ?? limits.apps
-        limits.tasks = tasks ?? limits.tasks
-        limits.volumes = volumes ?? limits.volumes
         let stored = try storage.limits()
-        for (kind, limit) in stored { limits[kind] = limit }
         guard !stored.isEmpty || cpus != nil || memory != nil || apps != nil || tasks != nil || volumes != nil else {
             throw CLIError.usage(
                 "no limit specified",
                 hint: "specify a limit such as --cpus 8 --memory 16Gi, or run `hivemind quota rm NAME` to delete "
                     + "the quota")
         }
-        let answer = try await client.call(QuotaAPI.put, quota.namespace, body: limits)
+        let answer = try await client.edit(QuotaAPI.get, QuotaAPI.put, quota.namespace) { present in
+            var limits: NamespaceQuota = (reset ? nil : present?.limits) ?? NamespaceQuota()
+            if let cpus { limits.cpuMillis = try SizeParser.cpuMillis(cpus, flag: "--cpus") }
+            if let memory { limits.memoryBytes = try SizeParser.bytes(memory, flag: "--memory") }
+            limits.apps = apps ?? limits.apps
+            limits.tasks = tasks ?? limits.tasks
+            limits.volumes = volumes ?? limits.volumes
+            for (kind, limit) in stored { limits[kind] = limit }
+            return limits
+        }
         try output.show(json: answer.body, names: [quota.namespace]) { style in
             Table(QuotaText.columns, [QuotaText.cells(answer.value)]).rendered(style)
                 + (stored.isEmpty ? "" : QuotaText.storage(answer.value).map { "\n" + $0.rendered(style) } ?? "")

@@ -9,7 +9,7 @@ struct PausedSchedules {
     private let grants: [GrantView]
 
     static func among(_ crons: [CronView], _ client: Client) async -> PausedSchedules {
-        // Nodes before 0.4.0 have no such route.
+        // The list of schedules is useful without it.
         guard !crons.isEmpty, let all = try? await client.call(GrantAPI.list).value.items else {
             return PausedSchedules(grants: [])
         }

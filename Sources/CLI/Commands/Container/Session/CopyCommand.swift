@@ -96,11 +96,11 @@ package struct CopyCommand: AsyncParsableCommand {
     private func send(_ path: String, _ inside: String, _ task: TaskID, _ client: Client, _ terminal: Terminal)
         async throws
     {
+        try await client.requireSupportedCluster()
         var pump: FilePump?
         if path != "-" {
-            let sparse = await client.featureLevel() ?? .first >= .level6
             pump = try FilePump.reading(
-                terminal.absolutePath(path) + (Self.isContent(path) ? "/." : ""), sparse: sparse)
+                terminal.absolutePath(path) + (Self.isContent(path) ? "/." : ""))
         }
         let faults = CopyFaults()
         let code = try await SessionClient(client: client).run(

@@ -26,13 +26,7 @@ package struct Checkup: Codable, Sendable {
     var unchecked: [String]
 
     package init(_ client: Client) async throws {
-        let report: FindingReport
-        do {
-            report = try await client.call(SystemAPI.findings).value
-        } catch let error as CLIError where error.exit == .notFound || error.exit == .permission {
-            // A daemon before 0.4.0 has no such route, and tells that only to admins.
-            report = try await Self.reportOfOlderDaemon(client)
-        }
+        let report: FindingReport = try await client.call(SystemAPI.findings).value
         // These report a risk that its owner may have chosen, so they do not change the exit code.
         let risks: Set<String> = ["no_backup", "recovery_code_unconfirmed", "too_few_voters"]
         func optional(_ codes: Set<String>) -> [Item]? {
@@ -66,37 +60,5 @@ package struct Checkup: Codable, Sendable {
         let part: String? = finding.about == "\(object.kind) \(object.name)" ? nil : finding.about ?? service
         let problem: String = (part.map { "\($0): " } ?? "") + (finding.guess ? "probably: " : "") + finding.message
         return Item(about: about, problem: problem, remedy: finding.advice)
-    }
-
-    private static func reportOfOlderDaemon(_ client: Client) async throws -> FindingReport {
-        let status: StatusView = try await client.call(SystemAPI.status).value
-        var findings: [Finding] = status.conditions.map { (text: String) -> Finding in
-            let isLimit: Bool = status.runtime.isReady && status.runtime.conditions.contains(text)
-            return Finding(
-                isLimit ? "node_limit" : "node_condition", .node(status.node), text, severity: isLimit ? .note : .error,
-                fix: status.obstacles?.first { $0.message == text }?.hint)
-        }
-        for app in try await client.call(AppAPI.list).value.items
-        where app.status == .failed || app.status == .degraded || app.reason?.code == .crashLoop {
-            let flag: String = ObjectKey.flag(namespace: app.namespace)
-            findings.append(
-                Finding(
-                    "task_failing", Finding.Object("app", namespace: app.namespace, name: app.name),
-                    app.replicas.summary + (app.reason.map { ": \($0.message)" } ?? ""),
-                    fix: app.reason?.hint ?? "run `hivemind why app \(app.name)\(flag)`"))
-        }
-        // A daemon of 0.1.0 has no alerts.
-        for alert in (try? await client.call(AlertAPI.list).value.items) ?? [] where alert.endedAt == nil {
-            let name: String = alert.kind == "cluster" ? "" : alert.name
-            let object = Finding.Object(
-                alert.kind == "cron" ? "schedule" : alert.kind, namespace: alert.namespace, name: name)
-            // Without a leader, the alerts about nodes and voters are out of date.
-            let isStale: Bool = status.leader == nil && alert.rule == AlertRule.quorumAtRisk.rawValue
-            guard !isStale, alert.kind != "app" || !findings.contains(where: { $0.object == object }) else { continue }
-            findings.append(Finding(alert.rule, object, alert.message, fix: alert.hint))
-        }
-        return FindingReport(
-            findings: findings, checked: ["this node", "apps", "alerts"],
-            unchecked: ["containers, routes and the network: the daemon is older than this CLI"])
     }
 }

@@ -79,7 +79,6 @@ struct LogTargetAdd: AsyncParsableCommand {
             apps: apps.isEmpty ? nil : apps, namespaces: namespaces.isEmpty ? nil : namespaces,
             traces: traces ? true : nil)
         request.audit = audit ? true : nil
-        if audit { try await requireAuditSupport() }
         let target = try await global.client().call(LogTargetAPI.put, name, body: request)
         try output.show(json: target.body, names: [name]) { _ in
             "\(traces ? "traces" : audit ? "audit log entries" : "logs") are now sent to `\(name)` at "
@@ -89,15 +88,6 @@ struct LogTargetAdd: AsyncParsableCommand {
             output.terminal.note("warning: UDP can lose entries without notice; use syslog+tls:// or syslog://")
         }
         output.next("log-target ls", "log-target rm \(name)")
-    }
-
-    /// A node of version 0.2.0 would ignore `audit`, and send container logs to the target.
-    private func requireAuditSupport() async throws {
-        do { _ = try await global.client().call(ComplianceAPI.auditRetention) } catch let error as CLIError
-            where error.exit == .notFound
-        {
-            throw CLIError(.conflict, "this node cannot forward the audit log", hint: "upgrade it to 0.3.0 or later")
-        }
     }
 
     /// Without those that are empty.

@@ -84,7 +84,7 @@ struct NetworkExposure: AsyncParsableCommand {
         let entries = apps.value.items.flatMap(Self.entries).map { Self.restricted($0, guarded) }.sorted {
             ($0.hostPort, $0.protocol.rawValue, $0.app) < ($1.hostPort, $1.protocol.rawValue, $1.app)
         }
-        let routes: [WebRouteView] = try await Self.routes(client)
+        let routes: [WebRouteView] = try await client.call(RouteAPI.list).value.items
         let domains: [Domain] = Self.domains(of: routes, apps.value.items)
         let uiURL: String? = try await Self.uiURL(client)
         let hostServices: [HostService] = apps.value.items.flatMap(Self.hostServices)
@@ -135,15 +135,6 @@ struct NetworkExposure: AsyncParsableCommand {
         }
     }
 
-    private static func routes(_ client: Client) async throws -> [WebRouteView] {
-        do { return try await client.call(RouteAPI.list).value.items } catch let error as CLIError
-            where error.exit == .notFound
-        {
-            // A node of an earlier version has no domains.
-            return []
-        }
-    }
-
     private static func domains(of routes: [WebRouteView], _ apps: [AppView]) -> [Domain] {
         var domains: [Domain] = []
         for route in routes where route.spec.redirect == nil {
@@ -178,13 +169,7 @@ struct NetworkExposure: AsyncParsableCommand {
 
     /// Services whose published ports are not for everybody.
     private static func guarded(_ client: Client) async throws -> [NetworkMatrixView.Item] {
-        do {
-            let matrix = try await client.call(NetworkPolicyAPI.matrix)
-            return matrix.value.items.filter { $0.clients != nil }
-        } catch let error as CLIError where error.exit == .notFound {
-            // A node of an earlier version has no policies.
-            return []
-        }
+        try await client.call(NetworkPolicyAPI.matrix).value.items.filter { $0.clients != nil }
     }
 
     private static func restricted(_ entry: Entry, _ guarded: [NetworkMatrixView.Item]) -> Entry {

@@ -127,8 +127,31 @@ package struct RouteAdd: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         // The daemon knows which route a short name means, and its settings must be kept.
         if address.isShort, let existing = try await Self.find(address, client) { address = existing.address }
-        let routes = try await client.call(RouteAPI.list)
-        let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
+        var routes: [WebRouteView] = []
+        let answer = try await client.edit(RouteAPI.get, RouteAPI.put, address) { _ in
+            // Unlike the route itself, the list leaves out other namespaces.
+            routes = try await client.call(RouteAPI.list).value.items
+            return try spec(at: address, changing: reset ? nil : routes.first { $0.address == address }?.spec)
+        }
+        address = answer.value.address
+        try output.show(json: answer.body, names: [address.description]) { _ in
+            "\(answer.value.url) routes to \(RouteText.goal(answer.value))\n"
+        }
+        for reason in answer.value.notes {
+            output.note("note: \(reason.message)")
+            if reason != answer.value.reason, let hint = reason.hint { output.note("hint: \(hint)") }
+        }
+        if let text = answer.value.inherited?.text { output.note("note: the route inherits \(text)") }
+        if answer.value.traceState == .propagating {
+            output.note("note: spans are not exported; add a collector with `hivemind log-target create --traces`")
+        }
+        for warning in RouteWarnings.all(address, answer.value.spec, among: routes) {
+            output.note("warning: \(warning)")
+        }
+        output.next("route check \(address)")
+    }
+
+    private func spec(at address: WebAddress, changing known: WebRouteSpec?) throws -> WebRouteSpec {
         guard let name = app ?? known?.app else {
             let why: String =
                 reset ? "--reset clears the app of route `\(address)`" : "route `\(address)` does not exist yet"
@@ -139,29 +162,7 @@ package struct RouteAdd: AsyncParsableCommand {
                 .conflict, "`\(address)` already routes to app `\(known.app)`: nothing was changed",
                 hint: "delete the existing route first: hivemind route rm \(address)")
         }
-        let wanted: WebRouteSpec = try spec(changing: known ?? WebRouteSpec(app: name))
-        let answer = try await client.call(RouteAPI.put, address, body: wanted)
-        address = answer.value.address
-        try output.show(json: answer.body, names: [address.description]) { _ in
-            "\(answer.value.url) routes to \(RouteText.goal(answer.value))\n"
-        }
-        for reason in answer.value.notes {
-            output.note("note: \(reason.message)")
-            if reason != answer.value.reason, let hint = reason.hint { output.note("hint: \(hint)") }
-        }
-        if let text = answer.value.inherited?.text { output.note("note: the route inherits \(text)") }
-        if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
-            output.note("warning: the daemon ignored --circuit-breaker; upgrade it to 0.4.0 or later")
-        } else if wanted.level == .level6, answer.value.spec.level < .level6 {
-            output.note("warning: the daemon ignored the tracing options; upgrade it to 0.3.0 or later")
-        }
-        if answer.value.traceState == .propagating {
-            output.note("note: spans are not exported; add a collector with `hivemind log-target create --traces`")
-        }
-        for warning in RouteWarnings.all(address, wanted, among: routes.value.items) {
-            output.note("warning: \(warning)")
-        }
-        output.next("route check \(address)")
+        return try spec(changing: known ?? WebRouteSpec(app: name))
     }
 
     private static func find(_ address: WebAddress, _ client: Client) async throws -> WebRouteView? {
@@ -235,7 +236,7 @@ package struct RouteAdd: AsyncParsableCommand {
 }
 
 extension WebRouteView {
-    /// Its state's reason, and why browsers reject its certificate. A daemon before 0.5.0 reports only some causes of that.
+    /// Its state's reason, and why browsers reject its certificate.
     var notes: [Reason] { [reason, certificateWarning ?? certificateReason].compactMap(\.self) }
 }
 

@@ -74,11 +74,13 @@ struct RouteAuthority: AsyncParsableCommand {
             throw CLIError.usage("cannot use --off with other settings", hint: "remove --off or the other flags")
         }
         if off { _ = try await client.send(RouteAPI.deleteAuthority) }
-        var answer = try await client.call(RouteAPI.getAuthority)
-        if isChange {
-            let file = try ca.map { String(decoding: try output.terminal.readFile(.file($0)), as: UTF8.self) }
-            answer = try await client.call(RouteAPI.putAuthority, body: try changed(answer.value.acme, authority: file))
-        }
+        let file = try ca.map { String(decoding: try output.terminal.readFile(.file($0)), as: UTF8.self) }
+        let answer =
+            isChange
+            ? try await client.edit(RouteAPI.getAuthority, RouteAPI.putAuthority) {
+                try changed($0?.acme, authority: file)
+            }
+            : try await client.call(RouteAPI.getAuthority)
         let view = answer.value
         if pem {
             guard let text = view.localAuthority else {

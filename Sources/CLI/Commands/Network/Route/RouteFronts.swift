@@ -42,13 +42,10 @@ struct RouteFronts: AsyncParsableCommand {
             throw CLIError.usage("cannot use --off with other settings", hint: "remove --off or the other flags")
         }
         if off { _ = try await client.send(RouteAPI.deleteFronts) }
-        var answer = try await client.call(RouteAPI.getFronts)
-        if isChange {
-            var fronts = answer.value
-            if !trustedIps.isEmpty { fronts.trustedIps = try Self.ranges(trustedIps, "--trusted-ips") }
-            if !proxyProtocol.isEmpty { fronts.proxyProtocol = try Self.ranges(proxyProtocol, "--proxy-protocol") }
-            answer = try await client.call(RouteAPI.putFronts, body: fronts)
-        }
+        let answer =
+            isChange
+            ? try await client.edit(RouteAPI.getFronts, RouteAPI.putFronts) { try changed($0 ?? WebFronts()) }
+            : try await client.call(RouteAPI.getFronts)
         let fronts = answer.value
         try output.show(json: answer.body, names: []) { _ in
             func text(_ ranges: [IPSubnet]?) -> String {
@@ -58,6 +55,13 @@ struct RouteFronts: AsyncParsableCommand {
                 + "\(text(fronts.proxyProtocol))\n"
         }
         output.next(fronts.isEmpty ? "route trusted-proxies --trusted-ips 10.0.5.0/24" : "route logs -f")
+    }
+
+    private func changed(_ present: WebFronts) throws -> WebFronts {
+        var fronts: WebFronts = present
+        if !trustedIps.isEmpty { fronts.trustedIps = try Self.ranges(trustedIps, "--trusted-ips") }
+        if !proxyProtocol.isEmpty { fronts.proxyProtocol = try Self.ranges(proxyProtocol, "--proxy-protocol") }
+        return fronts
     }
 
     private static func ranges(_ texts: [String], _ flag: String) throws(CLIError) -> [IPSubnet] {

@@ -45,7 +45,7 @@ struct ConfigSet: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let started = Terminal.current.elapsed(), timeout = try wait.deadline()
+        let started = Terminal.current.elapsed(), timeout = try wait.limit()
         let output = try global.result(scope)
         let (name, data) = try content(output.terminal)
         do throws(Problem) { try Validation.configData(data) } catch { throw CLIError(error) }

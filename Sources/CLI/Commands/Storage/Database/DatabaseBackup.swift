@@ -63,7 +63,8 @@ struct DatabaseBackup: AsyncParsableCommand {
                 "backups of database `\(name)` are off\n"
             }
         }
-        let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.backUp, name, body: request)
+        let first: Answer<DatabaseView> = try await watch.client.withoutVersionCheck.call(
+            DatabaseAPI.backUp, name, body: request)
         let last: DatabaseView = try await watch.follow(first, "backup") {
             try DatabaseWatch.hasFinished(
                 first.value, in: $0, hint: "check the bucket, its endpoint and its credentials")

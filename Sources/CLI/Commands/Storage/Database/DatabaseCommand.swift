@@ -38,8 +38,8 @@ struct DatabaseWatch {
     init(_ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions, patience: Duration? = nil) throws {
         (client, output) = try global.connect(scope)
         isWaiting = !wait.isNotWaiting
-        let usual: Duration? = wait.timeout == nil ? patience.map(WaitDeadline.byDefault) : nil
-        deadline = WaitDeadline(timeout: try usual ?? wait.deadline(), started: output.terminal.elapsed())
+        let usual: WaitTimeout? = wait.timeout == nil ? patience.map(WaitTimeout.byDefault) : nil
+        deadline = WaitDeadline(timeout: try usual ?? wait.limit(), started: output.terminal.elapsed())
     }
 
     /// Polls until `isDone`, then prints `text`. With `--no-wait`, it only reports the start.

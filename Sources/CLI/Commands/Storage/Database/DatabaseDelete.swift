@@ -29,7 +29,7 @@ struct DatabaseDelete: AsyncParsableCommand {
 
     func run() async throws {
         let (client, output) = try global.connect(scope)
-        let timeout: Duration = try wait.deadline()
+        let timeout: WaitTimeout = try wait.limit()
         let name: String = try name.database()
         func waitUntilGone(_ app: String) async throws {
             try await RolloutWatch(

@@ -54,12 +54,6 @@ struct DatabaseRestore: AsyncParsableCommand {
         }
         let current: DatabaseView = try await watch.client.call(DatabaseAPI.get, try name.database()).value
         let name: String = current.name
-        // An older daemon would ignore these fields, and restore the newest backup.
-        guard current.dataId != nil || !empty && dataId == nil && from != Self.cluster else {
-            throw CLIError(
-                .conflict, "the daemon is too old for --empty, --data-id and --from cluster",
-                hint: "upgrade the cluster")
-        }
         if empty { return try await startEmpty(name, watch) }
         (request.dataId, request.fromCluster) = (dataId, from == Self.cluster ? true : nil)
         request.repository = try await bucket.repository(

@@ -98,8 +98,7 @@ struct ImageImport: AsyncParsableCommand {
                 made?.path ?? path, name: chosen, timeout: .milliseconds(limit)
             ) { progress.update([("", "importing \(shown): \($0)")]) }
         } catch var error as CLIError where Self.archiveCodes.contains(error.code ?? "") {
-            // Released wording: a daemon of 0.2.0 sends no cause.
-            if error.cause == .notImageArchive || error.message.hasPrefix("the archive has neither ") {
+            if error.cause == .notImageArchive {
                 error.hint = "to import a root file system, add an image name: hivemind image import FILE NAME"
             }
             // The daemon sees a stream and cannot name the file.

@@ -68,12 +68,12 @@ struct ImageScannerSet: AsyncParsableCommand {
     func run() async throws {
         let (client, output) = try global.connect()
         if off { return try await turnOff(client, output) }
-        var settings: ScannerSettings = ScannerSettings()
-        do { settings = try await client.call(ScanAPI.scanner).value } catch let error as CLIError
-            where error.exit == .notFound
-        {
-            // The first call starts from the defaults.
-        }
+        try show(try await client.edit(ScanAPI.scanner, ScanAPI.setScanner) { try changed($0) }, output)
+        output.next("image scan IMAGE")
+    }
+
+    private func changed(_ present: ScannerSettings?) throws -> ScannerSettings {
+        var settings: ScannerSettings = present ?? ScannerSettings()
         let texts: [(WritableKeyPath<ScannerSettings, String?>, String?)] = [
             (\.image, image), (\.database, database), (\.javaDatabase, javaDatabase), (\.timeout, timeout),
             (\.maxDatabaseAge, maxDatabaseAge), (\.every, every == "off" ? "" : every),
@@ -84,8 +84,7 @@ struct ImageScannerSet: AsyncParsableCommand {
         }
         if let memory { settings.memoryBytes = memory.isEmpty ? nil : try SizeParser.bytes(memory, flag: "--memory") }
         if !env.isEmpty { settings.environment = env == [""] ? nil : env }
-        try show(try await client.call(ScanAPI.setScanner, body: settings), output)
-        output.next("image scan IMAGE")
+        return settings
     }
 
     private func turnOff(_ client: Client, _ output: Output) async throws {

@@ -89,7 +89,7 @@ struct ModelPreemption: Sendable {
 
     private func watch(_ name: String) -> RolloutWatch {
         RolloutWatch(
-            client: client, app: name, terminal: output.terminal, timeout: Self.timeout,
+            client: client, app: name, terminal: output.terminal, timeout: .exactly(Self.timeout),
             started: output.terminal.elapsed())
     }
 }

@@ -59,9 +59,7 @@ struct ModelServeApply: AsyncParsableCommand {
             }
         } catch var error as CLIError {
             // The API advises verbs of apps; what a model has its definition says, and would say again at the next change.
-            // Released wording: below feature level 6 the problem has no cause.
-            let isTooFew: Bool = error.cause == .tooFewReplicas || error.hint?.contains("app scale") == true
-            if canary != nil, model.replicas < 2, isTooFew {
+            if canary != nil, model.replicas < 2, error.cause == .tooFewReplicas {
                 error.hint = "remove --canary, or set `replicas: 2` in the definition"
             }
             throw await ImageProblem.deployError(error, app: model.name, client: client)

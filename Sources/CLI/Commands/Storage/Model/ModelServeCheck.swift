@@ -70,7 +70,7 @@ struct ModelServeCheck: Sendable {
                 missing.append(name)
             }
         }
-        let installed = try await installed()
+        let installed = try await client.call(WeightsAPI.list).value.items
         guard missing.isEmpty else {
             let all = missing.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
             return [
@@ -100,14 +100,6 @@ struct ModelServeCheck: Sendable {
             ]
         }
         return [Item("weights", .pass, "\(Format.bytes(size)) in volume `\(names[0])` on `\(first.node)`")]
-    }
-
-    /// None where the daemon is older.
-    private func installed() async throws -> [WeightsView] {
-        do {
-            let list = try await client.call(WeightsAPI.list)
-            return list.value.items
-        } catch let error as CLIError where error.exit == .notFound { return [] }
     }
 
     /// What to do where a volume is missing.

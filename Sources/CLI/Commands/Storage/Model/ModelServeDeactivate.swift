@@ -26,7 +26,7 @@ struct ModelServeDeactivate: AsyncParsableCommand {
         let started = terminal.elapsed()
         let name = try model.required("model")
         let (client, output) = try global.connect(scope)
-        let timeout = try wait.deadline()
+        let timeout = try wait.limit()
         _ = try await ModelServeApp.find(name, client)
         var answer = try await client.call(AppAPI.stop, name)
         if !wait.isNotWaiting {

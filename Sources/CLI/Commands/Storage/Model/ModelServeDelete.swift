@@ -26,7 +26,7 @@ struct ModelServeDelete: AsyncParsableCommand {
         let terminal = Terminal.current
         let name = try model.required("model")
         let (client, output) = try global.connect(scope)
-        let timeout = try wait.deadline()
+        let timeout = try wait.limit()
         let known = try await ModelServeApp.find(name, client)
         try terminal.confirm("delete served model `\(name)`", yes: yes)
         let started = terminal.elapsed()

@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import Model
 
 struct ModelServePromote: AsyncParsableCommand {
@@ -41,10 +42,15 @@ struct ModelServePromote: AsyncParsableCommand {
         if strategy == .rolling {
             answer = try await client.call(AppAPI.rollout, name, body: RolloutRequest(.promote))
         } else if let rollout = app.rollout, rollout.state == .running, rollout.canary != nil || rollout.rest != nil {
-            answer = try await deployBlueGreen(app, client, output, started: started)
+            let promotion: BlueGreenPromotion = BlueGreenPromotion(app, request: try blueGreenRequest(app))
+            let sender: ManifestSender = ManifestSender(output: output) { _ in client }
+            try await sender.run(.promote(promotion: promotion), wait: try wait.settings())
+            var promoted: Answer<AppView> = try await client.call(AppAPI.get, name)
+            promoted.operation = promoted.value.rollout?.id
+            answer = promoted
         } else if app.status == .stopped {
             answer = try await client.call(AppAPI.start, name)
-        } else if app.rollout?.state != .running, await client.featureLevel() ?? .newest >= .level7 {
+        } else if app.rollout?.state != .running {
             var request: PutAppRequest = try blueGreenRequest(app)
             request.recreate = request.services.map(\.name)
             output.note("note: `\(name)` has no canary, so its current version starts on new replicas")
@@ -60,40 +66,5 @@ struct ModelServePromote: AsyncParsableCommand {
 
     private func blueGreenRequest(_ app: AppView) throws -> PutAppRequest {
         PutAppRequest(services: try CurrentApp.specs(of: app).map { try strategy.applied(to: $0) })
-    }
-
-    /// A deploy during a canary becomes a canary too, so the waiting version is rolled back and then deployed again.
-    private func deployBlueGreen(
-        _ app: AppView, _ client: Client, _ output: Output, started: Duration
-    ) async throws -> Answer<AppView> {
-        let staged: [ServiceSpec] = CurrentApp.specs(of: app)
-        let request: PutAppRequest = try blueGreenRequest(app)
-        // The progress of this step would report a rollback, which looks like a failure.
-        var silent: Terminal = output.terminal
-        silent.writeError = { _ in }
-        let watch: RolloutWatch = RolloutWatch(
-            client: client, app: app.name, terminal: silent, timeout: try wait.deadline(), started: started)
-        _ = try await DeployPlan(app: app.name, request: request).ask(client)
-        output.note("\(app.name): removing the canary before all new replicas start")
-        let aborted: Answer<AppView> = try await client.call(AppAPI.rollout, app.name, body: RolloutRequest(.abort))
-        do {
-            if let operation = aborted.operation,
-                try await output.terminal.untilInterrupted({ try await watch.operation(operation) }) == nil
-            {
-                throw CLIError(.interrupted, "the promotion of `\(app.name)` was interrupted")
-            }
-            return try await client.call(AppAPI.put, app.name, body: request)
-        } catch var error as CLIError {
-            // Usually the cluster has no capacity for both versions.
-            if let canary = app.rollout?.canary,
-                (try? await client.call(AppAPI.put, app.name, body: PutAppRequest(services: staged, canary: canary)))
-                    != nil
-            {
-                error.hint = "the new version is a canary again; promote it with --strategy rolling, or try again later"
-            } else {
-                error.hint = "the previous version is serving; run `hivemind model apply` to deploy the new one again"
-            }
-            throw error
-        }
     }
 }

@@ -41,7 +41,7 @@ struct SecretUpdate {
     private let watch: NewVersionWatch?
 
     init(_ client: Client, _ output: Output, _ wait: WaitOptions) throws {
-        let timeout: Duration = try wait.deadline()
+        let timeout: WaitTimeout = try wait.limit()
         let made = NewVersionWatch(
             client: client, output: output, timeout: timeout, started: output.terminal.elapsed(), kind: "secret")
         watch = wait.isNotWaiting ? nil : made

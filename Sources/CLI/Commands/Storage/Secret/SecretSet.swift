@@ -60,7 +60,7 @@ struct SecretSet: AsyncParsableCommand {
         guard fromCommand == nil || file == nil && value.isEmpty else {
             throw CLIError.usage("cannot use --from-command with --file or `-`", hint: "use only one of them")
         }
-        let name = try secret.required("secret"), timeout = try wait.deadline()
+        let name = try secret.required("secret"), timeout = try wait.limit()
         let (client, output) = try global.connect(scope)
         let content = SecretBytes(try read(name, output.terminal))
         do throws(Problem) { try Validation.secretData(content) } catch { throw CLIError(error) }

@@ -156,7 +156,7 @@ struct RegularBackup: ParsableArguments {
         ) {
             while true {
                 let view = try await client.call(VolumeAPI.backups, name).value
-                let schedule = schedules(of: view).first { $0.rule.directory == place }
+                let schedule = (view.schedules ?? []).first { $0.rule.directory == place }
                 if let schedule, let last = schedule.lastAt, last >= due {
                     return (schedule, view.files.first { $0.place == place })
                 }
@@ -176,16 +176,6 @@ struct RegularBackup: ParsableArguments {
         if let file { output.note("backed up \(Format.bytes(file.bytes)) to `\(file.path)`") }
     }
 
-    /// An older node sends its only schedule in the view itself.
-    private static func schedules(of view: VolumeBackupsView) -> [BackupScheduleView] {
-        guard view.schedules == nil, let rule = view.rule else { return view.schedules ?? [] }
-        return [
-            BackupScheduleView(
-                rule: rule, nextAt: view.nextAt, runningSince: view.runningSince, lastAt: view.lastAt,
-                reason: view.reason)
-        ]
-    }
-
     /// What there is, and how the last one went.
     static func show(volume name: String, _ client: Client, _ output: Output) async throws {
         let answer = try await client.call(VolumeAPI.backups, name, query: [("look", "true")])
@@ -193,7 +183,7 @@ struct RegularBackup: ParsableArguments {
         var blocks = [Block()]
         blocks[0].add("volume", view.volume)
         if view.rule == nil { blocks[0].add("when", "not scheduled") }
-        for (index, schedule) in schedules(of: view).enumerated() {
+        for (index, schedule) in (view.schedules ?? []).enumerated() {
             if index > 0 { blocks.append(Block()) }
             let (rule, failed) = (schedule.rule, schedule.reason == nil ? "" : ", failed")
             blocks[index].add("when", "\(rule.schedule) (\(rule.zone ?? "UTC"))")

@@ -74,7 +74,8 @@ struct VolumeBackup: AsyncParsableCommand {
 
     func run() async throws {
         let given = try volume.required("volume")
-        let (client, output) = try global.connect(scope)
+        let output: Output = try global.result(scope)
+        let client: Client = global.client(scope).withoutVersionCheck
         let name = try await VolumeName.resolve(given, client, output.terminal)
         if let deleteData { return try await delete(deleteData, of: name, client, output) }
         if test { return try await prove(name, output) }
@@ -138,7 +139,7 @@ struct VolumeBackup: AsyncParsableCommand {
         }
         let from = file ?? VolumeRestoreRequest.latest
         let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)
-        try await BackupNow(volume: name, client: global.client(scope), output: output)
+        try await BackupNow(volume: name, client: global.client(scope).withoutVersionCheck, output: output)
             .test(request)
     }
 

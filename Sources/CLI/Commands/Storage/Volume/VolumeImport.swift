@@ -51,21 +51,15 @@ struct VolumeImport: AsyncParsableCommand {
         if let path, !isDirectory { try TarFile.check(path, as: source) }
         let client = global.client(scope)
         let name = try await VolumeName.resolve(given, client, terminal)
-        let level = await client.featureLevel() ?? .newest
         let before = try await VolumeName.view(name, client)?.value
         let home = before.flatMap { $0.lost == nil && !$0.node.isEmpty ? $0 : nil }
-        guard home != nil || level >= .level6 else {
-            throw CLIError(
-                .conflict, "volume `\(name)` is not on any node, and some nodes run a version older than 0.3.0",
-                hint: "upgrade the nodes, or import into a new volume after `hivemind volume create NAME`")
-        }
         if let lost = before?.lost { try terminal.confirm("\(lost.message.printable); replace it", yes: yes) }
         let pause = VolumePause(client: client, terminal: terminal, volume: name, stops: stop)
         var users: [ServiceLife.Part] = []
         if let home { users = try await prepare(home, pause, client) }
 
         var pump: FilePump?
-        if let path, isDirectory { pump = try FilePump.reading("\(path)/.", sparse: level >= .level6) }
+        if let path, isDirectory { pump = try FilePump.reading("\(path)/.") }
         let (progress, faults) = (CopyProgress(output, "copied", total: nil), CopyFaults())
         let streams = SessionClient.Streams(
             input: path == nil ? terminal.readInput : nil, source: pump?.source ?? path, output: progress.take,

@@ -100,7 +100,7 @@ enum VolumeUsers {
             as CLIError
             where error.exit == .notFound || error.exit == .permission
         {
-            // A daemon of 0.1.0 has none, and a token may not see them.
+            // A token may not see them.
         }
         return volumes.map { volume in
             guard volume.usedBy.isEmpty else { return volume.usedBy }

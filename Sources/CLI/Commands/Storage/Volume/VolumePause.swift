@@ -87,6 +87,7 @@ struct VolumePause: Sendable {
     }
 
     private func watch(_ app: String) -> RolloutWatch {
-        RolloutWatch(client: client, app: app, terminal: terminal, timeout: Self.timeout, started: terminal.elapsed())
+        RolloutWatch(
+            client: client, app: app, terminal: terminal, timeout: .exactly(Self.timeout), started: terminal.elapsed())
     }
 }

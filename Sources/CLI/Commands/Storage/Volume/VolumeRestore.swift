@@ -72,11 +72,7 @@ struct VolumeRestore: AsyncParsableCommand {
                     empty ? "recreate volume `\(name)` without its data" : "restore the lost volume `\(name)`"
                 try terminal.confirm(question, yes: yes)
             }
-            do { outcome = try await copy(name, request, client, output, isInPlace: false) } catch let error as CLIError
-                where before == nil && node == nil && !empty && Self.needsExistingVolume(error)
-            {
-                outcome = try await createAndCopy(name, request, client, output)
-            }
+            outcome = try await copy(name, request, client, output, isInPlace: false)
         }
         let after = try await client.call(VolumeAPI.get, name)
         if let skipped = outcome?.skipped {
@@ -186,7 +182,7 @@ struct VolumeRestore: AsyncParsableCommand {
         return try await copy(name, request, client, output, isInPlace: true, pausing: users)
     }
 
-    /// - Returns: nil for a file, and from an older node.
+    /// - Returns: nil for a file.
     private func copy(
         _ name: String, _ request: VolumeRestoreRequest, _ client: Client, _ output: Output, isInPlace: Bool,
         pausing users: [ServiceLife.Part] = []
@@ -211,29 +207,6 @@ struct VolumeRestore: AsyncParsableCommand {
         }
         guard code == 0 else { throw faults.error(hint: "the volume was not changed") }
         return json.isEmpty || from == nil ? nil : try progress.result(VolumeRestoreOutcome.self, json)
-    }
-
-    // MARK: - Clusters with older nodes
-
-    /// Below feature level 6 a node restores only into a volume that exists, and version 0.2.0 takes `-` for a path.
-    static func needsExistingVolume(_ error: CLIError) -> Bool {
-        if let subject = error.subject { return error.exit == .notFound && subject.kind == "volume" }
-        // Released wording: daemons up to 0.2.0 send no subject.
-        return error.exit == .notFound && error.message.hasPrefix("no volume `")
-            || error.message.hasSuffix("is not the path of a directory")
-    }
-
-    private func createAndCopy(
-        _ name: String, _ request: VolumeRestoreRequest, _ client: Client, _ output: Output
-    ) async throws -> VolumeRestoreOutcome? {
-        let isNew = try await client.send(VolumeAPI.put, name).status == 201
-        do { return try await copy(name, request, client, output, isInPlace: true) } catch {
-            if isNew, (try? await client.send(VolumeAPI.delete, name)) == nil {
-                output.terminal.note(
-                    "warning: cannot delete the empty volume; delete it with: hivemind volume delete \(name)")
-            }
-            throw error
-        }
     }
 
     // MARK: - Afterwards

@@ -59,8 +59,9 @@ struct VolumeStandby: AsyncParsableCommand {
         }
         if off { return try await turnOff(name, present?.value, client, output) }
         if changesRule {
-            present = try await client.call(
-                StandbyAPI.put, name, body: try changed(present?.value.rule ?? StandbyRule()))
+            present = try await client.edit(StandbyAPI.get, StandbyAPI.put, name) {
+                try changed($0?.rule ?? StandbyRule())
+            }
         }
         if now { present = try await client.call(StandbyAPI.sync, name) }
         guard var answer = present else { return }

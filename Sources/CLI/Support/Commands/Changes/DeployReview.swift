@@ -9,7 +9,6 @@ internal import Model
 package struct DeployReview: Sendable {
     private let app: String
     private let current: CurrentApp?
-    private let writes: SharedWrites
     /// The losses that the flags ask for, such as fewer replicas: an update with the same flags has them too.
     private let intended: [DeployLoss]
     private var shown: [DeployLoss] = []
@@ -21,7 +20,6 @@ package struct DeployReview: Sendable {
         let spec: ServiceSpec = request.services[0]
         let there: ServiceSpec? = current?.services.first { $0.name == spec.name }
         intended = there.map { DeployLoss.between([$0], [change.applied(to: $0)]) } ?? []
-        writes = SharedWrites(from: there, to: ServiceChange.normalised(spec))
     }
 
     /// Whether `settle` needs a plan. Without a question, the answer of the deploy names the losses soon enough.
@@ -30,18 +28,11 @@ package struct DeployReview: Sendable {
     /// Warns, and asks on a terminal about what is grave.
     /// - Returns: headers for the write: a yes is about the app as it was shown.
     /// - Throws: `CLIError` after a no.
-    package mutating func settle(_ plan: AppPlanView?, _ client: Client, _ terminal: Terminal, yes: Bool) async throws
-        -> [String: String]
-    {
-        var isAsking: Bool = false
-        if needsPlan(terminal, yes: yes) {
-            let losses: [DeployLoss] = plan?.losses ?? []
-            show(losses, terminal)
-            shown = losses
-            isAsking = losses.contains { $0.isGrave && !isIntended($0) }
-        }
-        try await client.warnForOlderCluster(of: writes, before: "deploy `\(app)` anyway", yes: yes || isAsking)
-        guard isAsking, let current else { return [:] }
+    package mutating func settle(_ plan: AppPlanView?, _ terminal: Terminal, yes: Bool) throws -> [String: String] {
+        guard needsPlan(terminal, yes: yes), let current else { return [:] }
+        shown = plan?.losses ?? []
+        show(shown, terminal)
+        guard shown.contains(where: { $0.isGrave && !isIntended($0) }) else { return [:] }
         try terminal.confirm("deploy `\(app)` anyway", yes: false)
         return ["If-Match": "\"\(plan?.version ?? current.version)\""]
     }

@@ -14,15 +14,7 @@ package struct RouteOption: ParsableArguments {
     /// - Parameter domains: the values of `--domain`.
     package func adding(to domains: [String], app: String, _ client: Client) async throws -> [String] {
         guard route else { return domains }
-        try await Self.requireSupport(client)
         let name: String = try await client.call(RouteAPI.appDomain, app).value.domain
         return domains.contains(name) ? domains : domains + [name]
-    }
-
-    package static func requireSupport(_ client: Client) async throws {
-        guard let level = await client.featureLevel(), level < .level8 else { return }
-        throw CLIError(
-            .conflict, "names below a cluster domain need version 0.5.0 on all nodes: nothing was changed",
-            hint: "upgrade the nodes, or give a full domain")
     }
 }

@@ -24,7 +24,7 @@ package enum AppText {
                 block.add("image", "\(image) (\(users.joined(separator: ", ")))")
             }
         }
-        block.add("replicas", replicas(of: app).summary)
+        block.add("replicas", app.replicas.summary)
         addAddresses(of: app, to: &block, isRemote: isRemote)
         return block
     }
@@ -47,22 +47,6 @@ package enum AppText {
     private static func domainCell(of app: AppView) -> Cell {
         guard let domains = app.domains, let first = domains.min(by: { $0.count < $1.count }) else { return Cell(nil) }
         return Cell(domains.count > 1 ? "\(first) (+\(domains.count - 1) more)" : first)
-    }
-
-    private static func replicas(of app: AppView) -> ReplicaCounts {
-        let completed = app.services.reduce(0) { $0 + (replicas(of: $1).completed ?? 0) }
-        let all = app.replicas
-        return ReplicaCounts(
-            desired: all.desired, running: all.running, ready: all.ready, completed: all.completed ?? completed)
-    }
-
-    /// Daemons up to 0.2.0 do not count completed replicas, but give the service a reason.
-    private static func replicas(of service: ServiceView) -> ReplicaCounts {
-        let counts = service.replicas
-        guard counts.completed == nil, service.reason?.code == .completed else { return counts }
-        return ReplicaCounts(
-            desired: counts.desired, running: counts.running, ready: counts.ready,
-            completed: counts.desired - counts.running)
     }
 
     /// Names, virtual address and published ports.
@@ -90,7 +74,7 @@ package enum AppText {
         ])
         table.rows = apps.map { app in
             [
-                Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(replicas(of: app)),
+                Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(app.replicas),
                 Cell(app.release), imageCell(of: app), Cell(app.vip?.description), Cell(Format.ports(app.ports)),
                 Cell(Format.age(app.createdAt, now: now)), Cell(Format.reason(app.reason)),
             ]
@@ -167,7 +151,7 @@ package enum AppText {
         ])
         table.rows = services.map { service in
             [
-                Cell(service.name), Cell(service.namespace), Cell(service.app), Format.replicas(replicas(of: service)),
+                Cell(service.name), Cell(service.namespace), Cell(service.app), Format.replicas(service.replicas),
                 Cell(service.image), Cell(service.endpointMode.rawValue), Cell(service.vip?.description),
                 Cell(Format.ports(service.ports)),
                 Cell(service.endpoints.map(\.description).joined(separator: ", ")),
@@ -203,7 +187,7 @@ package enum AppText {
         block.add("reason", Format.reason(service.reason), .bad)
         block.add("image", service.image)
         block.add("digest", service.imageDigest)
-        block.add("replicas", replicas(of: service).summary)
+        block.add("replicas", service.replicas.summary)
         block.add("name", Format.name(service.name, service.app, service.namespace))
         block.add("mode", service.endpointMode.rawValue)
         block.add("balancing", service.spec.balance?.rawValue)

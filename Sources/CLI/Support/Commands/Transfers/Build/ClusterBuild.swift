@@ -18,13 +18,7 @@ struct ClusterBuild {
     func builder(for build: ImageBuild) async throws -> BuilderView? {
         let wanted: String? = terminal.setting("HIVEMIND_BUILDER")
         guard wanted == nil || wanted == "buildah" else { return nil }
-        let view: BuilderView
-        do { view = try await client.call(BuildAPI.builder).value } catch let error as CLIError
-            where error.exit == .notFound || error.code == Problem.Code.methodNotAllowed.rawValue
-        {
-            // Release 0.3.0 has no such endpoint.
-            return nil
-        }
+        let view: BuilderView = try await client.call(BuildAPI.builder).value
         guard view.available else { return nil }
         if view.buildkit == true, Buildx.program != nil { return view }
         guard let local = try? ImageBuild.builder(terminal) else {
@@ -40,6 +34,7 @@ struct ClusterBuild {
     }
 
     func run(_ given: ImageBuild, on builder: BuilderView) async throws -> ItemList<ImageSummary> {
+        try await client.requireSupportedCluster()
         let build: ImageBuild = try completed(given)
         try build.validate()
         if builder.buildkit == true, let program: String = Buildx.program {

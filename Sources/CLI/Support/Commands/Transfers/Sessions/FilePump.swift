@@ -18,10 +18,9 @@ package final class FilePump: Sendable {
     private let outcome = Mutex(Outcome())
 
     /// The files at `path`, to be read from `source`.
-    /// - Parameter sparse: the reader knows sparse files.
-    package static func reading(_ path: String, sparse: Bool) throws(CLIError) -> FilePump {
+    package static func reading(_ path: String) throws(CLIError) -> FilePump {
         try FilePump { (socket, root) throws(ArchiveError) in
-            try TarWriter.write(source: path, in: root, sparse: sparse) { (bytes) throws(ArchiveError) in
+            try TarWriter.write(source: path, in: root, sparse: true) { (bytes) throws(ArchiveError) in
                 try send(bytes, to: socket)
             }
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 internal import APIModel
-internal import CommandSupport
 package import Console
 package import Deploys
 internal import FeatureAPI
@@ -9,7 +8,7 @@ internal import FoundationEssentials
 package import Kubernetes
 internal import Model
 
-/// Sends an import or a Helm operation to the daemon in one request, and prints the progress.
+/// Sends an import, a Helm operation or a promotion to the daemon in one request, and prints the progress.
 package struct ManifestSender: Sendable {
     private let output: Output
     private let client: @Sendable (_ namespace: String?) -> Client
@@ -42,13 +41,16 @@ package struct ManifestSender: Sendable {
 
     package func run(_ work: ManifestRun.Work, wait: WaitSettings) async throws {
         let run = ManifestRun(id: UUID().uuidString, work, wait: wait, output: output.status)
+        try await client(nil).requireSupportedCluster()
+        if case .promote = work, await client(nil).featureLevel() == .level8 {
+            // A daemon of 0.5.0 cannot promote, so this process takes the same steps.
+            return try await run.perform(on: ManifestHost(output: output.status, client: client))
+        }
         var request = client(nil).request(ManifestAPI.apply.description, body: try .json(run), timeout: nil)
         // The daemon sends an empty line every 30 s.
         request.silence = .seconds(90)
         do { try await follow(request, id: run.id) } catch let refused as RefusedReply {
-            guard refused.reply.status == 404 else { throw Client.error(refused.reply, request) }
-            // A daemon before 0.5.0 lacks the route, so this process takes the same steps.
-            try await run.perform(on: ManifestHost(output: output.status, client: client))
+            throw Client.error(refused.reply, request)
         }
     }
 
