@@ -94,7 +94,7 @@ def models(node):
             theirs[name].append(BYTES / 1e6 / seconds("sh", "-c", line))
             os.unlink(copy)
         ours.append(BYTES / 1e6 / node.run("model", "install", MODEL, "--name", f"m{number}", "--endpoint", url))
-        node.run("model", "rm", f"m{number}", "--yes")
+        node.run("model", "uninstall", f"m{number}", "--yes")
     for name in peers:
         row(f"files of a model, {BYTES / 1e9:.3g} GB from loopback", "MB/s", ours, (name, theirs[name]),
             "≥ 0.9" if name == "curl" else "")

@@ -50,8 +50,8 @@ class Site(DatabaseCluster):  # type: ignore[misc]
         stack.callback(receiver.shutdown)
         node, url = self[0], f"http://{self.network.gateway}:{receiver.server_port}"
         node.cli("notify", "add", "webhook", url, "--name", "hook", "--events", "alerts,jobs")
-        node.cli("log-target", "add", "loki", "--to", f"loki+{url}")
-        node.cli("resource", "define", "-f", CHECKOUT / "examples/website-operator/website-crd.yaml")
+        node.cli("log-target", "create", "loki", "--to", f"loki+{url}")
+        node.cli("resource", "kind", "create", "-f", CHECKOUT / "examples/website-operator/website-crd.yaml")
         (templates := node.directory / "templates").mkdir()
         (templates / "wiki.yaml").write_text(WIKI)
         node.cli("template", "source", "add", "team", templates)
@@ -112,8 +112,8 @@ def app(turn: Turn) -> None:
     turn.cli("deploy", name, "--image", turn.image, "--replicas", "2")
     turn.delete_later("route", "delete", domain)
     turn.cli("route", "add", domain, "--app", name, "--port", "8080")
-    turn.delete_later("security", "network-policy", "delete", name)
-    turn.cli("security", "network-policy", "create", name, "--to", name, "--from", "shop")
+    turn.delete_later("network", "policy", "delete", name)
+    turn.cli("network", "policy", "create", name, "--to", name, "--from", "shop")
     eventually(lambda: "hello 1.0" in turn.fetch(domain), "the first release")
     turn.cli("app", "update", name, "--image", turn.site.images[1])
     eventually(lambda: "hello 1.1" in turn.fetch(domain), "the second release")
@@ -164,7 +164,7 @@ def source(turn: Turn) -> None:
     turn.delete_later("app", "delete", name)
     turn.callback(turn.node.discard, "app", "source", "delete", name, "--yes")
     repository.push(compose(turn.image))
-    turn.cli("app", "source", "set", name, "--git", repository.url, "--interval", "5s")
+    turn.cli("app", "source", "set", name, "--git", repository.url, "--every", "5s")
     commit = repository.push(compose(turn.site.images[1]))
 
     def is_deployed() -> bool:
@@ -219,9 +219,9 @@ def model(turn: Turn) -> None:
     name, definition = turn.name, (CHECKOUT / "Tests/Verbs/model.yaml").read_text()
     for old, new in {"name: chat": f"name: {name}", "@IMAGE@": turn.image, "tiny-0-1b": f"{name}-files"}.items():
         definition = definition.replace(old, new)
-    turn.delete_later("model", "rm", f"{name}-files")
+    turn.delete_later("model", "uninstall", f"{name}-files")
     turn.cli("model", "install", CHAT, "--name", f"{name}-files", "--endpoint", turn.site.hub.url)
-    turn.delete_later("model", "delete", name)
+    turn.delete_later("model", "undeploy", name)
     turn.cli("model", "apply", "-f", "-", stdin=definition)
     assert "one" in turn.cli("model", "call", name, "Hello")
 

@@ -31,7 +31,7 @@ class BuildTest(NodeTest):
         return self.repo.push(files | {"web/Dockerfile": "\n".join([f"FROM {base}", *steps, ""])})
 
     def set(self, *flags, **options):
-        return self.cli("app", "source", "set", "shop", "--git", self.repo.url, "--interval", "1h", *flags, **options)
+        return self.cli("app", "source", "set", "shop", "--git", self.repo.url, "--every", "1h", *flags, **options)
 
     def sync(self, *flags, **options):
         return self.cli("app", "source", "sync", "shop", *flags, **options)

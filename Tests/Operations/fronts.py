@@ -187,7 +187,7 @@ class Git(Up):
     def run(self, files, *flags, **options):
         self.repo.git("rm", "-r", "--ignore-unmatch", ".")
         self.repo.push(texts(files))
-        source = ["--git", self.repo.url, "--interval", "1h"]
+        source = ["--git", self.repo.url, "--every", "1h"]
         return self.node.cli("app", "source", "set", APP, *source, *flags, timeout=400, **options)
 
     def plan(self, files):

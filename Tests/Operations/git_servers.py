@@ -135,7 +135,7 @@ class SourceTest(NodeTest):
         return self.one.cli("app", "source", verb, self.app, *flags, **options)
 
     def set(self, *flags, url=None, interval="1s", **options):
-        return self.source("set", "--git", url or self.repo.url, "--interval", interval, *flags, **options)
+        return self.source("set", "--git", url or self.repo.url, "--every", interval, *flags, **options)
 
     def view(self):
         return self.one.api("GET", f"/v1/apps/{self.app}/source")

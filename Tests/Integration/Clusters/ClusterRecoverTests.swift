@@ -21,7 +21,7 @@ extension Clusters {
                 try await expectEqual(survivor.api("GET", "/v1/configs/c19").status, 200)
                 let deploy = ["app", "deploy", "web", "--image", "example/web:1", "--replicas", "2"]
                 try await survivor.cli(deploy).checked()
-                let snapshot = try await survivor.json("cluster", "snapshot", "save")
+                let snapshot = try await survivor.json("cluster", "backup", "snapshot", "create")
                 let away = try cluster.directory.subdirectory("away")
                 let file = try #require(snapshot["path"].string)
                 for ending in ["sqlite", "manifest"] {
@@ -67,7 +67,7 @@ extension Clusters {
                 let other = cluster.directory.file("restored")
                 let copy = "\(away.path)/\(file.split(separator: "/").last ?? "")"
                 let made = try await survivor.json(
-                    "cluster", "snapshot", "restore", copy, "--node", name, "--data-dir", other)
+                    "cluster", "backup", "snapshot", "restore", copy, "--node", name, "--data-dir", other)
                 expectEqual(made["index"].int, (snapshot["index"].int ?? 0) + 1_000_000, "\(made)")
                 try await withDaemon(survivor, ["--data-dir", other], log: survivor.logFile) {
                     try await expectEqual(survivor.api("GET", "/v1/configs/c19").status, 200)

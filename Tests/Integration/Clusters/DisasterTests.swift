@@ -78,7 +78,7 @@ extension BlackBox {
 
                 // The machines come back empty. The old join token is good still: the authority is the same.
                 for node in [second, third] {
-                    try await first.cli("node", "remove", node.name, "--yes").checked()
+                    try await first.cli("node", "rm", node.name, "--yes").checked()
                     try await cluster.start(node)
                     try await eventually("\(node.name) is there") { try await node.cli("status").succeeded }
                     try await node.cli("cluster", "join", join, "--advertise", node.address).checked()
@@ -99,7 +99,7 @@ extension BlackBox {
                 let (first, second) = (cluster.nodes[0], cluster.nodes[1])
                 try await second.cli("cluster", "leave", "--yes").checked()
                 try await eventually("it is alone") { try await second.cli("config", "set", "kept", "1").succeeded }
-                let path = try await second.json("cluster", "snapshot", "save")["path"].string ?? ""
+                let path = try await second.json("cluster", "backup", "snapshot", "create")["path"].string ?? ""
                 let place = cluster.directory.file("copy")
                 let name = path.split(separator: "/").last.map { String($0) } ?? ""
                 try await Shell.run(["mkdir", place]).checked()
@@ -109,7 +109,8 @@ extension BlackBox {
                 }
                 try await Self.lost(cluster, [second])
                 let done = try await Self.inside(
-                    second, "cluster", "snapshot", "restore", "\(place)/\(name)", "--data-dir", second.dataDir)
+                    second, "cluster", "backup", "snapshot", "restore", "\(place)/\(name)", "--data-dir", second.dataDir
+                )
                 #expect(done.succeeded, "\(done)")
                 try await cluster.start(second)
                 try await eventually("it has what it had") {
@@ -248,7 +249,7 @@ extension BlackBox {
                 #expect(ids[0] != nil && ids[0] == ids[1], "their states are of one cluster: \(ids)")
                 // What was lost is given up, and the machines may come anew.
                 for node in cluster.nodes.prefix(2) {
-                    try await survivor.cli("node", "remove", node.name, "--yes").checked()
+                    try await survivor.cli("node", "rm", node.name, "--yes").checked()
                 }
                 try await eventually("what they ran runs elsewhere", within: .seconds(30)) {
                     try await cluster.places(of: "hello", seenBy: survivor).count == 4
@@ -265,7 +266,7 @@ extension BlackBox {
                 let (first, third, last) = (cluster.nodes[0], cluster.nodes[2], cluster.nodes[3])
                 try await first.cli("config", "set", "kept", "1").checked()
                 try await Self.ended(cluster, [last])
-                try await first.cli("node", "remove", "node3", "--yes").checked()
+                try await first.cli("node", "rm", "node3", "--yes").checked()
                 try await Self.ended(cluster, cluster.nodes.prefix(3))
                 // Whoever votes for less than a moment may lack the key: one that holds it must do for all.
                 for node in cluster.nodes.dropFirst() {
@@ -295,16 +296,16 @@ extension BlackBox {
         @Test func `snapshots are taken by schedule, and those by hand stay`() async throws {
             try await withTestDaemon("scheduled", ["--runtime", "simulated", "--snapshot-interval", "1s"]) { daemon in
                 func kinds() async throws -> [String: Int] {
-                    try await daemon.json("cluster", "snapshot", "ls")["items"].array
+                    try await daemon.json("cluster", "backup", "snapshot", "ls")["items"].array
                         .reduce(into: [:]) { $0[$1["kind"].string ?? "", default: 0] += 1 }
                 }
-                let manual = try await daemon.json("cluster", "snapshot", "save")["name"].string
+                let manual = try await daemon.json("cluster", "backup", "snapshot", "create")["name"].string
                 var writes = 0
                 var newest = 0, seen: Set<String> = []
                 try await eventually("more than are kept were taken", within: .seconds(40)) {
                     writes += 1
                     try await daemon.cli("config", "set", "n", "\(writes)").checked()
-                    let list = try await daemon.json("cluster", "snapshot", "ls")["items"].array
+                    let list = try await daemon.json("cluster", "backup", "snapshot", "ls")["items"].array
                     seen.formUnion(list.filter { $0["kind"].string == "scheduled" }.compactMap { $0["name"].string })
                     newest = list.first?["index"].int ?? 0
                     return seen.count >= 9
@@ -313,7 +314,7 @@ extension BlackBox {
                 let now = try await kinds()
                 #expect(now["scheduled"] == 7 && now["manual"] == 1, "\(now)")
                 #expect(
-                    try await daemon.json("cluster", "snapshot", "ls")["items"].array.contains {
+                    try await daemon.json("cluster", "backup", "snapshot", "ls")["items"].array.contains {
                         $0["name"].string == manual && $0["kind"].string == "manual"
                     })
             }

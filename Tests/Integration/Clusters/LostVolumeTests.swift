@@ -70,7 +70,7 @@ extension BlackBox {
                 try await Self.loseThirdNode(of: cluster)
                 try await cluster.waitState("down", of: third, seenBy: first, within: .seconds(60))
                 for words in [
-                    ["why", "app", "shop"], ["node", "remove", "node3", "--dry-run"],
+                    ["why", "app", "shop"], ["node", "rm", "node3", "--dry-run"],
                     ["volume", "move", "shop-data", "--to", "node1"], ["volume", "delete", "shop-data", "--yes"],
                 ] {
                     let told = try await first.cli(words)
@@ -122,7 +122,7 @@ extension BlackBox {
                 try await first.cli("exec", "shop/db", "--", "touch", "/data/after-the-backup").checked()
                 try await Self.loseThirdNode(of: cluster)
                 try await cluster.waitState("down", of: third, seenBy: first, within: .seconds(60))
-                let removed = try await first.cli("node", "remove", "node3", "--yes").checked()
+                let removed = try await first.cli("node", "rm", "node3", "--yes").checked()
                 #expect(removed.stderr.contains("volume `shop-data`"), "\(removed)")
                 try await eventually("doctor names the way back") {
                     try await first.cli("doctor").stdout.contains("volume restore shop-data --from latest")

@@ -111,7 +111,7 @@ extension BlackBox {
                     try await last.ask("/v1/status")["role"].string == "observer"
                 }
                 try await last.cli("config", "set", "a", "1").checked()
-                try await last.cli("cluster", "snapshot", "save").checked()
+                try await last.cli("cluster", "backup", "snapshot", "create").checked()
 
                 // It lacks the cluster's key: who votes closes its secrets, and opens those of its tasks.
                 let secret = cluster.directory.file("secret")
@@ -145,7 +145,7 @@ extension BlackBox {
                     try await roles(first)["node3"] == "voter"
                 }
                 try await last.cli("config", "set", "a", "4").checked()
-                try await first.cli("node", "remove", "node3", "--yes").checked()
+                try await first.cli("node", "rm", "node3", "--yes").checked()
                 try await expectEqual(cluster.states(seenBy: first, isCurrent: true).count, 2)
                 try await eventually("it knows that it was removed") {
                     try await last.cli("status").stdout.contains("removed this node permanently")

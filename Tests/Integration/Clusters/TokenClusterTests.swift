@@ -276,7 +276,7 @@ extension BlackBox {
                 let (first, last) = (cluster.nodes[0], cluster.nodes[3])
                 let before = try await last.ask("/v1/nodes/node4")
                 try await cluster.kill9(last)
-                try await first.cli("node", "remove", "node4", "--yes").checked()
+                try await first.cli("node", "rm", "node4", "--yes").checked()
                 try await expectEqual(cluster.states(seenBy: first, isCurrent: true).count, 3)
                 try await cluster.start(last)
                 try await eventually("it knows") {

@@ -311,7 +311,7 @@ extension Clusters {
             case .remove:
                 try await cluster.kill9(node)
                 try await eventually("it is removed", within: .seconds(30)) {
-                    try await another.cli("node", "remove", node.name, "--yes").checked()
+                    try await another.cli("node", "rm", node.name, "--yes").checked()
                     return true
                 }
                 try await cluster.start(node)

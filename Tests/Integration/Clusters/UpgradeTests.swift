@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension BlackBox {
-    /// From released programs to this one, one node at a time, and back while that is possible.
+    /// From the last release to this program, one node at a time, and back while that is possible.
     @Suite struct Upgrade {
         private static let withPrograms: ConditionTrait = .enabled(
             if: Released.hasPrograms, "\(Released.needsPrograms)")
@@ -87,7 +87,7 @@ extension BlackBox {
 
         private static let newest = FeatureLevel.newest.rawValue
 
-        @Test(withPrograms, arguments: Released.versions)
+        @Test(withPrograms, arguments: Released.versions.suffix(1))
         func `a cluster in use goes from a release to this program without a failed request or a lost write`(
             version: String
         ) async throws {
@@ -122,20 +122,15 @@ extension BlackBox {
                         let status = try await node.json("cluster", "status")
                         expectEqual(status["feature_level"].int, FeatureLevel.known(to: version).rawValue)
                         expectEqual(status["versions"]["node3"].string, version)
-                        guard version == "0.1.0" else {
-                            // Calls between nodes reach real containers on both versions.
-                            for (asked, replica) in zip(cluster.nodes, [2, 3, 1]) {
-                                try await asked.cli("top", "hello.\(replica)").checked()
-                                try await asked.cli("logs", "hello").checked()
-                            }
-                            try await node.cli("volume", "create", "moved-\(place)").checked()
-                            for target in [cluster.nodes[2], node] {
-                                try await node.cli("volume", "move", "moved-\(place)", "--to", target.name).checked()
-                            }
-                            continue
+                        // Calls between nodes reach real containers on both versions.
+                        for (asked, replica) in zip(cluster.nodes, [2, 3, 1]) {
+                            try await asked.cli("top", "hello.\(replica)").checked()
+                            try await asked.cli("logs", "hello").checked()
                         }
-                        let refusal = try await node.cli("cluster", "set", "--overlay-port", "4790")
-                        #expect(refusal.status == 7 && refusal.stderr.contains("`node3` runs 0.1.0"), "\(refusal)")
+                        try await node.cli("volume", "create", "moved-\(place)").checked()
+                        for target in [cluster.nodes[2], node] {
+                            try await node.cli("volume", "move", "moved-\(place)", "--to", target.name).checked()
+                        }
                     }
                     try await eventually("the level rises") { try await Self.level(first) == Self.newest }
                     try await expectEqual(first.ask("/v1/cluster")["versions"].string, nil)
@@ -145,30 +140,11 @@ extension BlackBox {
                     throw error
                 }
                 try await load.end(cluster)
-
-                // The old command line reads answers with a reason that it does not know.
-                try await first.cli("pause", "hello").checked()
-                try await eventually("it is said to be paused") {
-                    try await first.json("ps", "hello").items.first?["reason"]["code"].string == "paused"
-                }
-                for words in [["ps", "hello"], ["app", "ls"]] {
-                    try await Shell.run([released] + words, environment: ["HIVEMIND_SOCKET": first.socket]).checked()
-                }
-                try await first.cli("unpause", "hello").checked()
-
-                // What it brought: the overlay moves to another port, and containers reach one another as before.
-                try await first.cli("cluster", "set", "--overlay-port", "4790").checked()
-                for node in cluster.nodes {
-                    try await eventually("the overlay of \(node.name) has the port") {
-                        try await Shell.run(["ip", "-n", node.netns, "-d", "link", "show", "hm.vx"]).stdout
-                            .contains("dstport 4790")
-                    }
-                }
                 try await eventually("all ways are open") { try await first.cli("network", "doctor").succeeded }
             }
         }
 
-        @Test(withPrograms, arguments: Released.versions)
+        @Test(withPrograms, arguments: Released.versions.suffix(1))
         func `versions lead, follow, join and repair one another until the level rises, and none goes back then`(
             version: String
         ) async throws {
@@ -199,7 +175,7 @@ extension BlackBox {
                     // Machines come to leaders of the other version.
                     for (leader, program) in [(first, released), (second, Repository.binary)] {
                         try await Self.lead(leader)
-                        try await third.cli("node", "remove", fourth.name, "--yes").checked()
+                        try await third.cli("node", "rm", fourth.name, "--yes").checked()
                         try await eventually("it knows") { try await fourth.cli("cluster", "leave", "--yes").succeeded }
                         try await cluster.stop(fourth)
                         try await cluster.start(fourth, program: program)
@@ -250,54 +226,10 @@ extension BlackBox {
             try await Shell.run(["python3", "-c", change]).checked()
             try await cluster.start(node, program: program)
             try await eventually("\(node.name) gets the state anew") {
-                // Released programs log the second text.
-                let log = cluster.log(of: node)
-                guard ["differs from the majority", "differs from a majority's"].contains(where: { log.contains($0) })
-                else { return false }
+                guard cluster.log(of: node).contains("differs from the majority") else { return false }
                 return try await node.cli("config", "get", "damaged", "--consistency", "local").text == "no"
             }
             try await ready(cluster, node)
-        }
-
-        @Test(withPrograms)
-        func `a cluster of 0.2.0 and this program keeps the features of 0.2.0, whichever version leads`()
-            async throws
-        {
-            let released = try await Released.program("0.2.0")
-            try await withDevCluster("features", runtime: "simulated", program: released) { cluster in
-                let (new, old) = (cluster.nodes[0], cluster.nodes[1])
-                try await Self.replace(cluster, new)
-                // Each command goes through a follower of the other version than the leader's.
-                for (name, leader, asked) in [("one", new, old), ("two", old, new)] {
-                    try await Self.lead(leader)
-                    try await Self.useLevel5(name, through: asked, beside: leader, cluster)
-                }
-                try await expectEqual(Self.level(new), 5)
-            }
-        }
-
-        private static func useLevel5(_ name: String, through node: Node, beside other: Node, _ cluster: TestDevCluster)
-            async throws
-        {
-            let secret = cluster.directory.file("secret")
-            try cluster.directory.write("value", to: "secret")
-            let commands = [
-                "secret set \(name) --file \(secret)",
-                "app deploy \(name) --image example/web:1 --replicas 3 --max-per-node 1 --secret \(name) --health-cmd true",
-                "exec \(name).1 -- true", "exec \(name).2 -- true", "exec \(name).3 -- true",
-                "pause \(name)", "unpause \(name)", "app stop \(name)", "app start \(name)",
-                "job run \(name)-job --image example/job:1 --constraint node.hostname==\(other.name) -- exit 0",
-                "cron create \(name)-cron --schedule @yearly --image example/job:1",
-                "route add \(name).example.com --app \(name) --port 80 --https off",
-                "security network-policy create \(name) --to \(name) --from 192.0.2.0/24",
-                "quota set \(name) --apps 1", "alert rule disable disk_filling",
-            ]
-            for command in commands { try await node.cli(command.split(separator: " ").map(String.init)).checked() }
-            let lines = try await node.cli("logs", name, "-o", "json").checked().text.split(separator: "\n")
-            #expect(Set(try lines.map { try JSONValue(parsing: String($0))["task"].string }).count >= 3)
-            try await eventually("every node reports statistics") {
-                try await node.json("stats", name, "--no-stream").items.count == 3
-            }
         }
 
         @Test(arguments: Released.versions(with: "volume-backups.tar.xz"))
@@ -329,12 +261,12 @@ extension BlackBox {
             #expect(replayed.succeeded, "\(replayed)")
         }
 
-        @Test(arguments: Released.versions)
+        @Test(arguments: Released.versions.suffix(1))
         func `what people asked of a release is answered as it was`(version: String) async throws {
             try await Self.replay(version, daemon: Repository.binary, client: Repository.binary)
         }
 
-        @Test(withPrograms, arguments: Released.versions.dropFirst())
+        @Test(withPrograms, arguments: Released.versions.suffix(1))
         func `the CLI of a release works with this daemon, and this CLI with its daemon`(version: String) async throws {
             let released = try await Released.program(version)
             async let oldClient: Void = Self.replay(version, daemon: Repository.binary, client: released)

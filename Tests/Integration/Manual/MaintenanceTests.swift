@@ -95,7 +95,7 @@ extension BlackBox {
                 #expect(app["status"].string == "degraded" && app["replicas"]["ready"].int == 0, "\(app)")
                 let why = try await other.cli("why", "task", lost["id"].string ?? "").checked()
                 #expect(why.unwrapped.contains("node `\(home)` is not responding"), "\(why)")
-                try await other.cli("node", "remove", home, "--yes").checked()
+                try await other.cli("node", "rm", home, "--yes").checked()
                 try await eventually("it says what is missing") {
                     try await other.cli("why", "app", "db").unwrapped.contains("data")
                 }

@@ -107,7 +107,7 @@ extension BlackBox.Installation {
             let authority = try await Shell.run(["cat", "\(daemon.dataDirectory)/listen/ca.pem"]).checked().stdout
             let job = """
                 echo "$CA" >/tmp/ca.pem
-                hivemind context create ci --address \(TestDaemon.nodeAddress):4483 --ca /tmp/ca.pem --token "$TOKEN" >&2
+                hivemind context create ci --address \(TestDaemon.nodeAddress):4483 --ca-file /tmp/ca.pem --token "$TOKEN" >&2
                 hivemind node ls --context ci -o name
                 """
             let nodes = try await daemon.cli(

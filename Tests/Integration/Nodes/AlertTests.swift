@@ -87,7 +87,8 @@ extension BlackBox {
                 let first = try listen()
                 defer { first.signalGroup(9) }
                 try await eventually("the log target takes lines") {
-                    try await daemon.cli("log-target", "add", "central", "--to", "syslog://127.0.0.1:8098").status == 0
+                    try await daemon.cli("log-target", "create", "central", "--to", "syslog://127.0.0.1:8098").status
+                        == 0
                 }
                 func say(_ text: String, in app: String) async throws {
                     try await daemon.cli(

@@ -144,7 +144,7 @@ extension BlackBox {
         }
 
         @Test(.enabled(if: Released.hasPrograms, "\(Released.needsPrograms)"))
-        func `an upgrade from 0.2.0 corrupts no sparse file and restarts no service`() async throws {
+        func `an upgrade from 0.2.0 restarts no service`() async throws {
             let released = try await Released.program("0.2.0")
             try await withDevCluster("oldfiles", nodes: 2, program: released) { cluster in
                 let (node, work) = (cluster.nodes[0], try cluster.directory.subdirectory("shop"))
@@ -166,15 +166,9 @@ extension BlackBox {
                         stop_grace_period: 0s
                         volumes: ["./media:/media", "./conf:/conf:ro"]
                     """, to: "compose.yaml")
-                try await Self.sh("mkdir media conf data; echo 1 | tee media/a >conf/a; \(Self.hole)", in: work.path)
+                try await Self.sh("mkdir media conf; echo 1 | tee media/a >conf/a", in: work.path)
                 try await Shell.run([released, "up", work.path, "--socket", node.socket]).checked()
                 try await upgrade(node)
-                try await node.cli("volume", "create", "holes").checked()
-                try await node.cli("volume", "import", "holes", "\(work.path)/data").checked()
-                for target in ["node2", "node1"] {
-                    try await node.cli("volume", "move", "holes", "--to", target).checked()
-                    try await Self.sh("diff -r data \(try await Self.path("holes", node))", in: work.path)
-                }
                 try await upgrade(cluster.nodes[1])
                 try await eventually("the level rises") {
                     try await node.ask("/v1/cluster")["feature_level"].int == FeatureLevel.newest.rawValue

@@ -50,7 +50,7 @@ extension BlackBox {
             let made = try await cli("auth", "token", "create", "--socket", socket, "-o", "json").checked()
             let token = try JSONValue(parsing: made.stdout)
             try await cli(
-                "context", "add", "lone", "--address", "127.0.0.1:4483", "--ca-digest",
+                "context", "create", "lone", "--address", "127.0.0.1:4483", "--ca-digest",
                 token["authority_digest"].string ?? "", "--token", token["token"].string ?? ""
             ).checked()
             try await cli("app", "ls", "--context", "lone").checked()

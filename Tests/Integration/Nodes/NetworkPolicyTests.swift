@@ -48,7 +48,7 @@ extension BlackBox.Compose {
             }
         }
 
-        let policy = ["security", "network-policy"]
+        let policy = ["network", "policy"]
         let report = ["--image", image, "--", "wget", "-qO", "/dev/null", "http://db.apart/hosts"]
         let misspelt = try await daemon.cli(["job", "run", "report", "--network", "back"] + report)
         #expect(misspelt.status == 2 && misspelt.stderr.contains("apart_back"), "\(misspelt)")
@@ -70,7 +70,7 @@ extension BlackBox.Compose {
         try await eventually("a policy keeps out whom it does not name") {
             try await calls(["web": "api", "db": "api", "api": "api"]) == [true, false, true]
         }
-        let items = try await daemon.json("security", "network-policy", "matrix").items
+        let items = try await daemon.json("network", "policy", "matrix").items
         let api = try #require(items.first { $0["service"].string == "api" })
         expectEqual(api["callers"].array.map { $0["service"].string }, ["web"], "\(api)")
         try await daemon.cli(policy + ["delete", "api", "--yes"]).checked()
@@ -98,13 +98,13 @@ extension BlackBox.Compose {
             return answers
         }
         try await eventually("it calls whom it likes") { try await calls() == [true, true] }
-        let policy = ["security", "network-policy"]
+        let policy = ["network", "policy"]
         let create = ["--egress", "--from", "caller", "--to"]
         try await first.cli(policy + ["create", "inside"] + create + ["callee:80"]).checked()
         try await eventually("it calls the one that is named") { try await calls() == [true, false] }
         let why = try await second.cli("why", "app", "caller").checked()
         #expect(why.unwrapped.contains("policy `inside`"), "\(why)")
-        let items = try await second.json("security", "network-policy", "matrix").items
+        let items = try await second.json("network", "policy", "matrix").items
         let caller = items.first { $0["app"].string == "caller" }
         expectEqual(caller?["calls"].array.map { $0["app"].string }, ["callee"], "\(items)")
         try await first.cli(policy + ["create", "outside"] + create + ["\(second.address):8080"]).checked()

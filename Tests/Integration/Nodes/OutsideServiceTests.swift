@@ -129,8 +129,8 @@ extension BlackBox {
                 let base = "http://\(Self.remote):8000"
                 try await daemon.cli("notify", "add", "webhook", "\(base)/webhook").checked()
                 try await daemon.cli("notify", "add", "slack", "\(base)/slack").checked()
-                try await daemon.cli("log-target", "add", "loki", "--to", "loki+\(base)").checked()
-                try await daemon.cli("log-target", "add", "otlp", "--to", "otlp+\(base)").checked()
+                try await daemon.cli("log-target", "create", "loki", "--to", "loki+\(base)").checked()
+                try await daemon.cli("log-target", "create", "otlp", "--to", "otlp+\(base)").checked()
                 let exempt = "http://\(TestDaemon.outsideAddress):8000/exempt"
                 try await daemon.cli("notify", "add", "webhook", exempt, "--name", "exempt").checked()
                 try await getCertificates(daemon, hook: base)
@@ -153,7 +153,7 @@ extension BlackBox {
                 }
             }
             try await daemon.cli(
-                "route", "authority", "--directory", "https://\(Self.remote):14000/dir", "--ca",
+                "route", "acme", "--directory", "https://\(Self.remote):14000/dir", "--ca-file",
                 daemon.directory.file("pebble.crt"), "--dns-hook", hook, "--dns-wait", "1s"
             ).checked()
             try await addRoute("a.example.com")
@@ -161,12 +161,12 @@ extension BlackBox {
                 try await daemon.cli("query", "SELECT fault FROM web_certificates", "-o", "json").stdout.contains(
                     "--eab-kid")
             }
-            let binding = ["route", "authority", "--eab-kid", "team", "--eab-secret", "eab"]
+            let binding = ["route", "acme", "--eab-kid", "team", "--eab-secret", "eab"]
             try await expectEqual(daemon.cli(binding).status, 6, "the secret does not exist yet")
             try await daemon.cli(["secret", "set", "eab"], input: "\(Self.bindingKey)\n").checked()
             try await daemon.cli(binding).checked()
             try await waitForCertificates()
-            try await daemon.cli("route", "authority", "--email", "ops@example.com", "--dns-wait", "0s").checked()
+            try await daemon.cli("route", "acme", "--email", "ops@example.com", "--dns-wait", "0s").checked()
             try await addRoute("b.example.com")
             try await waitForCertificates()
             let log = try daemon.directory.read("pebble.log")
@@ -186,7 +186,7 @@ extension BlackBox {
                 try await daemon.cli("app", "deploy", "shop", "--image", "shop:1").checked()
                 try await daemon.cli(["secret", "set", "eab"], input: Self.bindingKey).checked()
                 try await daemon.cli(
-                    "route", "authority", "--directory", "https://\(TestDaemon.outsideAddress):14001/dir", "--ca",
+                    "route", "acme", "--directory", "https://\(TestDaemon.outsideAddress):14001/dir", "--ca-file",
                     directory.file("pebble.crt"), "--eab-kid", "team", "--eab-secret", "eab"
                 ).checked()
                 try await daemon.cli("route", "add", "a.example.com", "--app", "shop", "--port", "80").checked()

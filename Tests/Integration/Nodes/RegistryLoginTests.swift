@@ -24,11 +24,11 @@ extension BlackBox {
                 let login = ["image", "login", locked.address, "-u", user, "--password-stdin"]
                 let wrong = try await daemon.cli(login, input: "guess\n")
                 #expect(wrong.status == 5 && wrong.stderr.contains("rejected the credentials"), "\(wrong)")
-                #expect(try await daemon.json("image", "logins").items.isEmpty)
+                #expect(try await daemon.json("registry", "ls").items.isEmpty)
                 try await daemon.cli(login, input: "\(password)\n").checked()
                 try await deploy("web").checked()
                 try await daemon.waitRunning("web", 1)
-                try await expectEqual(daemon.json("image", "logins").items.map { $0["username"].string }, [user])
+                try await expectEqual(daemon.json("registry", "ls").items.map { $0["username"].string }, [user])
 
                 // Sealed in the state, in no log and in no answer; a node alone has made the key for it.
                 let row = try await daemon.cli("query", "select * from registry_logins").checked().stdout

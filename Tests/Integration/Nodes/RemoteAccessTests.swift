@@ -44,7 +44,10 @@ extension BlackBox {
                 let user = User(directory: cluster.directory.file("user"))
                 func add(_ name: String, _ token: Token, _ addresses: String...) async throws -> ShellOutput {
                     try await Shell.run(
-                        [Repository.binary, "context", "add", name, "--ca-digest", token.digest, "--token", token.text]
+                        [
+                            Repository.binary, "context", "create", name, "--ca-digest", token.digest, "--token",
+                            token.text,
+                        ]
                             + addresses.flatMap { ["--address", $0] },
                         environment: ["HIVEMIND_CONFIG_DIR": user.directory])
                 }
@@ -64,7 +67,7 @@ extension BlackBox {
                 #expect(events.stdout.contains("2"), "\(events)")
                 #expect(try await user.cli("auth", "whoami").checked().stdout.contains(second.name))
                 refused(try await user.cli("auth", "token", "ls"), 5, "an admin")
-                refused(try await user.cli("node", "remove", "node3", "--yes"), 5, "an admin")
+                refused(try await user.cli("node", "rm", "node3", "--yes"), 5, "an admin")
 
                 // A node that is gone is passed over.
                 try await cluster.kill9(second)
@@ -120,7 +123,7 @@ extension BlackBox {
                 let wrong = String(repeating: "0", count: 64)
                 let output = try await Shell.run(
                     [
-                        Repository.binary, "context", "add", "x", "--address", "\(node.address):4483", "--ca-digest",
+                        Repository.binary, "context", "create", "x", "--address", "\(node.address):4483", "--ca-digest",
                         wrong, "--token", token.text,
                     ], environment: ["HIVEMIND_CONFIG_DIR": cluster.directory.file("user")])
                 #expect(output.status == 4 && output.stderr.contains("not the expected cluster"), "\(output)")

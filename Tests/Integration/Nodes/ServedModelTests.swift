@@ -80,7 +80,7 @@ extension BlackBox {
                 #expect(resting.status != 0 && resting.stderr.contains("not active"), "\(resting)")
                 try await daemon.cli("model", "activate", "chat").checked()
                 try await daemon.cli("model", "call", "chat", "Hi").checked()
-                try await daemon.cli("model", "delete", "chat", "--yes").checked()
+                try await daemon.cli("model", "undeploy", "chat", "--yes").checked()
                 try await expectEqual(daemon.ask("/v1/volumes").items.count, 1, "weights stay")
             }
         }

@@ -17,7 +17,7 @@ extension BlackBox.Sessions {
         }
         let token = try await node.json("auth", "token", "create", "--role", "operator")
         try await far(
-            "context", "add", "far", "--address", "\(node.address):4483", "--ca-digest",
+            "context", "create", "far", "--address", "\(node.address):4483", "--ca-digest",
             token["authority_digest"].string ?? "", "--token", token["token"].string ?? ""
         ).checked()
 

@@ -74,11 +74,11 @@ struct SimulatedRuntime {
                     try await images() == ["example/web:1", "example/web:1", "example/web:2"]
                 }
                 #expect(try await cli("why", "web").checked().unwrapped.contains("hivemind rollout abort web"))
-                try await cli("app", "promote", "web").checked()
+                try await cli("rollout", "promote", "web").checked()
                 try await eventually("all have it") {
                     try await images() == ["example/web:2", "example/web:2", "example/web:2"]
                 }
-                try await expectEqual(cli("app", "abort", "web").status, 7, "it is in")
+                try await expectEqual(cli("rollout", "abort", "web").status, 7, "it is in")
                 try await cli("app", "delete", "web", "--yes").checked()
                 try await eventually("it is gone") { try await cli("app", "info", "web").status == 6 }
                 let end = ContinuousClock.now

@@ -16,7 +16,7 @@ extension BlackBox {
                 let node = cluster.nodes[0]
                 let token = try await node.json("auth", "token", "create", "--role", "operator", "--namespace", name)
                 let words = [
-                    Repository.binary, "context", "add", name, "--address", "\(node.address):4483", "--ca-digest",
+                    Repository.binary, "context", "create", name, "--address", "\(node.address):4483", "--ca-digest",
                     token["authority_digest"].string ?? "", "--token", token["token"].string ?? "",
                 ]
                 try await Shell.run(words, environment: environment).checked()

@@ -176,10 +176,10 @@ extension BlackBox {
 
             let mount = ["--volume", "model-tiny-0-1b:/model:ro"]
             try await daemon.cli(["app", "deploy", "chat", "--image", image] + mount).checked()
-            let used = try await daemon.cli("model", "rm", "tiny-0-1b", "--yes")
+            let used = try await daemon.cli("model", "uninstall", "tiny-0-1b", "--yes")
             #expect(used.status == 7 && used.stderr.contains("chat"), "\(used)")
             try await daemon.delete("chat")
-            try await daemon.cli("model", "rm", "tiny-0-1b", "--yes").checked()
+            try await daemon.cli("model", "uninstall", "tiny-0-1b", "--yes").checked()
             try await expectEqual(Shell.run(["test", "-e", path]).status, 1, "\(path) is still there")
             let past = try await daemon.node.run(
                 "curl", "-sSN", "--max-time", "2", "--unix-socket", daemon.socket,

@@ -143,8 +143,8 @@ extension BlackBox {
                 let asked = try await Self.authority(daemon)
                 defer { for process in asked { process.signalGroup(SIGKILL) } }
                 try await daemon.cli(
-                    "route", "authority", "--email", "ops@example.com", "--directory", "https://localhost:14000/dir",
-                    "--ca",
+                    "route", "acme", "--email", "ops@example.com", "--directory", "https://localhost:14000/dir",
+                    "--ca-file",
                     daemon.directory.file("pebble.crt")
                 ).checked()
                 try await eventually("a public authority gave one", within: .seconds(120)) {
@@ -167,8 +167,9 @@ extension BlackBox {
                     try await daemon.node.run("curl", "-s", "http://127.0.0.1:8056/").status == 0
                 }
                 try await daemon.cli(
-                    "route", "authority", "--email", "ops@example.com", "--directory", "https://localhost:14000/dir",
-                    "--ca", daemon.directory.file("pebble.crt"), "--dns-hook", "http://127.0.0.1:8056", "--dns-wait",
+                    "route", "acme", "--email", "ops@example.com", "--directory", "https://localhost:14000/dir",
+                    "--ca-file", daemon.directory.file("pebble.crt"), "--dns-hook", "http://127.0.0.1:8056",
+                    "--dns-wait",
                     "3s"
                 ).checked()
                 try await daemon.cli("route", "add", "*.example.com", "--app", "shop").checked()

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from assembled_images import busybox_image
 from builds import BuildTest
-from nodes import PROGRAMS, Cluster, eventually, released
+from nodes import Cluster, eventually
 
 
 class OneNode(BuildTest):
@@ -30,18 +30,18 @@ class OneNode(BuildTest):
     def test_egress_policies_apply_to_the_steps(self):
         gateway = self.nodes.network.gateway
         self.push(f"RUN timeout 3 wget -q -O /head {self.repo.serve_http(static=True)}/HEAD")
-        self.one.cli("security", "network-policy", "default", "deny", "--egress", "--namespace", self.team)
+        self.one.cli("network", "policy", "default", "deny", "--egress", "--namespace", self.team)
         self.assertNotEqual(self.set(code=None).returncode, 0)
         self.assertIn("did not complete successfully", self.error())
         rule = ["--egress", "--from", "build", "--to", f"{gateway}/32", "--namespace", self.team]
-        self.one.cli("security", "network-policy", "create", "out", *rule)
+        self.one.cli("network", "policy", "create", "out", *rule)
         self.sync()
         self.assertIn("ref:", self.read("/head"))
 
     def test_a_policy_against_privileges_does_not_stop_builds(self):
         policy = {"name": self.team, "namespaces": [self.team], "privileges": {"deny": ["*"]}}
         (path := self.repo.directory / "policy.yaml").write_text(json.dumps(policy))
-        self.one.cli("policy", "apply", "-f", path)
+        self.one.cli("admission", "apply", "-f", path)
         self.push("RUN echo built >/note")
         self.set()
         self.assertEqual(self.read("/note"), "built\n")
@@ -134,18 +134,3 @@ class ThreeNodes(BuildTest):
                 lambda pattern=pattern: not [path for node in self.nodes.nodes for path in node.data.glob(pattern)],
                 f"the removal of {pattern}",
             )
-
-
-class DuringAnUpgrade(BuildTest):
-    def setUp(self):
-        self.nodes = self.real_cluster(1, "--min-healthy", "100ms", programs=released("0.3.0"))
-        self.nodes.join(self.nodes.new_node().start())
-        self.nodes[0].programs = PROGRAMS
-        self.nodes[0].restart()
-        super().setUp()
-
-    def test_the_upgraded_node_builds(self):
-        self.assertEqual((self.one, self.one.api("GET", "/v1/cluster")["feature_level"]), (self.nodes[0], 6))
-        self.push("RUN echo built >/note")
-        self.set()
-        self.assertEqual((self.read("/note"), self.jobs()[0]["state"]), ("built\n", "completed"))

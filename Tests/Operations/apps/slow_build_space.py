@@ -40,7 +40,7 @@ class Caches(NodeTest):
         self.assertEqual([caches(node) for node in nodes], [[], []])
 
     def test_a_cluster_is_pruned_during_its_upgrade(self):
-        old, new = self.cluster(2, programs=released("0.4.0"))
+        old, new = self.cluster(2, programs=released("0.5.0"))
         new.programs = PROGRAMS
         new.restart().settled()
         fill(new, "default_docker")

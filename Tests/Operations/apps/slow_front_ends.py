@@ -30,7 +30,7 @@ class FrontEndTest(NodeTest):
         return self.one.cli("up", self.repo.work, "-p", self.app, *flags, timeout=300, **options)
 
     def follow(self, *flags, **options):
-        words = ["app", "source", "set", self.app, "--git", self.repo.url, "--interval", "1h", *flags]
+        words = ["app", "source", "set", self.app, "--git", self.repo.url, "--every", "1h", *flags]
         return self.one.cli(*words, timeout=300, **options)
 
     def sync(self, files, **options):

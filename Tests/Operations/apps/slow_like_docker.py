@@ -143,7 +143,7 @@ class LikeDocker(DockerfileTest):
             "classic": each(self.one.run, CACHE / "docker-cli", "build"),
             "up": lambda: self.one.cli("up", "--build", context),
             "upload": put,
-            "git": lambda: self.one.cli("app", "source", "set", "shop", "--git", repository.url, "--interval", "1h"),
+            "git": lambda: self.one.cli("app", "source", "set", "shop", "--git", repository.url, "--every", "1h"),
         }
         for front_end, build in front_ends.items():
             with self.subTest(front_end):

@@ -73,36 +73,6 @@ class ServedRoutes(NodeTest):
 
 
 class OlderVersions(NodeTest):
-    def test_routes_work_before_and_after_the_last_node_is_upgraded(self):
-        old = released("0.3.0")
-        cluster = self.cluster(2, "--min-healthy", "0s", programs=old)
-        first = cluster[0]
-
-        def upgrade(node):
-            node.programs = PROGRAMS
-            node.restart()
-            cluster.wait_healthy()
-
-        def routes():
-            items = first.api("GET", "/v1/routes?consistency=linearizable")["items"]
-            return [(item["domain"], item["port"], item.get("declared")) for item in items]
-
-        upgrade(first)
-        shop = Project(first, "shop")
-        for port in (80, 81):
-            shop.extra["routes"] = [{"domain": "shop.test", "port": port}]
-            shop.web["image"] = f"web:{port}"
-            shop.up()
-            self.assertEqual(routes(), [("shop.test", port, None)])
-
-        upgrade(cluster[1])
-        eventually(lambda: shop.up() and routes() == [("shop.test", 81, True)], "the route to be adopted")
-
-        # The old CLI sends no routes with the deploy, and writes them afterwards.
-        shop.path.write_text(shop.path.read_text().replace("81", "82"))
-        first.run(old / "hivemind", "up", "-f", shop.path)
-        self.assertEqual(routes(), [("shop.test", 82, True)])
-
     def test_an_app_of_the_old_version_keeps_its_containers_when_its_route_is_adopted(self):
         cluster = self.real_cluster(1, "--min-healthy", "0s", programs=released("0.3.0"))
         node = cluster[0]

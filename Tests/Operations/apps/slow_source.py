@@ -38,7 +38,7 @@ class Simulated(SourceTest):
         commit, url = self.repo.push(compose()), self.repo.serve_http("ana:t0ken $x", tls=True)
         self.assertIn("certificate", self.set(url=url, code=1).stderr)
         self.assertIn(
-            "requires credentials", self.source("set", "--git-ca", self.repo.directory / "ca.pem", code=1).stderr
+            "requires credentials", self.source("set", "--ca-file", self.repo.directory / "ca.pem", code=1).stderr
         )
         self.one.cli("secret", "set", "login", stdin="ana:wrong")
         self.assertIn("Authentication failed", self.source("set", "--credentials", "login", code=1).stderr)
@@ -121,7 +121,7 @@ class Simulated(SourceTest):
         self.set(env=team)
         self.repo.push(compose(privileged=True))
         self.failed("may not run a privileged container")
-        for flags in (["--interval", "2s"], ["--git", self.repo.url, "--branch", "main"]):
+        for flags in (["--every", "2s"], ["--git", self.repo.url, "--branch", "main"]):
             self.assertIn("keeps the permissions of `team`", self.source("set", *flags, code=None).stderr)
             self.failed("may not run a privileged container")
         self.assertIn("app source set", self.source("set", "--preview-domain", "preview.test", code=5).stderr)

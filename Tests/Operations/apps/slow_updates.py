@@ -94,7 +94,7 @@ class Updates(UpdateTest):
         repository = self.keep(Repository(self.nodes.network.gateway))
         files = {"compose.yaml": json.dumps({"services": {"web": self.service("fromgit")}})}
         repository.push(files)
-        self.one.cli("app", "source", "set", "fromgit", "--git", repository.url, "--interval", "1h")
+        self.one.cli("app", "source", "set", "fromgit", "--git", repository.url, "--every", "1h")
         self.assertEqual([self.outdated(app) for app in ("imported", "pushed", "mirrored")], [{}, {}, {}])
 
         latest = {name: self.registry.publish(name, "2") for name in ("stopped", "imported", "pushed", "fromgit")}

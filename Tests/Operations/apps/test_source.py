@@ -95,7 +95,7 @@ class Sources(SourceTest):
         self.set("--branch", "live", "--path", "deploy/live.yaml", interval="1h")
         self.one.cli("app", "update", self.app, "--env", "A=1", "--replicas", "2")
         self.assertEqual(self.view()["drift"], ["service web: env A, replicas changed"])
-        self.source("set", "--interval", "2h")
+        self.source("set", "--every", "2h")
         self.assertIn("drifted", self.one.cli("app", "source", "ls").stdout)
         self.source("sync")
         self.assertEqual((self.view()["state"], self.spec()["environment"]), ("synced", {}))
@@ -129,7 +129,7 @@ class Sources(SourceTest):
         self.assertEqual(self.one.http("POST", path, body, headers | {"webhook-id": "8"})[0], 401)
 
     def test_bad_settings_and_dry_runs_store_nothing(self):
-        for flag in ("--git=--version", "--git=file://a", "--branch=--all", "--path=../x", "--interval=0s"):
+        for flag in ("--git=--version", "--git=file://a", "--branch=--all", "--path=../x", "--every=0s"):
             self.set(flag, code=2)
         self.set("--webhook-secret", "absent", code=6)
         self.assertIn("would create", self.set("--dry-run").stdout)

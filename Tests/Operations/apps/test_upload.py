@@ -50,7 +50,7 @@ class Uploads(NodeTest):
         self.assertEqual(web["environment"], {"FROM_FILE": "yes", "TAG": "1"})
         self.assertEqual(self.one.api("GET", f"/v1/configs/{web['configs'][0]['name']}")["data"], "listen 80\n")
         self.assertEqual(upload(self.one, "shop", (repo.directory / "shop.tar").read_bytes())[0], 200)
-        self.one.cli("app", "source", "set", "shop", "--git", repo.url, "--interval", "1h")
+        self.one.cli("app", "source", "set", "shop", "--git", repo.url, "--every", "1h")
         self.addCleanup(self.one.http, "DELETE", "/v1/apps/shop/source")
         self.assertEqual(len(self.one.api("GET", "/v1/apps/shop/releases")["items"]), 1)
 

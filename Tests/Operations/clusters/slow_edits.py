@@ -2,6 +2,7 @@
 """Concurrent edits get a conflict, also through different nodes, and an error names its field."""
 
 import http.server
+import itertools
 import json
 import re
 import threading
@@ -150,6 +151,22 @@ class Edits(NodeTest):
                 if "delete" in self.paths[pattern] and method == "PUT":
                     self.assertEqual(self.one.http("DELETE", path, None, {"If-Match": tag})[0], 412)
                     self.one.api("DELETE", path, None, {"If-Match": self.tag(pattern, path)})
+
+    def test_concurrent_commands_that_change_different_settings_all_hold(self):
+        self.nodes[0].cli("deploy", "racy", "--image", "web:1", "--cpus", "1", "--memory", "64Mi")
+        self.nodes[0].cli("route", "create", "racy.test", "--app", "racy", "--port", "80")
+        for verb, path, flags in [
+            ("quota set racy", "/v1/quotas/racy", ["--apps 71", "--tasks 72", "--volumes 73", "--configs 74"]),
+            ("app autoscale racy --max 9", "/v1/apps/racy/autoscale", ["--cpu 71", "--memory 72", "--requests 73"]),
+            ("route create racy.test", "/v1/routes/racy.test", ["--port 71", "--allow 192.0.2.72/32"]),
+            ("route trusted-proxies", "/v1/route-fronts", ["--trusted-ips 10.0.0.71", "--proxy-protocol 10.0.0.72"]),
+        ]:
+            with self.subTest(verb), ThreadPoolExecutor() as pool:
+                pairs = zip(itertools.cycle(self.nodes), flags)
+                for command in [pool.submit(node.cli, *f"{verb} {flag}".split()) for node, flag in pairs]:
+                    command.result()
+                found = set(re.findall(r"\b7[1-4]\b", json.dumps(self.nodes[0].api("GET", path))))
+                self.assertLessEqual({str(71 + number) for number in range(len(flags))}, found)
 
     def test_no_endpoint_ignores_a_condition(self):
         for pattern, operations in self.paths.items():

@@ -50,7 +50,7 @@ class RealMachines(NodeTest):
         self.assertEqual(cluster[0].json("node", "info", machine.name)["address"], machine.address)
 
         user = self.keep(cluster.network.node(env=machine.env | NO_SOCKET))
-        user.cli("context", "add", "far", "--ssh", f"hmt-admin@{machine.address}")
+        user.cli("context", "create", "far", "--ssh", f"hmt-admin@{machine.address}")
         user.cli("image", "import", image_archive())
         user.cli("node", "cordon", "node1")
         user.cli("deploy", "web", "--image", "hivemind/hello:1.0")
@@ -130,5 +130,5 @@ class RealMachines(NodeTest):
         self.addCleanup(machine.remove)
         machine.sh(f"install {programs}/hivemind /usr/local/bin/")
         user = {**machine.env, **NO_SOCKET}
-        server.run(PROGRAMS / "hivemind", "context", "add", "old", "--ssh", f"ssh://edge{server.socket}", env=user)
+        server.run(PROGRAMS / "hivemind", "context", "create", "old", "--ssh", f"ssh://edge{server.socket}", env=user)
         self.assertIn("0.2.0", server.run(PROGRAMS / "hivemind", "status", env=user).stdout)

@@ -192,7 +192,7 @@ class Failures(UpgradeTest):
         for role in ("operator", "admin"):
             made = self.leader.json("auth", "token", "create", "--name", role, "--role", role)
             flags = ["--address", server, "--ca-digest", made["authority_digest"], "--token-stdin"]
-            self.first.cli("context", "add", role, *flags, stdin=made["token"])
+            self.first.cli("context", "create", role, *flags, stdin=made["token"])
         self.assert_fails(self.first, [package, "--context", "operator"], 5, "admin")
         self.assertEqual(list(self.upgrade(self.first, package, "--context", "admin").values()), ["upgraded"] * 3)
 
@@ -222,6 +222,17 @@ class OtherSizes(UpgradeTest):
 
 
 class OlderNodes(UpgradeTest):
+    def test_this_cli_only_reads_and_backs_up_a_cluster_of_0_4_0_until_it_has_upgraded_it(self):
+        node = self.node("--min-healthy", "100ms", programs=self.installed_release("0.4.0")).settled()
+        node.cli("deploy", "web", "--image", "web:1", "--volume", "data:/data")
+        cli = functools.partial(node.run, PROGRAMS / "hivemind")
+        for line in ("app scale web 0", "app rm web --yes", "secret set a --file /etc/hostname", "volume create b"):
+            self.assertRegex(cli(*line.split(), code=7).stderr, "`node1` runs 0.4.0.*\nhint: .*cluster upgrade")
+        for line in ("ps web", "why web", "cluster backup export state", "cluster backup snapshot create"):
+            cli(*line.split())
+        cli("cluster", "upgrade", self.package(), timeout=300)
+        cli("app", "scale", "web", "0")
+
     def test_a_cluster_of_0_3_0_skips_a_version_and_reports_its_work_without_a_grant(self):
         cluster = self.cluster(2, "--min-healthy", "100ms", programs=self.installed_release("0.3.0"))
         node, job = cluster[0], {"service": {"name": "report", "image": "example/web:1"}}

@@ -43,7 +43,7 @@ class Contexts(NodeTest):
         self.user = self.keep(Node(env=self.machine.env | NO_SOCKET))
 
     def test_commands_need_no_token_and_log_in_once(self):
-        self.user.cli("context", "add", "far", "--ssh", "edge", "--namespace", "blue")
+        self.user.cli("context", "create", "far", "--ssh", "edge", "--namespace", "blue")
         saved = self.user.json("context", "ls")["items"][0]
         self.assertEqual(
             (saved["addresses"], saved["namespace"], saved.get("token_id")), (["ssh://edge"], "blue", None)
@@ -76,18 +76,18 @@ class Contexts(NodeTest):
     def test_a_node_without_the_relay_is_reached_by_forwarding(self):
         self.machine.sh("chmod -x /usr/local/bin/hivemind")
         self.addCleanup(self.machine.sh, "chmod +x /usr/local/bin/hivemind")
-        self.user.cli("context", "add", "far", "--ssh", f"root@127.0.0.1:{self.machine.port}{self.server.socket}")
+        self.user.cli("context", "create", "far", "--ssh", f"root@127.0.0.1:{self.machine.port}{self.server.socket}")
         self.assertEqual(self.user.json("status")["node"], "node1")
         self.assertIn(" -L ", self.machine.calls[-1])
 
     def test_an_unknown_or_changed_host_key_is_an_error_whatever_the_configuration_allows(self):
-        self.user.cli("context", "add", "far", "--ssh", "edge")
+        self.user.cli("context", "create", "far", "--ssh", "edge")
         self.addCleanup(self.machine.trust, (self.machine.directory / "host.pub").read_text())
         other = (self.machine.directory / "user.pub").read_text()
         for key, message in (("", "unknown SSH host key"), (other, "host key of edge has changed")):
             self.machine.trust(key)
             known = self.machine.known_hosts.read_text()
-            for words in (["status"], ["context", "add", "new", "--ssh", "edge"], ["node", "add", "edge"]):
+            for words in (["status"], ["context", "create", "new", "--ssh", "edge"], ["node", "add", "edge"]):
                 env = {"HIVEMIND_SOCKET": str(self.server.socket)} if words[0] == "node" else {}
                 self.assertIn(message, self.user.cli(*words, env=env, code=3).stderr)
             self.assertEqual(self.machine.known_hosts.read_text(), known)
@@ -106,8 +106,8 @@ class Contexts(NodeTest):
             (["edge", "--token-stdin"], 2, "cannot use --ssh with"),
             (["edge", "--namespace", "A B"], 2, "namespace"),
         ):
-            self.assertIn(message, self.user.cli("context", "add", "far", "--ssh", *words, code=code).stderr)
-        missing = self.user.cli("context", "add", "far", "--ssh", "edge", env={"PATH": "/none"}, code=1)
+            self.assertIn(message, self.user.cli("context", "create", "far", "--ssh", *words, code=code).stderr)
+        missing = self.user.cli("context", "create", "far", "--ssh", "edge", env={"PATH": "/none"}, code=1)
         self.assertIn("cannot run `ssh`", missing.stderr)
         self.assertEqual(self.user.json("context", "ls")["items"], [])
 

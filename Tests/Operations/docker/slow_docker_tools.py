@@ -233,7 +233,7 @@ class Images(NodeTest):
         self.assertIn("not all tags", docker(self.one, "pull", "--all-tags", repository).stdout)
         self.assertNotIn("WARNING", docker(self.one, "pull", repository).stdout)
         docker(self.one, "rmi", repository)
-        self.assertEqual(self.one.json("image", "logins")["items"], [])
+        self.assertEqual(self.one.json("registry", "ls")["items"], [])
         docker(self.one, "rmi", name)
         docker(self.one, "logout", "127.0.0.1:5000")
         docker(self.one, "pull", name, code=1)

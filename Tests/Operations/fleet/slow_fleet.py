@@ -24,7 +24,7 @@ class Sites(NodeTest):
             old, new, broken = site.import_image(), site.import_image(tag="2.0"), site.import_image("crash")
             proxy = self.enterContext(TLSProxy(hub, site.network.gateway))
             token = hub.token("--label", "env=prod")
-            connect(site[-1], proxy.url, token, "--role", "operator", "--ca", proxy.ca, name=name)
+            connect(site[-1], proxy.url, token, "--role", "operator", "--ca-file", proxy.ca, name=name)
         every, app = ("--label", "env=prod"), ("web", "--replicas", "2", "--port", "8080:8080")
         hub.cli("deploy", *app, "--image", old, *every, "--parallel", "3")
         self.assertEqual(sum(task["ready"] for task in hub.json("ps")["items"]), 6)

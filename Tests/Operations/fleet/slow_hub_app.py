@@ -25,9 +25,9 @@ class HubAsApp(NodeTest):
             return {row["name"]: row["status"] for row in json.loads(hub("ls", "--json"))["items"]}
 
         authority = node.directory / "ca.pem"
-        authority.write_text(eventually(lambda: node.cli("route", "authority", "--pem").stdout))
+        authority.write_text(eventually(lambda: node.cli("route", "acme", "--pem").stdout))
         token = hub("token", "create", "prod").strip()
-        eventually(lambda: connect(node, "https://hub.localhost", token, "--role", "operator", "--ca", authority))
+        eventually(lambda: connect(node, "https://hub.localhost", token, "--role", "operator", "--ca-file", authority))
         eventually(lambda: states() == {"prod": "connected"})
 
         node.cli("app", "restart", "hub")

@@ -9,7 +9,7 @@ class Output(NodeTest):
     def test_a_build_and_its_rollout_are_printed_without_secrets(self):
         hub, site = self.enterContext(Hub()), self.real_cluster(1, "--min-healthy", "4s")
         proxy = self.enterContext(TLSProxy(hub, site.network.gateway))
-        connect(site[0], proxy.url, hub.token(), "--role", "operator", "--ca", proxy.ca, name="a")
+        connect(site[0], proxy.url, hub.token(), "--role", "operator", "--ca-file", proxy.ca, name="a")
         (folder := site[0].directory / "shop").mkdir()
         (folder / "key").write_text("open-sesame")
         step = "RUN --mount=type=secret,id=key echo step-$((6 * 7)) $(cat /run/secrets/key) && sleep 4"

@@ -269,7 +269,7 @@ class RealHub(NodeTest):
         proxy, token = self.enterContext(TLSProxy(hub)), hub.token()
         flags = ("--role", "operator", "--label", "env=prod")
         self.assertIn("--ca-file FILE", connect(nodes["a"], proxy.url, token, name="a", code=3).stderr)
-        connect(nodes["a"], proxy.url, token, *flags, "--ca", proxy.ca, name="a")
+        connect(nodes["a"], proxy.url, token, *flags, "--ca-file", proxy.ca, name="a")
         self.assertIn("another cluster", connect(nodes["b"], hub.url, token := hub.token(), name="a", code=7).stderr)
         connect(nodes["b"], hub.url, token, *flags, name="b")
         self.assertEqual(hub.states(), {"a": "connected", "b": "connected"})

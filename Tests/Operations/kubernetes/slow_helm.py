@@ -224,7 +224,7 @@ class Simulated(HelmTest):
             return self.first.cli(*words, "-n", self.space)
 
         cli("app", "deploy", "mine", "--image", "hivemind/hello:1.0", "-v", "files:/data")
-        cli("security", "network-policy", "default", "deny")
+        cli("network", "policy", "default", "deny")
         claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: files}, spec: {}}"
         spec = "spec: {podSelector: {}, ingress: [{}]}"
         policy = f"{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{name: all}}, {spec} }}"

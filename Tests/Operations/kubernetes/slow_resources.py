@@ -14,7 +14,9 @@ from kubernetes.test_resources import EXAMPLE, watching, website
 
 class SlowResources(NodeTest):
     def defined(self, node):
-        eventually(lambda: node.cli("resource", "define", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6")
+        eventually(
+            lambda: node.cli("resource", "kind", "create", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6"
+        )
         return node
 
     def test_the_example_operator_runs_as_an_app_with_an_identity(self):

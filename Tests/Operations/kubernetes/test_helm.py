@@ -106,7 +106,7 @@ class Helm(HelmTest):
 
         _, team = self.token("--role", "operator", "--namespace", self.space)
         cli("app", "deploy", "agent", "--image", "hivemind/hello:1.0", "--privileged", "-v", "private:/data")
-        cli("security", "network-policy", "default", "deny", "--egress")
+        cli("network", "policy", "default", "deny", "--egress")
         mount = "volumeMounts: [{name: data, mountPath: /data}]"
         claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: private}}]"
         hook = job("hook", "true", mount, claim, hook="pre-delete,pre-rollback")

@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from charts import ENV, HelmTest, chart, data, deployment, job
-from nodes import DEADLINE, PROGRAMS, eventually, released
+from nodes import DEADLINE, PROGRAMS, eventually
 
 KINDS = ("apps", "configs", "secrets", "crons", "routes", "network-policies", "egress-policies", "volumes")
 OTHERS = """---
@@ -127,12 +127,6 @@ class KilledClient(HelmTest):
         self.first.start()
         self.helm("install", "shop", self.path)
         self.assertEqual((self.settled_states(), self.word()), (["failed", "deployed"], "one"))
-
-    def test_the_client_takes_the_steps_for_an_older_daemon(self):
-        self.first = self.cluster(1, "--min-healthy", "100ms", programs=released("0.4.0"))[0]
-        chart(self.path, {"a.yaml": self.manifests("one")})
-        said = (process := self.start("helm", "install", "shop", self.path)).communicate(timeout=DEADLINE)[0]
-        self.assertEqual((process.returncode, self.settled_states(), self.word()), (0, ["deployed"], "one"), said)
 
     def test_import(self):
         for number, moment in enumerate(MOMENTS[2:]):

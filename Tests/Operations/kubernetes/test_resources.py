@@ -51,7 +51,9 @@ class Resources(NodeTest):
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms"))
         cls.first = cls.nodes[0]
-        eventually(lambda: cls.first.cli("resource", "define", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6")
+        eventually(
+            lambda: cls.first.cli("resource", "kind", "create", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6"
+        )
 
     def resource(self, *words, **options):
         return self.first.cli("resource", *words, **options)

@@ -71,5 +71,5 @@ class Failures(ManagerTest):
     def test_rollout_status_reports_an_aborted_canary(self):
         self.serve("blue")
         self.mllm(f"models apply -f {self.definition('blue', 2)} --canary 1")
-        self.mllm("app abort blue")
+        self.mllm("rollout abort blue")
         self.mllm("rollout status blue", code=8)

@@ -4,9 +4,9 @@
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from nodes import PROGRAMS, eventually, released
+from nodes import eventually
 
-from models.model_hub import CHAT, EMBEDDING, ModelHub
+from models.model_hub import CHAT, ModelHub
 from models.test_models import CUSTOM, ModelTest
 
 
@@ -62,17 +62,3 @@ class LostNode(ModelTest):
             time.sleep(1)  # The daemon's reply must reach the CLI first.
             node.kill()
             self.assertIn("hivemind job wait tiny-chat.install", install.result().stderr)
-
-
-class OldNodes(ModelTest):
-    def test_an_old_node_works_beside_a_refresh_and_a_new_runtime(self):
-        old, hub = released("0.2.0"), self.enterContext(ModelHub())
-        cluster = self.cluster(1, "--min-healthy", "0s", programs=old)
-        new = cluster.join(cluster.new_node(programs=PROGRAMS).start())
-        new.api("POST", "/huggingface/refresh", {"endpoint": hub.url})
-        self.assertEqual(new.http("PUT", "/v1/hub/settings", {"endpoint": hub.url})[0], 409)
-        new.cli("model", "install", EMBEDDING, "--endpoint", hub.url)
-        self.apply(new, "name: tiny-embed\nruntime: tei\nweights: tiny-embed\n")
-        self.assertEqual([item["runtime"] for item in cluster[0].api("GET", "/v1/models")["items"]], ["tei"])
-        cluster[0].cli("model", "deactivate", "tiny-embed")
-        cluster[0].cli("model", "activate", "tiny-embed")

@@ -180,10 +180,10 @@ class Queries(NodeTest):
         events = self.events(query)
         self.assertEqual(next(events), ("next", {"data": {"now": []}}))
         definition = "name: late\nruntime: vllm\nimage: vllm:1\nfetch: acme/late\n"
-        self.addCleanup(self.host.discard, "model", "delete", "late", "--yes", "--namespace", "live")
+        self.addCleanup(self.host.discard, "model", "undeploy", "late", "--yes", "--namespace", "live")
         self.host.cli("model", "apply", "-f", "-", "--namespace", "live", stdin=definition)
         self.assertEqual(next(events), ("next", {"data": {"now": [{"id": "late"}]}}))
-        self.host.cli("model", "delete", "late", "--yes", "--namespace", "live")
+        self.host.cli("model", "undeploy", "late", "--yes", "--namespace", "live")
         self.assertEqual(next(events), ("next", {"data": {"now": []}}))
         single = [("next", {"data": {"__typename": "Query"}}), ("complete", None)]
         self.assertEqual(list(self.events("{ __typename }")), single)

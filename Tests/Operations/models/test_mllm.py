@@ -185,6 +185,14 @@ class Commands(ManagerTest):
         self.assertEqual((rollout["state"], "kept_until" in rollout), ("succeeded", True))
         self.assertEqual(sorted(task["image"] for task in self.tasks("blue")), ["vllm:1", "vllm:1", "vllm:2", "vllm:2"])
 
+    def test_the_daemon_finishes_the_promotion_of_a_killed_client(self):
+        self.serve("killed")
+        self.mllm(f"models apply -f {self.definition('killed', 2)} --canary 1")
+        client = self.background("models promote killed --strategy blue-green")
+        self.read_until(client, "removing the canary")
+        client.kill()
+        eventually(lambda: [task["image"] for task in self.tasks("killed")].count("vllm:2") == 2, "the new replicas")
+
     def test_blue_green_promotion_without_a_canary_replaces_the_replicas(self):
         self.serve("green")
         before = {task["id"] for task in self.tasks("green")}

@@ -160,7 +160,7 @@ class Events(SharedNodeTest):
         stream.wait("model.deactivation.completed", "life")
         self.host.cli("model", "activate", "life")
         stream.wait("model.activation.completed", "life", 2)
-        self.host.cli("model", "delete", "life", "--yes")
+        self.host.cli("model", "undeploy", "life", "--yes")
         eventually(lambda: stream.events("model.", "life")[-1]["data"]["state"] == "deleted")
         cycle = ["activation.started", "activation.completed", "deactivation.started", "deactivation.completed"]
         self.assertEqual(stream.steps("life"), cycle * 2)

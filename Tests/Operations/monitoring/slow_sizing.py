@@ -193,7 +193,7 @@ class Simulated(NodeTest):
         eventually(lambda: "has no capacity" in node.cli("why", "web").stdout, "the obstacle")
         self.assertEqual(task_of(node, "web")["id"], first["id"])
 
-        node.cli("policy", "apply", "-f", "-", stdin="name: pinned\nrequire_digest: true\n")
+        node.cli("admission", "apply", "-f", "-", stdin="name: pinned\nrequire_digest: true\n")
         node.cli("node", "uncordon", "node2")
         eventually(lambda: "policy `pinned`" in node.cli("why", "web").stdout, "the policy", PATIENCE)
         self.assertEqual(task_of(node, "web")["id"], first["id"])

@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-from nodes import CHECKOUT, PROGRAMS, Node, NodeTest, eventually, image_archive, released, run, temporary_directory
+from nodes import CHECKOUT, PROGRAMS, Node, NodeTest, eventually, image_archive, run, temporary_directory
 from page.support import Page
 
 from monitoring import test_profile, test_tracing
@@ -64,17 +64,6 @@ class Profiles(NodeTest):
                 node.api("POST", "/v1/query", {"sql": "select 1"})
         graph = command.result()["graphs"][0]
         self.assertGreater(test_profile.amount(graph, "Runner.supervise"), graph["total"] / 50)
-
-    def test_a_released_node_gets_clear_errors(self):
-        cluster = self.cluster(1, programs=released("0.2.0"))
-        old, new = cluster[0], cluster.join(cluster.new_node(programs=PROGRAMS).start())
-        self.assertIn("runs version 0.2.0", new.cli("admin", "profile", "--node", "node1", code=7).stderr)
-        self.assertIn("upgrade it", old.run(PROGRAMS / "hivemind", "admin", "profile", code=7).stderr)
-        self.assertEqual(new.json("admin", "profile", "--duration", "1s")["node"], "node2")
-        old.cli("deploy", "shop", "--image", "shop:1")
-        route = ["route", "add", "shop.test", "--app", "shop", "--port", "80", "--https", "off", "--tracing"]
-        self.assertIn("feature level 6", new.cli(*route, code=7).stderr)
-        self.assertIn("ignored the tracing options", old.run(PROGRAMS / "hivemind", *route).stderr)
 
     def test_the_packaged_programs_have_function_names(self):
         directory = temporary_directory()
@@ -152,7 +141,7 @@ class Sidecar(NodeTest):
         manifest = manifest.replace("haproxy:2.6", "hivemind/proxy:1").replace("example/shop:1.0", "hivemind/hello:1.0")
         (node.directory / "shop.yaml").write_text(manifest)
         node.cli("import", "kube", "shop.yaml")
-        node.cli("security", "network-policy", "create", "api", "--to", "api:8080", "--from", "shop")
+        node.cli("network", "policy", "create", "api", "--to", "api:8080", "--from", "shop")
 
         def calls(replica, url):
             script = f"for i in 1 2 3 4 5 6; do wget -qO- --header 'traceparent: kept' {url} || echo failed; done"

@@ -62,7 +62,7 @@ class TracedNode(NodeTest):
 
     def add_target(self):
         url = "otlp+http://127.0.0.1:4318"
-        eventually(lambda: self.one.cli("log-target", "add", "traces", "--to", url, "--traces"), "the collector")
+        eventually(lambda: self.one.cli("log-target", "create", "traces", "--to", url, "--traces"), "the collector")
         eventually(lambda: "traceparent" in self.ask("shop.test")[0], "tracing")
         eventually(lambda: self.ask("shop.test") and any(s["name"] == "GET shop.test/" for s in self.spans()), "a span")
 

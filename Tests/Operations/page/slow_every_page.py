@@ -58,7 +58,7 @@ class EveryPage(PageTest):
         one.cli("cron", "create", "nightly", "--schedule", RARELY, "--image", "web:1", "--", "echo", MARKUP)
         one.cli("job", "run", "errand", "--image", "web:1", "--no-wait", "--", "echo", MARKUP)
         one.cli("database", "create", "orders", "--engine", "postgres", "--replicas", "1", "--no-wait")
-        one.cli("security", "network-policy", "create", "office", "--to", "blog", "--from", "192.0.2.0/24")
+        one.cli("network", "policy", "create", "office", "--to", "blog", "--from", "192.0.2.0/24")
         one.cli("resource", "apply", "-f", "-", stdin=WIDGET)
         one.cli("quota", "set", "shop", "--apps", "5")
         one.cli("auth", "token", "create", "--name", MARKUP)

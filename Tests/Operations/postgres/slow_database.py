@@ -232,7 +232,7 @@ class Operations(DatabaseTest):
             self.nodes.away.clear()
             writer.progress()
             self.nodes.why("stored only on the primary", "pair")
-            self.cli("node", "remove", lost.name, "--yes")
+            self.cli("node", "rm", lost.name, "--yes")
             self.assertNotIn(lost, self.nodes.roles("pair").values())
             self.nodes.why("was lost with its node")
             self.nodes.join(self.nodes.new_node().start())
@@ -301,7 +301,7 @@ class Disaster(DatabaseTest):
         self.nodes.why("--force")
         self.assertIn("node rm", self.cli("database", "switchover", "db", "--to", last.name, "--force", "--yes").stderr)
         for node in lost:
-            eventually(lambda node=node: self.cli("node", "remove", node.name, "--yes"))
+            eventually(lambda node=node: self.cli("node", "rm", node.name, "--yes"))
         self.assertEqual(self.nodes.sql("INSERT INTO steps VALUES (2); TABLE steps"), "1\n2")
         self.nodes.why("stored only on the primary")
         self.assertNotIn("volume restore", self.cli("why", "db").stdout)

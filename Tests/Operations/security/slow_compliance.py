@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import scanners
 from models.test_model_views import Page
-from nodes import PROGRAMS, NodeTest, eventually, released
+from nodes import NodeTest, eventually
 
 from security.test_compliance import MARKUP, Rsyslog, report, settle, shell, statuses
 
@@ -91,14 +91,14 @@ class Slow(NodeTest):
     def test_the_test_message_to_an_audit_target_does_not_mention_container_logs(self):
         node = self.node()
         receiver = self.keep(Rsyslog(node.directory).start())
-        node.cli("log-target", "add", "siem", "--audit", "--to", receiver.url)
+        node.cli("log-target", "create", "siem", "--audit", "--to", receiver.url)
         node.cli("log-target", "test", "siem")
         eventually(lambda: "can send to this target" in receiver.file.read_text(), "the test message")
 
     def test_a_target_with_udp_is_unknown(self):
         node, server = self.node(), self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
         server.bind(("127.0.0.1", 0))
-        node.cli("log-target", "add", "siem", "--audit", "--to", f"syslog+udp://127.0.0.1:{server.getsockname()[1]}")
+        node.cli("log-target", "create", "siem", "--audit", "--to", f"syslog+udp://127.0.0.1:{server.getsockname()[1]}")
         eventually(lambda: any("UDP does not show" in item["evidence"] for item in report(node)["findings"]))
         self.assertEqual(statuses(node)["audit.delivery"], "unknown")
 
@@ -122,7 +122,7 @@ class Slow(NodeTest):
     def test_pruned_entries_are_reported_to_the_exporter_and_to_a_target(self):
         node = self.node()
         receiver = self.keep(Rsyslog(node.directory).start())
-        node.cli("log-target", "add", "siem", "--audit", "--to", receiver.url)
+        node.cli("log-target", "create", "siem", "--audit", "--to", receiver.url)
         eventually(receiver.entries, "the first entry")
         receiver.remove()
 
@@ -156,7 +156,7 @@ class Slow(NodeTest):
         def received():
             eventually(lambda: {entry["name"] for entry in receiver.entries()} >= set(written), "all entries")
 
-        leader.cli("log-target", "add", "siem", "--audit", "--to", receiver.url)
+        leader.cli("log-target", "create", "siem", "--audit", "--to", receiver.url)
         write()
         received()
         receiver.remove()
@@ -180,13 +180,6 @@ class Slow(NodeTest):
         leader.cli("log-target", "rm", "siem")
         cursors = {"sql": "SELECT name FROM feature_records WHERE kind = 'audit_target'"}
         eventually(lambda: not leader.api("POST", "/v1/query", cursors)["rows"], "the cursor to be deleted")
-
-    def test_an_older_node_gets_no_audit_target(self):
-        node = self.node(programs=released("0.2.0"))
-        receiver = self.keep(Rsyslog(node.directory).start())
-        done = node.run(PROGRAMS / "hivemind", "log-target", "add", "siem", "--audit", "--to", receiver.url, code=7)
-        self.assertIn("upgrade it", done.stderr)
-        self.assertEqual(node.api("GET", "/v1/log-targets")["items"], [])
 
     def test_a_stopped_app_is_stopped_again_after_its_fix(self):
         node = self.node()

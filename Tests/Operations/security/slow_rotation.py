@@ -5,7 +5,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from nodes import PROGRAMS, NodeTest, eventually, free_port, released, run
+from nodes import NodeTest, eventually, free_port, run
 from secret_store import SecretStore
 
 from security.test_rotation import call
@@ -46,7 +46,7 @@ class Rotation(NodeTest):
         def value(name="db"):
             return node.cli("exec", "web", "--", "cat", f"/run/secrets/{name}").stdout
 
-        self.assertIn("plain HTTP", link("db", "secret/db", "--refresh", "5s").stderr)
+        self.assertIn("plain HTTP", link("db", "secret/db", "--every", "5s").stderr)
         link("old", "team/old/db")
         link("raw", "secret/data/db")
         self.assertIn("denied access", link("other", "secret/other", code=2).stderr)
@@ -91,10 +91,10 @@ class Rotation(NodeTest):
         cluster, store = self.cluster(3), self.enterContext(SecretStore())
         leader, (other, _) = cluster.leader(), cluster.followers()
         store.replies["/a"] = b"first"
-        version = other.json("secret", "link", "a", "--url", f"{store.url}/a", "--refresh", "5s")["version"]
+        version = other.json("secret", "link", "a", "--url", f"{store.url}/a", "--every", "5s")["version"]
         made = leader.json("auth", "token", "create", "--rotate", "2s")
         flags = [word for address in made["addresses"] for word in ("--address", address)]
-        other.cli("context", "add", "far", *flags, "--ca-digest", made["authority_digest"], "--token", made["token"])
+        other.cli("context", "create", "far", *flags, "--ca-digest", made["authority_digest"], "--token", made["token"])
         leader.kill()
         store.replies["/a"] = b"second"
 
@@ -103,16 +103,3 @@ class Rotation(NodeTest):
 
         eventually(lambda: look() > version, "the new value")
         eventually(lambda: look() and made["token"] not in other.cli("context", "export", "far", "--with-token").stdout)
-
-    def test_a_cluster_with_an_old_node_rejects_both(self):
-        cluster, store = self.cluster(1, programs=released("0.2.0")), self.enterContext(SecretStore())
-        node = cluster.join(cluster.new_node(programs=PROGRAMS).start())
-        made = node.json("auth", "token", "create")
-        for words in (
-            ["auth", "token", "create", "--rotate", "1d"],
-            ["auth", "token", "rotate", made["id"]],
-            ["secret", "link", "a", "--url", f"{store.url}/a"],
-        ):
-            self.assertIn("upgrade", node.cli(*words, code=7).stderr)
-        self.assertEqual((len(node.api("GET", "/v1/tokens")["items"]), store.requests), (1, []))
-        self.assertEqual(call(node, made["token"])[0], 200)

@@ -80,7 +80,7 @@ class ClusterScans(NodeTest):
         ]:
             self.set("--env", "PATH=/broken:/bin", "--env", f"MODE={mode}", "--timeout", timeout)
             self.assertIn(message, self.two.cli("image", "scan", "good:1", code=code, timeout=330).stderr)
-            scan = self.two.json("image", "scans", "good:1")
+            scan = self.two.json("image", "scan", "ls", "good:1")
             self.assertEqual((scan["status"], scan["result"]["packages"]), ("failed", 1))
         self.set("--env", "", "--timeout", "", "--database", "/absent")
         self.assertIn("database is missing", self.one.cli("image", "scan", "good:1", code=1).stderr)
@@ -121,7 +121,7 @@ class ClusterScans(NodeTest):
             made = self.one.json("auth", "token", "create", "--role", role, "--namespace", namespace)
             env = {"HOME": str(self.one.directory / f"{namespace}-{role}")}
             flags = ["--address", made["addresses"][0], "--ca-digest", made["authority_digest"]]
-            self.one.cli("context", "add", "far", *flags, "--token", made["token"], env=env)
+            self.one.cli("context", "create", "far", *flags, "--token", made["token"], env=env)
             return lambda *words, **options: self.one.cli(*words, "--context", "far", env=env, **options)
 
         red, blue = tenant("red"), tenant("blue")
@@ -130,8 +130,8 @@ class ClusterScans(NodeTest):
         scan = json.loads(red("image", "scan", "registry.test/own:1", "-o", "json").stdout)
         self.assertEqual((scan["owner"], scan["status"]), ("red", "vulnerable"))
         blue("image", "scan", f"registry.test/own@{scan['digest']}", code=1)
-        self.assertEqual(json.loads(blue("image", "scans", "-o", "json").stdout)["items"], [])
-        blue("image", "scans", scan["digest"], code=6)
+        self.assertEqual(json.loads(blue("image", "scan", "ls", "-o", "json").stdout)["items"], [])
+        blue("image", "scan", "ls", scan["digest"], code=6)
         self.assertEqual(self.one.http("GET", f"/v1/image-scans/{scan['digest']}?namespace=blue")[0], 404)
         red("image", "scanner", "set", "--every", "1h", code=5)
         tenant("red", "viewer")("image", "scan", "registry.test/own:1", code=5)
@@ -155,5 +155,5 @@ class ClusterScans(NodeTest):
         eventually(lambda: "scan_outdated" in alerts(self.one), "the alert")
         self.set("--database", "volume:absent")
         eventually(lambda: "missing" in alerts(self.one).get("scan_failed", ""), "the alert")
-        self.one.cli("image", "scanner", "delete", "--yes")
+        self.one.cli("image", "scanner", "set", "--off", "--yes")
         eventually(lambda: not alerts(self.one), "the end of the alerts")

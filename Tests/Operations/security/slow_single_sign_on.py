@@ -62,7 +62,7 @@ class SingleSignOn(NodeTest):
         self.assertEqual(stored(node, "SELECT * FROM tenant_namespaces"), [("shop",)])
         trust(node, self.issuer, "--subject", "repo:acme/*", "--ttl", "1s")
         self.assertEqual(exchange(node, self.issuer.token())[0], 201)
-        node.cli("auth", "oidc", "rm")
+        node.cli("auth", "oidc", "set", "--off")
         eventually(lambda: not stored(node, "SELECT 1 FROM feature_records WHERE kind = 'oidc_session'"), "the pruning")
 
         def flood():
@@ -76,7 +76,7 @@ class SingleSignOn(NodeTest):
         node = self.node()
         self.issuer.gate.clear()
         self.assertIn("did not respond in time", set_provider(node, self.issuer, code=1).stderr)
-        node.cli("auth", "oidc", "show", code=6)
+        node.cli("auth", "oidc", "info", code=6)
 
     def test_a_cluster_with_an_old_node_rejects_the_settings(self):
         cluster = self.cluster(1, programs=released("0.2.0"))

@@ -123,7 +123,7 @@ class OneNode(NodeTest):
                 self.assertEqual(request(node, token, "GET", path), 403)
             body = '{"url": "syslog://127.0.0.1:1", "audit": true}'
             self.assertEqual(request(node, token, "PUT", "/v1/log-targets/mine", body), 403)
-        node.cli("log-target", "add", "both", "--audit", "--app", "web", "--to", "syslog://127.0.0.1:1", code=2)
+        node.cli("log-target", "create", "both", "--audit", "--app", "web", "--to", "syslog://127.0.0.1:1", code=2)
 
     def test_an_export_is_safe_in_a_spreadsheet(self):
         node = self.single

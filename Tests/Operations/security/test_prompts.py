@@ -69,7 +69,7 @@ class Prompts(NodeTest):
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Loki))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
-        command = f"log-target add logs --to loki+http://127.0.0.1:{server.server_port} --headers-stdin"
+        command = f"log-target create logs --to loki+http://127.0.0.1:{server.server_port} --headers-stdin"
         code, screen = self.type(b"X-Key: sesame\nX-Team: blue\n" + CTRL_D, command)
         self.assertEqual(code, 0, screen)
         self.assertIn(("sesame", "blue"), received)

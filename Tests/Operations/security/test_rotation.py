@@ -44,7 +44,7 @@ class Tokens(NodeTest):
 
     def add_context(self, made, name="far"):
         flags = ["--address", made["addresses"][0], "--ca-digest", made["authority_digest"]]
-        self.remote("context", "add", name, *flags, "--token", made["token"])
+        self.remote("context", "create", name, *flags, "--token", made["token"])
 
     def saved(self):
         return json.loads((self.directory / "contexts.json").read_text())
@@ -218,7 +218,7 @@ class Secrets(NodeTest):
 
     def test_a_store_that_is_down_keeps_the_value_and_alerts_until_the_schedule_succeeds(self):
         self.store.put_vault("key", pw="first")
-        self.link_vault("key", "--refresh", "5s")
+        self.link_vault("key", "--every", "5s")
         version, self.store.status = self.info("key")["version"], 503
         self.assertIn("keeps its value", self.other.cli("secret", "refresh", "key", code=1).stderr)
         self.assertIn("HTTP status 503", self.one.cli("secret", "info", "key").stdout)
@@ -241,7 +241,7 @@ class Secrets(NodeTest):
         flags = ["--region", "eu-west-1", "--store-address", self.store.url, "--credentials-file", "-", "--field", "pw"]
         self.link("c", "--aws", "prod/db", *flags, stdin="AKIDEXAMPLE\nsecretkey\n")
         self.assertIn("/eu-west-1/secretsmanager/", self.store.requests[-1]["headers"]["Authorization"])
-        self.one.cli("secret", "unlink", "b")
+        self.one.cli("secret", "link", "--off", "b")
         self.assertNotIn("source", self.info("b"))
         for name, value in [("a", "whole\n"), ("b", "5432"), ("c", "from aws")]:
             self.assert_value(name, value)
@@ -271,7 +271,7 @@ class Secrets(NodeTest):
             (["--url", f"{url}/moved"], "redirect"),
             (["--url", f"{url}/denied"], "denied access"),
             (["--url", f"{url}/none"], "does not have"),
-            (["--url", f"{url}/text", "--refresh", "1s"], "from 5s"),
+            (["--url", f"{url}/text", "--every", "1s"], "from 5s"),
             (["--url", f"file://{self.one.config}"], "http or https"),
             (["--url", url.replace("//", "//anna:pw@")], "user name"),
             (["--vault", "kv/db"], "--store-address"),
@@ -304,5 +304,5 @@ class Secrets(NodeTest):
             self.assertEqual(reply[0], status, reply[1])
         self.assertEqual(self.store.requests + secure.requests, [])
         self.assertIn("TLS", self.link("own", "--url", f"{secure.url}/a", code=2).stderr)
-        self.link("own", "--url", f"{secure.url}/a", "--store-ca", "-", stdin=ca)
+        self.link("own", "--url", f"{secure.url}/a", "--ca-file", "-", stdin=ca)
         self.assertEqual(call(self.one, tenant, "POST", "/v1/secrets/own/refresh?namespace=default")[0], 403)

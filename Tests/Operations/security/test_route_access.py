@@ -39,7 +39,7 @@ class RouteAccess(NodeTest):
         routes[0]["users"], routes[2]["public"] = "staff", True
         files = compose(FILES_IMAGE, **{"x-hivemind": {"routes": routes}})
         repo.push(files)
-        node.cli("app", "source", "set", "shop", "--git", repo.url, "--interval", "1s", "--preview-domain", "p.test")
+        node.cli("app", "source", "set", "shop", "--git", repo.url, "--every", "1s", "--preview-domain", "p.test")
         repo.push(files, branch="cart")
         for host in ("shop.test", "cart.p.test"):
             self.expect(401, f"{host}/api")

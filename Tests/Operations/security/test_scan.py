@@ -10,7 +10,7 @@ from nodes import Cluster, Node, NodeTest, eventually, needs
 
 
 def apply(node, rules):
-    return node.cli("policy", "apply", "-f", "-", stdin=f"name: secure\n{rules}\n")
+    return node.cli("admission", "apply", "-f", "-", stdin=f"name: secure\n{rules}\n")
 
 
 def scans(node, query=""):
@@ -61,7 +61,7 @@ class Scans(NodeTest):
         self.assertRegex(failed.stdout, r"critical +CVE-2099-0001 +libfoo +1\.0 +1\.1")
         self.assertNotIn("\x1b", failed.stdout)
         self.assertEqual(one.json("image", "scan", "good:1", "--fail-on", "unknown")["status"], "clean")
-        self.assertEqual(len(one.json("image", "scans", "bad:1")["findings"]), 3)
+        self.assertEqual(len(one.json("image", "scan", "ls", "bad:1")["findings"]), 3)
         service = one.api("GET", "/v1/jobs/scan?namespace=hivemind-scan")["spec"]["service"]
         self.assertEqual((service["user"], service["options"]), ("65534:65534", {"network": "none"}))
         self.assertEqual([mount["type"] for mount in service["mounts"]], ["empty_dir"])
@@ -109,7 +109,7 @@ class Scans(NodeTest):
     def test_an_image_without_packages_breaks_no_policy_and_is_a_low_finding(self):
         one = self.one
         scanners.import_image(one, "bare:1", scanners.busybox())
-        self.assertIn("run `hivemind image scan bare:1`", one.cli("image", "scans", "bare:1", code=6).stderr)
+        self.assertIn("run `hivemind image scan bare:1`", one.cli("image", "scan", "ls", "bare:1", code=6).stderr)
         one.cli("app", "deploy", "bare", "--image", "bare:1", "--no-wait")
         self.addCleanup(one.discard, "app", "delete", "bare", "--yes", "--no-wait")
         self.scan("bare:1")
@@ -188,4 +188,4 @@ class Rules(NodeTest):
         self.assertIn("image scanner set", self.one.cli("image", "scan", "registry.test/app:1", code=6).stderr)
         for flags in ["--every 1s", "--timeout soon", "--database https://a.test/db", "--env 1", "--image A//b"]:
             self.one.cli("image", "scanner", "set", *flags.split(), code=2)
-        self.one.cli("image", "scanner", "get", code=6)
+        self.one.cli("image", "scanner", "info", code=6)

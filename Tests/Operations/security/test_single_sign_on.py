@@ -135,7 +135,7 @@ class RealProvider(SignOnTest):
         code, text = self.device_login("carl", "login")
         self.assertEqual((code, "is in no group" in text), (5, True), text)
 
-        shown = self.first.cli("auth", "oidc", "show", "-o", "json").stdout + self.first.log
+        shown = self.first.cli("auth", "oidc", "info", "-o", "json").stdout + self.first.log
         stored = b"".join(path.read_bytes() for path in self.first.data.rglob("*") if path.is_file())
         self.assertNotIn(CLIENT_SECRET.encode(), shown.encode() + stored)
 
@@ -192,7 +192,7 @@ class MockProvider(SignOnTest):
         trust(self.first, self.issuer, "--claim", "ref=main", "--claim", "job.protected=true")
         self.rejected(exchange(self.first, self.issuer.token(ref="main", job={"protected": False})), "no trust", 403)
         (self.first.directory / "jwt").write_text(self.issuer.token(ref="main", job={"protected": True}))
-        self.remote("context", "add", "job", *self.access, "--oidc-token-file", "jwt")
+        self.remote("context", "create", "job", *self.access, "--oidc-token-file", "jwt")
         self.remote("app", "ls", "--context", "job")
         trust(self.first, self.issuer, "--subject", "repo:acme/*", "--ttl", "1s")
         short = exchange(self.first, self.issuer.token())[1]["token"]
@@ -278,7 +278,7 @@ class MockProvider(SignOnTest):
         set_provider(self.first, self.issuer, "--device-client-id", "tv", "--device-client-secret-file", file)
         set_provider(self.first, self.issuer, "--device-client-id", "tv", "--ttl", "1h")
         self.assertEqual(sent_client(), (None, b"tv:tv-secret"))
-        shown = self.first.json("auth", "oidc", "show")
+        shown = self.first.json("auth", "oidc", "info")
         self.assertEqual((shown["has_secret"], shown["has_device_secret"]), (True, True))
         self.assertNotIn("-secret", json.dumps(shown))
 
@@ -325,7 +325,7 @@ class MockProvider(SignOnTest):
         ]:
             self.rejected(https(self.first, method, path, {}, session["token"]), "single sign-on session", 403)
         self.first.cli("auth", "token", "rotate", session["id"], code=7)
-        self.first.cli("auth", "oidc", "rm")
+        self.first.cli("auth", "oidc", "set", "--off")
         set_provider(self.first, self.issuer)
         self.assertEqual(https(self.first, "GET", "/v1/apps", token=session["token"])[0], 401)
 
@@ -385,9 +385,9 @@ class MockProvider(SignOnTest):
         self.assertIn("another issuer", set_provider(self.first, self.issuer, code=1).stderr)
         private = self.enterContext(MockIssuer(tls=True))
         self.assertIn("--ca", set_provider(self.first, private, code=1).stderr)
-        self.first.cli("auth", "oidc", "show", code=6)
+        self.first.cli("auth", "oidc", "info", code=6)
         self.assertEqual(self.first.json("auth", "oidc", "trust", "ls")["items"], [])
-        set_provider(self.first, private, "--ca", private.ca)
+        set_provider(self.first, private, "--ca-file", private.ca)
 
     def test_tokens_and_the_socket_work_while_the_provider_hangs_or_is_down(self):
         set_provider(self.first, self.issuer)
@@ -402,4 +402,4 @@ class MockProvider(SignOnTest):
             self.issuer.__exit__()
             waiting.result()
         self.assertIn("is unreachable", self.remote("login", *self.access, "--sso", code=1).stderr)
-        self.first.cli("auth", "oidc", "rm")
+        self.first.cli("auth", "oidc", "set", "--off")

@@ -207,7 +207,7 @@ class Recovery(NodeTest):
         eventually(lambda: json.loads((target / "owner.json").read_text())["cluster"] == identity, "the new owner")
         for node in nodes:
             if node is not last:
-                eventually(lambda node=node: last.cli("node", "remove", node.name, "--yes"))
+                eventually(lambda node=node: last.cli("node", "rm", node.name, "--yes"))
         last.cli("cluster", "backup", timeout=LONG)
         self.assertEqual(alerts(last), set())
 

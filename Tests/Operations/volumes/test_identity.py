@@ -132,5 +132,5 @@ class Identity(NodeTest):
         risk = risks("-n", "default")["notes"]
         self.assertEqual(risk["if_node_dies"]["amount"], "uncertain")
         self.assertIn(str(target), risk["risk"])
-        warning = node.cli("node", "remove", risk["node"], "--dry-run", code=None).stderr
+        warning = node.cli("node", "rm", risk["node"], "--dry-run", code=None).stderr
         self.assertIn("volume restore notes --from latest", warning)

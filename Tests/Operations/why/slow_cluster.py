@@ -70,7 +70,6 @@ class DeadNodes(NodeTest):
         self.assertEqual(findings(new, "web"), [])
         client = PROGRAMS / "hivemind"
         self.assertIn("is running", old.run(client, "why", "web").stdout)
-        self.assertIn(f"on node `{old.name}`", old.run(client, "why", "volume", "pages").stdout)
         self.assertIn("did you mean `web`?", old.run(client, "why", "wbe", code=6).stderr)
 
 

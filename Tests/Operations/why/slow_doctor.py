@@ -4,7 +4,7 @@
 import http.client
 
 from models.test_model_views import MARKUP, Page
-from nodes import PROGRAMS, Network, NodeTest, eventually, image_archive, released
+from nodes import Network, NodeTest, eventually, image_archive
 from standbys import connect
 
 from why.support import apply_fix, explain, wait_healthy
@@ -129,12 +129,6 @@ class Clusters(NodeTest):
         connect(cluster, second, False)
         eventually(lambda: "only 1 of 3 voters" in first.cli("doctor", code=1).stdout, "the lost quorum")
         self.assertNotIn("2 of 3", first.cli("doctor", code=1).stdout)
-
-    def test_the_new_client_checks_a_released_daemon(self):
-        old = self.node(programs=released("0.3.0"))
-        done = old.run(PROGRAMS / "hivemind", "doctor", code=None)
-        self.assertRegex(done.stdout, "no problems found|problem: ")
-        self.assertIn("the daemon is older than this CLI", done.stderr)
 
     def test_a_check_of_one_namespace_names_no_other(self):
         node = self.node("--min-healthy", "0s")

@@ -32,7 +32,7 @@ class Features(Apps):
         self.wait_running("staged")
         self.first.cli("app", "update", "staged", "--canary", "1", "--env", "STAGE=2")
         self.assertIn("hivemind rollout promote staged", explain(self.first, "staged", code="release_waiting")["text"])
-        self.first.cli("app", "promote", "staged")
+        self.first.cli("rollout", "promote", "staged")
         self.assertEqual(self.first.json("why", "staged")["findings"], [])
         self.first.cli("app", "update", "staged", "--", "sh", "-c", "echo no quota; exit 3", code=8, timeout=300)
         self.assertIn("no quota", explain(self.first, "staged", code="release_failed")["text"])
@@ -62,7 +62,7 @@ class Features(Apps):
     def test_a_schedule_that_a_policy_blocks(self):
         self.deploy("ledger", SERVER)
         self.wait_running("ledger")
-        self.first.cli("security", "network-policy", "create", "books", "--to", "ledger", "--from", "billing")
+        self.first.cli("network", "policy", "create", "books", "--to", "ledger", "--from", "billing")
         call = ("--image", self.image, "--", "timeout", "5", "wget", "-qO-", "http://ledger/hosts")
         self.first.cli("cron", "create", "export", "--schedule", RARELY, *call)
         self.first.cli("cron", "trigger", "export", code=None)
@@ -87,7 +87,7 @@ class Features(Apps):
     def test_a_secret_that_cannot_be_refreshed(self):
         store = self.enterContext(SecretStore(host=self.real.network.gateway))
         store.replies["/key"] = b"sesame"
-        self.first.cli("secret", "link", "key", "--url", f"{store.url}/key", "--refresh", "1m")
+        self.first.cli("secret", "link", "key", "--url", f"{store.url}/key", "--every", "1m")
         store.status = 503
         self.assertIn("503", explain(self.first, "secret", "key", code="secret_stale", within=400)["text"])
         store.status = None

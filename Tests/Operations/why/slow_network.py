@@ -123,7 +123,7 @@ class Calls(Apps):
             cls.deploy(name, SERVER)
         cls.deploy("store", "httpd -f -p 5432 -h /etc")
         cls.deploy("faraway", SERVER, "--namespace", "team")
-        policy = ["security", "network-policy", "create"]
+        policy = ["network", "policy", "create"]
         cls.first.cli(*policy, "books", "--to", "ledger", "--from", "billing")
         cls.first.cli(*policy, "out", "--egress", "--from", "limited", "--to", "archive")
         for name, host in {

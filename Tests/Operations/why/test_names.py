@@ -40,7 +40,7 @@ class Names(NodeTest):
         self.deploy("blog", "--volume", "pages:/pages", "--volume", "blog:/blog", "--secret", "password")
         one.cli("route", "add", "blog.test", "--app", "blog", "--port", "80", "--https", "off")
         one.cli("cron", "create", "nightly", "--schedule", RARELY, "--image", "web:1")
-        one.cli("security", "network-policy", "create", "office", "--to", "blog", "--from", "192.0.2.0/24")
+        one.cli("network", "policy", "create", "office", "--to", "blog", "--from", "192.0.2.0/24")
         one.cli("resource", "apply", "-f", "-", stdin=WIDGET)
         [task] = one.json("ps", "blog")["items"]
         for name, kind in {
