@@ -12,7 +12,7 @@ package struct DownCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
         discussion: """
-            A secret stays too, unless `up` can create it again from the project's files.
+            A secret or config stays too, unless `up` can create it again from the files.
 
             Without a Compose file, name the app. Its secrets and configs then stay, and
             --volumes asks before it deletes the mounted volumes that are named APP-*.
@@ -27,7 +27,8 @@ package struct DownCommand: AsyncParsableCommand {
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Flag(
         name: [.customShort("v"), .long],
-        help: "Also delete the volumes that the Compose file declares, with all their data, and all secrets of the app."
+        help:
+            "Also delete the volumes that the Compose file declares, with all their data, and all secrets and configs of the app."
     )
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
@@ -116,8 +117,8 @@ package struct DownCommand: AsyncParsableCommand {
             }
             if let failure { throw failure }
         }
-        var keptSecrets: [String] = []
-        if let plan { keptSecrets = try await removeFiles(of: plan, current, client) }
+        var keptFiles: Set<FileKey> = []
+        if let plan { keptFiles = try await removeFiles(of: plan, current, client) }
         if let reply { try output.show(json: reply.body, names: [app]) { _ in "app `\(app)` deleted\n" } }
         let unchosen = Set((target.project?.leftOut ?? []).map { ObjectName.make($0) })
         let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
@@ -141,10 +142,12 @@ package struct DownCommand: AsyncParsableCommand {
                     : "the app's data is kept in \(kept.joined(separator: ", ")); to delete it: hivemind volume rm "
                         + "\(kept.joined(separator: " "))\(output.context)")
         }
-        if !keptSecrets.isEmpty {
+        for kind in FileKind.allCases {
+            let names: [String] = keptFiles.filter { $0.kind == kind }.map(\.name).sorted()
+            guard !names.isEmpty else { continue }
             output.note(
-                "secrets that exist only in the cluster are kept; to delete them: hivemind secret rm "
-                    + "\(keptSecrets.joined(separator: " "))\(output.context)")
+                "\(kind.rawValue)s that exist only in the cluster are kept; to delete them: hivemind \(kind.rawValue) rm "
+                    + "\(names.joined(separator: " "))\(output.context)")
         }
         for volume in foreign where volumes {
             output.note("note: volume `\(volume.name)` is kept: it belongs to project `\(volume.project ?? "")`")
@@ -159,9 +162,11 @@ package struct DownCommand: AsyncParsableCommand {
     }
 
     /// Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.
-    /// - Returns: the secrets that stay because `up` cannot create them again.
-    private func removeFiles(of plan: ProjectPlan, _ current: CurrentApp?, _ client: Client) async throws -> [String] {
-        var kept: Set<String> = []
+    /// - Returns: those that stay because `up` cannot create them again.
+    private func removeFiles(of plan: ProjectPlan, _ current: CurrentApp?, _ client: Client) async throws -> Set<
+        FileKey
+    > {
+        var kept: Set<FileKey> = []
         let named = Set(plan.services.flatMap(\.fileKeys))
         // The Compose file may have lost some since they were deployed.
         let dropped = Set((current?.services ?? []).flatMap(\.fileKeys)).subtracting(named).sorted().map {
@@ -170,21 +175,25 @@ package struct DownCommand: AsyncParsableCommand {
         for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
             // The backups outlive the app, and a restore needs their credentials.
             if file.opensBackups(of: plan.services + (current?.services ?? [])) { continue }
-            if !volumes, file.kind == .secret, try await Self.isOnlyCopy(file, of: plan, client) {
-                kept.insert(file.name)
+            if !volumes, try await Self.isOnlyCopy(file, of: plan, client) {
+                kept.insert(FileKey(file.kind, file.name))
             } else {
                 _ = try await file.remove(client)
             }
         }
-        return kept.sorted()
+        return kept
     }
 
-    /// Whether the cluster has a secret whose value the project's files lack. A dry run compares them without reading it.
+    /// Whether the cluster has content that the project's files lack. A dry run compares a secret without reading it.
     private static func isOnlyCopy(_ file: ProjectPlan.GivenFile, of plan: ProjectPlan, _ client: Client) async throws
         -> Bool
     {
         let probe = DryRun()
         do {
+            if file.kind == .config {
+                let stored: String = try await client.call(ConfigAPI.get, file.name).value.data
+                return !plan.files.contains(file) || Array(stored.utf8) != file.content.bytes
+            }
             _ = try await client.call(SecretAPI.get, file.name)
             guard plan.files.contains(file) else { return true }
             try await DryRun.$current.withValue(probe) {
