@@ -23,15 +23,8 @@ package struct FileUploads: Sendable {
     }
 
     /// Adds the files to a deploy request, and uploads those that do not fit.
-    /// - Parameter plan: of that deploy. If the cluster is too old to accept files in a deploy, they are written now.
-    package func send(with request: inout PutAppRequest, to app: String, after plan: AppPlanView?, _ client: Client)
-        async throws
-    {
-        request.files = nil
-        guard plan?.acceptsFiles == true else {
-            for file in files { try await file.put(client) }
-            return
-        }
+    package func send(with request: inout PutAppRequest, to app: String, _ client: Client) async throws {
+        guard !files.isEmpty else { return }
         var entries = fitting
         for index in entries.indices where entries[index].data == nil {
             entries[index].staged = try await client.call(AppAPI.stageFile, app, body: files[index].upload).value.staged

@@ -67,8 +67,8 @@ struct KubeUploads: Sendable {
     /// The deploy request of an app, with its files.
     func request(for app: KubePlan.App, _ client: Client) async throws -> PutAppRequest {
         var request = self.request(of: app, isPlan: false)
-        guard let checked = checked[Self.key(of: app)], checked.acceptsFiles == true else { return request }
-        try await uploads(of: app).send(with: &request, to: app.name, after: checked, client)
+        guard checked[Self.key(of: app)]?.acceptsFiles == true else { return request }
+        try await uploads(of: app).send(with: &request, to: app.name, client)
         request.skipApps = plan.apps.filter { $0.namespace == app.namespace }.map(\.name)
         return request
     }

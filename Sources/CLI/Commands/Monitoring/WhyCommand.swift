@@ -85,7 +85,7 @@ package struct WhyCommand: AsyncParsableCommand {
         let list = kind == "app" ? AppAPI.list.description : NodeAPI.list.description
         let known: Answer<Names>? = try? client.decode(try await client.send(client.request(list)))
         let names: [String] = known?.value.items.map(\.name) ?? []
-        // Display only: newer nodes suggest a name themselves.
+        // Display only: the node may have suggested that name itself.
         if !names.contains(name), let nearest = Suggestion.nearest(to: name, among: names),
             failure.hint?.contains("`\(nearest)`") != true
         {

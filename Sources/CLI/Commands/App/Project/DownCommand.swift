@@ -95,7 +95,7 @@ package struct DownCommand: AsyncParsableCommand {
                     try await watch.gone()
                 }
                 if hasDeclarations, DryRun.current == nil {
-                    try await DeclarationWatch.wait(for: key, isStrict: false, client, output)
+                    try await DeclarationWatch.wait(for: key, client, output)
                 }
             }
         }

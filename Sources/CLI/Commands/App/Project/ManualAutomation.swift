@@ -92,7 +92,7 @@ struct ManualAutomation {
         if Validation.automationFaults(of: changed).isEmpty { services = changed }
     }
 
-    /// Nil if the object does not exist, or the daemon is too old to have the route.
+    /// Nil if the object does not exist.
     private static func found<Value>(_ read: () async throws -> Value) async throws -> Value? {
         do { return try await read() } catch let error as CLIError where error.exit == .notFound { return nil }
     }

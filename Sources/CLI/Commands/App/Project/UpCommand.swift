@@ -131,7 +131,7 @@ package struct UpCommand: AsyncParsableCommand {
             refusal = error
         }
         let (losses, changes): ([DeployLoss], [SpecChange]) = (
-            checked?.plan?.losses ?? [], checked?.plan?.changes ?? []
+            checked?.plan.losses ?? [], checked?.plan.changes ?? []
         )
         // A moved tag or a failed task does not keep the named services from being started as they are.
         if !deploy.resting.isEmpty, changes.contains(where: { !["image_digest", "tasks"].contains($0.field) }) {
@@ -193,8 +193,7 @@ package struct UpCommand: AsyncParsableCommand {
 
     private struct Checked {
         var request: PutAppRequest
-        /// Nil if the daemon is too old to make plans.
-        var plan: AppPlanView?
+        var plan: AppPlanView
     }
 
     /// Finds every refusal of the deploy before anything is built or written. A dry run and the real one share it.
@@ -203,7 +202,7 @@ package struct UpCommand: AsyncParsableCommand {
     {
         try deploy.release.check(dryRun ? "nothing would be deployed" : "nothing was deployed")
         let request: PutAppRequest = try await deploy.request(client)
-        let planned: AppPlanView? = try await DeployPlan(app: deploy.plan.app, request: request)
+        let planned: AppPlanView = try await DeployPlan(app: deploy.plan.app, request: request)
             .check(client, holding: plan, login: login, timeout: timeout)
         return Checked(request: request, plan: planned)
     }
@@ -218,7 +217,7 @@ package struct UpCommand: AsyncParsableCommand {
         var request: PutAppRequest = checked.request
         if !deploy.builds.isEmpty { request.built = try await build(deploy, client) }
         try made.makeDirectories()
-        try await FileUploads(files: made.files).send(with: &request, to: made.app, after: checked.plan, client)
+        try await FileUploads(files: made.files).send(with: &request, to: made.app, client)
         if plan == nil { request.given = nil }
         do {
             return try await login.retrying { [request] in

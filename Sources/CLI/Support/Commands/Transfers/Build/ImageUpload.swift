@@ -49,7 +49,7 @@ package struct ImageUpload {
         return try await post(path, name, timeout)
     }
 
-    /// A layer has gone meanwhile, or another node was reached, an older one perhaps.
+    /// A layer has gone meanwhile, or another node was reached.
     private static func isAboutArchive(_ error: CLIError) -> Bool {
         error.code == Problem.Code.imageNotFound.rawValue || error.code == Problem.Code.imageInvalid.rawValue
     }
