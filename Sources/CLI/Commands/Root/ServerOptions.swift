@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import Console
 internal import Model
+internal import Parse
 
 /// `--server` and `--token`, which every verb accepts: a remote cluster without a saved context.
 struct ServerOptions {
@@ -88,7 +89,7 @@ struct ServerOptions {
         var context: Context = Context(name: address, addresses: [address], token: saved?.token, digest: "")
         let authority: ClusterAuthority
         if let path = values["--ca-file"] {
-            let text: String = String(decoding: try terminal.readFile(.file(path)), as: UTF8.self)
+            let text: String = try TextFile.text(try terminal.readFile(.file(path)), name: path)
             authority = try ClusterAuthority.read(text, from: path)
         } else if values["--ca-digest"] == nil, let saved, saved.authority != nil {
             (context.authority, context.digest) = (saved.authority, saved.digest)

@@ -74,7 +74,7 @@ struct RouteAuthority: AsyncParsableCommand {
             throw CLIError.usage("cannot use --off with other settings", hint: "remove --off or the other flags")
         }
         if off { _ = try await client.send(RouteAPI.deleteAuthority) }
-        let file = try ca.map { String(decoding: try output.terminal.readFile(.file($0)), as: UTF8.self) }
+        let file = try ca.map { try TextFile.text(try output.terminal.readFile(.file($0)), name: $0) }
         let answer =
             isChange
             ? try await client.edit(RouteAPI.getAuthority, RouteAPI.putAuthority) {

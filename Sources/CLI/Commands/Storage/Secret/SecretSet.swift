@@ -5,6 +5,7 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import Model
+internal import Parse
 
 struct SecretSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -67,7 +68,8 @@ struct SecretSet: AsyncParsableCommand {
         if content.bytes.isEmpty, file == nil || file == "-" { try await confirmEmpty(name, client, output) }
         var body: PutSecretRequest = PutSecretRequest(content)
         if hashPasswords {
-            body = PutSecretRequest(data: Secret(String(decoding: content.bytes, as: UTF8.self)), encoding: .passwords)
+            let text: String = try TextFile.text(content.bytes, name: "the passwords")
+            body = PutSecretRequest(data: Secret(text), encoding: .passwords)
         }
         let answer = try await client.call(SecretAPI.put, name, body: body)
         let apps = answer.value.versions.first?.usedBy ?? []
