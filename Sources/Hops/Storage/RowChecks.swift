@@ -97,9 +97,8 @@ extension StoreContext {
             .invalid,
             "the event time `\(name)` has no unit, so `\(number)` would mean \(Timestamp(microseconds: microseconds))",
             hint: "add --time-unit with s, ms, us, ns, days or yyyymmdd")
-        guard group.type == .stored, group.id != 0,
-            try engine.run("SELECT \(unlikely) AS n FROM (\(relation(of: group)))").first?["n"]?.integer != nil
-        else { throw error }
+        // Days from 1980 to 2100. Other small numbers are counters, which keep their order in any unit.
+        if (3652...47482).contains(number), try store.head(of: group) == 0 { throw error }
         warn("\(error.message); \(error.hint ?? "")")
     }
 }

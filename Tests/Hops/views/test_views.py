@@ -37,7 +37,7 @@ class Views(TableTest):
             scale = ("--transform", "min_max_scaler:s_rent") if kind == "LEFT" else ()
             self.hops("fv", "create", kind, "--feature-group", "users", *joins, *scale)
             if scale:
-                self.hops("td", "compute", kind, 1)
+                self.hops("td", "compute", kind, 1, "--entities", entities)
             online = self.json("fv", "get", kind, *entries)
             offline = {row["key"]: row for row in self.json("fv", "read", kind, "--entities", entities)}
             self.assertEqual(len(offline) == 33, kind == "LEFT")
