@@ -162,9 +162,10 @@ class Commands(SharedNode):
         self.one.cli("auth", "grant", "take", "fleet/prod")
         self.succeeds("request", {"method": "GET", "path": "/v1/secrets"})
 
-    def test_connecting_again_warns_about_a_role_or_namespace_that_is_not_repeated(self):
+    def test_connecting_again_warns_about_a_lower_role_and_needs_the_namespace(self):
         self.assertNotIn("warning", self.connect("--role", "operator", "--namespace", "shop").stderr)
-        self.assertRegex(self.connect().stderr, r"(?s)now a viewer.*--namespace shop")
+        self.connect(code=7)
+        self.assertIn("now a viewer", self.connect("--namespace", "shop").stderr)
 
     def test_a_deploy_keeps_what_it_cannot_describe_and_names_what_it_removes(self):
         self.connect("--role", "operator")

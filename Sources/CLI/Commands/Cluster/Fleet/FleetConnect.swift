@@ -52,6 +52,11 @@ struct FleetConnect: AsyncParsableCommand {
         let output: Output = try global.result()
         let request: FleetRequest = try request(output.terminal)
         let before: Answer<FleetView>? = try? await global.client().silent.call(FleetAPI.get, timeout: .seconds(5))
+        if let limit = before?.value.namespace, namespace == nil {
+            throw CLIError(
+                .conflict, "the hub is limited to namespace `\(limit)`, and would lose that limit",
+                hint: "add --namespace \(limit), or run `hivemind fleet disconnect` first")
+        }
         let answer: Answer<FleetView>
         do {
             answer = try await global.client().call(FleetAPI.put, body: request)
@@ -65,9 +70,6 @@ struct FleetConnect: AsyncParsableCommand {
         }
         if before?.value.role == .operator, role == .viewer {
             output.note("warning: the hub was an operator and is now a viewer; to let it deploy, add --role operator")
-        }
-        if let limit = before?.value.namespace, namespace == nil {
-            output.note("warning: the hub is no longer limited to a namespace; to limit it, add --namespace \(limit)")
         }
         if allowHttp, url.hasPrefix("http:") {
             output.note("warning: with plain HTTP, anyone on the network path can read the token and act as the hub")
