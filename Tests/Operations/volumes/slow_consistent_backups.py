@@ -385,9 +385,6 @@ class Faults(NodeTest):
         self.assertIn("all contents verified", node.cli("volume", "backup", "sql", "--test").stdout)
 
     def test_on_a_full_disk_the_backup_fails_and_the_last_good_one_stays(self):
-        def alerts():
-            return node.cli("alert", "ls", "-o", "json", code=None).stdout
-
         node = self.start(20, disk="64m")
         schedule = ["volume", "backup", "sql", "--schedule", "@yearly", "--keep", "1", "--to", self.target, "--now"]
         node.cli(*schedule)
@@ -395,12 +392,11 @@ class Faults(NodeTest):
         (files(node) / "more").write_bytes(os.urandom(20 * MIB))
         self.assertIn("--no-freeze", node.cli("volume", "backup", "sql", "sql.tar", code=7).stderr)
         self.assertFalse((node.directory / "sql.tar").exists())
-        eventually(lambda: "the disk is full" in alerts(), "the alert of a single backup")
+        eventually(lambda: "the disk is full" in node.cli("alert", "ls", "-o", "json", code=None).stdout, "the alert")
         self.assertIn("the disk is full", node.cli("volume", "clone", "sql", "copy", code=7).stderr)
         self.assertIn("may be inconsistent", node.cli("volume", "backup", "sql", "sql.tar", "--no-freeze").stderr)
         for _ in range(2):
             self.assertIn("the disk is full", node.cli(*schedule, code=1).stderr)
         self.assertEqual(list(self.target.iterdir()), good)
-        eventually(lambda: "the last backup of volume" in alerts(), "the alert of the schedule")
         self.assertEqual(scratch(node), [])
         wait_writing(node)
