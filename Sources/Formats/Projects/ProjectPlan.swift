@@ -204,7 +204,8 @@ package struct ProjectPlan: Sendable {
             volumes.append(name)
         }
         services.append(spec)
-        pull[spec.name] = service.pull
+        // A registry may have a stranger's image under the generated name of a build.
+        pull[spec.name] = service.build != nil && service.image == nil ? .never : service.pull
         let found = mapping.findings + docker.findings + variables + database + release.findings
         findings += found
         if !found.contains(where: { $0.verdict == .refused }) {
