@@ -17,7 +17,7 @@ import Testing
             ("(?i)ErRor", "an eRRor", true), ("(?i)[a-c]x", "BX", true), ("(a*)*b", "aaac", false),
             ("a.*?b", "a--b", true),
             ("[[:digit:]]x", "4x", true), ("(a|b|)c", "c", true), ("Grüße", "Viele Grüße", true),
-            (#"a\{,2}{,}"#, "a{,2}{,}", true), (#"\e\[\€\\e"#, "\u{1B}[€\\e", true), ("^a.b$", "a\0b", true),
+            (#"a\{,2}{,}"#, "a{,2}{,}", true), (#"\e\[\€\\e"#, "\u{1B}[€\\e", true), ("^a.b$", "a\nb", true),
         ] as [(String, String, Bool)])
     func `an expression means what it does elsewhere`(pattern: String, line: String, isFound: Bool) throws {
         try expectEqual(LinePattern(pattern).matches(line), isFound)
