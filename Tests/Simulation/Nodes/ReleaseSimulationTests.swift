@@ -71,9 +71,10 @@ import Testing
                 _ = try node.perform(change)
                 _ = try node.run(milliseconds: .random(in: 0...3000, using: &random)) { try !node.violations().isEmpty }
                 try expectEqual(node.violations(), [], "SEED=\(seed)")
-                if Bool.random(using: &random) { try node.crash() }
             }
+            if Bool.random(using: &random) { try node.crash() }
             try expectEqual(settle(node), nil, "SEED=\(seed)")
+            _ = try node.run(milliseconds: 2 * NodeReconciler.inventoryIntervalMilliseconds) { false }
             let tasks: [TaskRow] = try node.serving("web")
             expectEqual(node.filed, Set(tasks.compactMap(\.files?.origin)), "SEED=\(seed)")
             return Dictionary(uniqueKeysWithValues: tasks.map { ($0.replica, $0.files?.origin) })
@@ -98,11 +99,11 @@ import Testing
     ])
     func `a rollback of another service keeps a newer database`(image: String, address: String, isKept: Bool) throws {
         let node = try node(seed: 3), key = ObjectKey(name: "web")
-        func deploy(_ version: Int, db: String? = nil, web: String = "serve") -> Change {
+        func deploy(_ version: Int, db: String? = nil) -> Change {
             let mounts: [MountSpec] = [MountSpec(source: .volume("data"), target: "/files")]
             let services: [ServiceSpec] = [
                 ServiceSpec(name: "db", image: "\(image):\(version)", command: db.map { [$0] }, mounts: mounts),
-                ServiceSpec(name: "web", image: "site:\(version)", command: [web], environment: ["DB": address]),
+                ServiceSpec(name: "web", image: "site:\(version)", environment: ["DB": address]),
             ]
             return .putApp(PutApp(spec: AppSpec(key: key, services: services)))
         }
@@ -113,7 +114,12 @@ import Testing
         }
         try expectEqual(versions(after: deploy(1)), "11")
         try expectEqual(versions(after: deploy(2, db: "break")), "11")
-        try expectEqual(versions(after: deploy(3, web: "break")), isKept ? "31" : "11")
+        _ = try node.perform(deploy(3))
+        _ = try node.run(milliseconds: 60_000) { try node.serving("web").contains { $0.image == "\(image):3" } }
+        let picture: AppPicture = try #require(try node.picture("web"))
+        let web: TaskID? = picture.tasks.last { $0.service == "web" }?.id
+        let failure = EndRollout(id: picture.rollout?.id ?? "", outcome: .failed(Reason(.exited, "broken"), task: web))
+        try expectEqual(versions(after: .endRollout(failure)), isKept ? "31" : "11")
         try expectEqual(node.picture("web")?.rollout?.reason?.message.contains("`db` keeps image"), isKept)
         try expectEqual(versions(after: deploy(4)), "44")
         try expectEqual(versions(after: .rollBackApp(RollBackApp(app: key, release: 1))), isKept ? "41" : "11")
