@@ -78,11 +78,11 @@ struct EverydayVerbTests {
     }
 
     @Test func `volumes of a drained node do not wait for what runs once`() {
-        func item(_ app: String, _ reason: Reason) -> WhyView.Item {
-            WhyView.Item(about: "task t of app \(app)", reason: reason)
+        func item(_ app: String, _ reason: Reason, runsOnce: Bool? = nil) -> WhyView.Item {
+            WhyView.Item(about: "task t of app \(app)", reason: reason, task: TaskID("t"), runsOnce: runsOnce)
         }
         let bound = item("shop", Reason(.volumeElsewhere, "stays", hint: "hivemind volume move data --to NODE"))
-        let once = item("shop", Reason(.nodeDrained, "runs once", hint: "hivemind app restart shop"))
+        let once = item("shop", Reason(.nodeDrained, "runs once", hint: "hivemind app restart shop"), runsOnce: true)
         let job = item("import", Reason(.nodeDrained, "goes on", hint: "hivemind job cancel import"))
         let leaving = item("web", Reason(.nodeDrained, "is stopping"))
         let both = DrainRest([bound, once])

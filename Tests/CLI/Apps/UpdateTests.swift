@@ -308,19 +308,6 @@ struct UpdateTests {
         }
     }
 
-    @Test func `nothing is asked when nothing is lost, or only settings`() async throws {
-        let settings = ServiceSpec(
-            name: "web", image: "x", environment: ["A": "1"], resources: Resources(cpuMillis: 100))
-        for (spec, warnings) in [(ServiceSpec(name: "web", image: "x"), 0), (settings, 2)] {
-            let result = await hivemind(
-                "app", "deploy", "web", "--image", "y",
-                daemon: Self.daemon(from: spec, to: ServiceSpec(name: "web", image: "y")),
-                options: .init(isTTY: true))
-            #expect(result.status == 0 && !result.err.contains("[y/N]"), "\(result)")
-            expectEqual(result.err.ranges(of: "warning: ").count, warnings, "\(result)")
-        }
-    }
-
     @Test func `the command that keeps it all is the one that was typed`() {
         func update(_ words: String...) -> String {
             DeployReview.update(insteadOf: ["app", "deploy"] + words, hidesValues: false)

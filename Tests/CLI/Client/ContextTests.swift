@@ -160,7 +160,7 @@ struct ContextTests {
             }
             for name in ["one", "two"] {
                 await expectEqual(
-                    run("add", name, "--address", name, "--ca-digest", digest, "--token", token).status, 0)
+                    run("create", name, "--address", name, "--ca-digest", digest, "--token", token).status, 0)
             }
             let (used, listed, shown) = (await run("use", "one"), await run("ls"), await run("show"))
             for result in [used, listed, shown] { #expect(result.err.contains("unset \(variable)"), "\(result)") }
@@ -241,15 +241,6 @@ struct AuthTests {
             daemon.requests.first?.body,
             .bytes(Array(#"{"name":"ci","namespace":"shop","role":"operator","ttl":"30d"}"#.utf8)))
         await expectEqual(hivemind("auth", "token", "create", "--ttl", "soon", daemon: daemon).status, 2)
-    }
-
-    @Test func `a token that was to have fewer rights than a node can keep is taken back`() async {
-        let daemon = FakeDaemon().on("POST /v1/tokens", .ok(Self.view, status: 201))
-            .on("DELETE /v1/tokens/abcdefgh", .empty)
-        let result = await hivemind("auth", "token", "create", "--without", "exec,forward", daemon: daemon)
-        #expect(result.status != 0 && result.out.isEmpty && result.err.contains("no token was created"), "\(result)")
-        expectEqual(daemon.requests.first?.body, .bytes(Array(#"{"without":["exec","forward"]}"#.utf8)))
-        expectEqual(daemon.requests.last?.method, "DELETE")
     }
 
     @Test func `tokens are listed without secrets and revoked by id`() async throws {

@@ -131,9 +131,13 @@ struct VolumeVerbTests {
     @Test func `regular backups are asked for, listed and ended`() async throws {
         let rule = VolumeBackupRule(schedule: "0 3 * * *", keep: 3, directory: "/b", before: "sync")
         let file = VolumeBackupFile(at: Sample.start, path: "/b/default.data.tar", node: "alpha", bytes: 2048)
-        let view = VolumeBackupsView(
+        var view = VolumeBackupsView(
             volume: "data", namespace: "default", rule: rule, nextAt: Sample.start, runningSince: nil,
             lastAt: Sample.start, reason: Reason(.noSpace, "the disk is full"), files: [file])
+        view.schedules = [
+            BackupScheduleView(
+                rule: rule, nextAt: view.nextAt, runningSince: nil, lastAt: view.lastAt, reason: view.reason)
+        ]
         let daemon = FakeDaemon().on("PUT /v1/volumes/data/backups?now=true", .ok(view, status: 201))
             .on("GET /v1/volumes/ls", .problem(Problem(.notFound, "no volume `ls`")))
             .on("GET /v1/volumes/data/backups", .ok(view)).on("GET /v1/volumes/data/backups?look=true", .ok(view))

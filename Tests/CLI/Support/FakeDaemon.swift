@@ -49,7 +49,9 @@ final class FakeDaemon: Transport {
 
     func send(_ request: APIRequest) async throws -> APIReply {
         let whole = "\(request.method) \(request.path)"
-        if whole.hasPrefix("POST /v1/manifest-runs") { return try await perform(request) }
+        if whole.hasPrefix("POST /v1/manifest-runs"), state.withLock({ $0.script[whole] == nil }) {
+            return try await perform(request)
+        }
         return try state.withLock { state in
             state.requests.append(request)
             let key = state.script[whole] == nil ? "\(whole.prefix { $0 != "?" })?" : whole
@@ -72,7 +74,10 @@ final class FakeDaemon: Transport {
                 AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil))
         }
         if path == "GET /v1/images/builder" { return .ok(BuilderView(available: false)) }
-        let lists: [String] = ["resource-definitions", "declarations", "external-services", "risks"]
+        if path == "GET /v1/network-matrix" { return .ok(NetworkMatrixView(closedNamespaces: [], items: [])) }
+        let lists: [String] = [
+            "resource-definitions", "declarations", "risks", "external-services", "routes", "weights",
+        ]
         if lists.contains(where: { path == "GET /v1/\($0)" }) { return .ok(ItemList<Int>(items: [], index: 1)) }
         return .problem(Problem(.notFound, "there is nothing at this path: nothing is scripted for \(request)"))
     }

@@ -94,7 +94,7 @@ class InternalTest(ClusterTest):
         token = self.hivemind_json("auth", "token", "create", "--name", name, *options)
         address = self.cluster.nodes[0]["address"].split(":")[0]
         trust = ["--ca-digest", token["authority_digest"], "--token", token["token"]]
-        self.hivemind("context", "add", name, "--address", address, *trust)
+        self.hivemind("context", "create", name, "--address", address, *trust)
         return {"HIVEMIND_CONTEXT": name, "HIVEMIND_SOCKET": "", "HIVEMIND_NAMESPACE": ""}
 
     def apps(self):

@@ -21,7 +21,7 @@ extension BlackBox {
                     ).checked()
                 }
                 _ = try await context(
-                    "add", "prometheus", "--address", "\(node.address):4483", "--ca-digest",
+                    "create", "prometheus", "--address", "\(node.address):4483", "--ca-digest",
                     token["authority_digest"].string ?? "", "--token", token["token"].string ?? "")
                 let exported = try JSONValue(parsing: try await context("export", "prometheus", "-o", "json").stdout)
                 try place.write(exported["authority"].string ?? "", to: "ca.pem")

@@ -132,7 +132,7 @@ extension BlackBox {
                 }
                 let own = daemon.directory.file("own.pem")
                 try await Shell.run([
-                    "bash", "-c", "\"$0\" route authority --pem --socket \"$1\" >\"$2\"", Repository.binary,
+                    "bash", "-c", "\"$0\" route acme --pem --socket \"$1\" >\"$2\"", Repository.binary,
                     daemon.socket, own,
                 ]).checked()
                 try await eventually("browsers that know the cluster believe it") {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`context add --ssh`, `node add` and `daemon config init`, against a real sshd."""
+"""`context create --ssh`, `node add` and `daemon config init`, against a real sshd."""
 
 import json
 import os

@@ -59,7 +59,7 @@ class Resources(NodeTest):
         return self.first.cli("resource", *words, **options)
 
     def define(self, kind, schema=SIZED, *flags, code=0):
-        return self.resource("define", kind, "--schema", "-", *flags, stdin=json.dumps(schema), code=code)
+        return self.resource("kind", "create", kind, "--schema", "-", *flags, stdin=json.dumps(schema), code=code)
 
     def apply(self, *documents, code=0):
         return self.resource("apply", "-f", "-", stdin="\n---\n".join(map(json.dumps, documents)), code=code)
@@ -211,9 +211,9 @@ class Resources(NodeTest):
         )
         self.define("Gadget", SIZED, "--scope", "cluster", code=7)
         self.define("Gadget", {"required": ["mode"], "properties": {"mode": {"default": "auto"}}})
-        self.assertIn("still has 1 resource", self.resource("undefine", "gadget", "--yes", code=7).stderr)
+        self.assertIn("still has 1 resource", self.resource("kind", "rm", "gadget", "--yes", code=7).stderr)
         with watching(self.first, "/v1/resources/gadgets?watch=true") as events:
-            self.resource("undefine", "gadget", "--cascade", "--yes", "--no-wait")
+            self.resource("kind", "rm", "gadget", "--cascade", "--yes", "--no-wait")
             self.assertEqual(self.first.http("PUT", "/v1/resources/gadgets/new", {})[0], 409)
             self.assertEqual([next(events)["type"], next(events)["type"]], ["ADDED", "MODIFIED"])
             self.first.api("PATCH", "/v1/resources/gadgets/g", {"metadata": {"finalizers": []}})
