@@ -111,7 +111,7 @@ class SetupOnThreeNodes(ClusterTest):
         address = self.cluster.nodes[1]["address"].split(":")[0]
         self.hivemind(
             "context",
-            "add",
+            "create",
             "anna",
             "--address",
             address,
