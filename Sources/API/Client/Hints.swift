@@ -38,7 +38,7 @@ package enum Hints {
         case .unauthenticated, .forbidden:
             "use the socket as root, or a context with another token; run `hivemind auth whoami` to see your role"
         case .busy, .noLeader, .timeout: "try again in a moment; `hivemind status` shows the node's state"
-        case .noSpace: "free disk space on the node: `hivemind image rm`, `hivemind volume delete`"
+        case .noSpace: "free disk space on the node: `hivemind image rm`, `hivemind system prune`"
         case .runtimeUnavailable: "run `hivemind status` to check the container runtime"
         case .internal: nil
         }

@@ -77,7 +77,7 @@ extension Applier {
                     hint:
                         worded(
                             "switch the backups to another secret first, or turn them off: hivemind volume "
-                                + "backup \(row.volume.name) \(Spelling.off)",
+                                + "backup \(row.volume.name) \(Spelling.off)\(key.adviceFlag)",
                             was: "name another one there first, or end them: hivemind volume backup "
                                 + "\(row.volume.name) --schedule off")
                 ))
@@ -232,7 +232,7 @@ extension Applier {
             .conflict, "\(kind.rawValue) `\(key)` is used by app \(apps)",
             hint: worded(
                 "remove it from the app first: hivemind app update \(app) --\(kind.rawValue)-rm "
-                    + "\(key.name)",
+                    + key.adviceArgument,
                 was: "take it away there first: hivemind app update \(app) --\(kind.rawValue)-rm "
                     + "\(key.name)"))
     }

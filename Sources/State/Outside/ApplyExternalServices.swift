@@ -73,7 +73,7 @@ extension Applier {
                             "`\(key)` is an app, not an external service",
                             was: "`\(key)` is an app, no external service") : "no external service `\(key)`",
                     hint: isApp
-                        ? "hivemind \(Spelling.appRemove) \(key.name)"
+                        ? "hivemind \(Spelling.appRemove) \(key.adviceArgument)"
                         : worded(
                             "run `hivemind service ls` to list the services",
                             was: "`hivemind service ls` shows what there is")))
@@ -92,7 +92,7 @@ extension Applier {
                 was: "`\(key)` leads to \(other.place), outside of the cluster"),
             hint: worded(
                 "choose another name for the app, or delete the external service: hivemind service "
-                    + "rm \(key.name)",
+                    + "rm \(key.adviceArgument)",
                 was: "choose another name for the app, or take that one away: hivemind service rm "
                     + "\(key.name)"))
     }

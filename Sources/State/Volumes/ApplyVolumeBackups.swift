@@ -24,7 +24,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "volume `\(key)` has \(own.count) backup schedules, which is the limit",
-                    hint: "remove one: hivemind volume backup \(key.name) \(Spelling.off) --to TARGET"))
+                    hint: "remove one: hivemind volume backup \(key.adviceArgument) \(Spelling.off) --to TARGET"))
         }
         // One that is due, or is being made, is made all the same; but one that is asked for now takes its place.
         let isNow = change.nextAt.map { $0 <= now } ?? false

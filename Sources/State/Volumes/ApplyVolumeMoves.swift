@@ -19,7 +19,7 @@ extension Applier {
                     Problem(
                         .conflict,
                         "volume `\(key)` is used by the standalone container `\(user)`, which cannot leave its node",
-                        hint: "delete the container first: hivemind \(Spelling.appRemove) \(user)"))
+                        hint: "delete the container first: hivemind \(Spelling.appRemove) \(user)\(key.adviceFlag)"))
             }
             switch try home(of: key, view) {
             case .success(let home): homes.insert(home)

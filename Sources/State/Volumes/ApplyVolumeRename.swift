@@ -127,7 +127,7 @@ extension Applier {
             return Problem(
                 .volumeInUse, "volume `\(old)` is used by job `\(user)`",
                 hint: worded(
-                    "wait for the job to finish, or cancel it: hivemind job cancel \(user)",
+                    "wait for the job to finish, or cancel it: hivemind job cancel \(user)\(old.adviceFlag)",
                     was: "wait until it is over, or end it: hivemind job cancel \(user)"))
         }
         return try refusal(ofNumbered: [old, new])

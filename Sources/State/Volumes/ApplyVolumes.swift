@@ -84,7 +84,7 @@ extension Applier {
         guard try StateView(db: db).volumeData(of: key)?.fault == .foreign else { return nil }
         return Problem(
             .conflict, "the directory of volume `\(key)` holds other data, which would be deleted with it",
-            hint: "first keep that data as an old copy: hivemind volume restore \(key.name) --empty")
+            hint: "first keep that data as an old copy: hivemind volume restore \(key.name) --empty\(key.adviceFlag)")
     }
 
     func removeVolume(_ change: VolumeChange) throws -> Applied.Outcome {

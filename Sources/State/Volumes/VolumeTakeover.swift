@@ -26,6 +26,20 @@ extension StateView {
     public func hasStandby(_ volume: ObjectKey) throws -> Bool {
         try StateMachine.level(db) >= .level6 && recordVersion(RecordID(standbyOf: volume)) != nil
     }
+
+    /// Nil unless the standby has a copy on a node that is up, and no failover to it has failed.
+    public func standbyCopy(of volume: ObjectKey) throws -> (at: Timestamp?, isAutomatic: Bool)? {
+        guard try hasStandby(volume) else { return nil }
+        let sql: String = """
+            SELECT json_extract(value, '$.copy.taken.wall') AS at, json_extract(value, '$.claim') NOTNULL
+                OR json_extract(value, '$.rule.failover') = 'auto' AND json_extract(value, '$.is_armed') AS automatic
+            FROM feature_records WHERE kind = ? AND name = ?
+                AND json_extract(value, '$.failure.code') IS NOT 'start_failed'
+                AND json_extract(value, '$.copy.node') IN (SELECT id FROM nodes WHERE liveness != 'down')
+            """
+        let row: Row? = try db.row(sql, [FeatureRecord.standbyKind, volume.recordName])
+        return row.map { ($0.optionalText("at").flatMap { Timestamp($0) }, $0.optionalInteger("automatic") == 1) }
+    }
 }
 
 extension RecordID {

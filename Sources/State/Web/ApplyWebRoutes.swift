@@ -230,9 +230,11 @@ extension StateView {
             .conflict,
             "domain `\(address.domain)` belongs to namespace `\(other.namespace)`"
                 + (isSame ? "" : ", which has `\(other.domain)`"),
-            hint: worded(
-                "delete its routes in that namespace first: hivemind route ls --namespace \(other.namespace)",
-                was: "take its routes away there first: hivemind route ls --namespace \(other.namespace)")
+            hint: Advice.text(
+                "choose another domain for namespace `\(namespace)`",
+                was: worded(
+                    "delete its routes in that namespace first: hivemind route ls --namespace \(other.namespace)",
+                    was: "take its routes away there first: hivemind route ls --namespace \(other.namespace)"))
         ).about(Problem.Subject(kind: "domain", name: address.domain), ownedBy: .namespace(other.namespace))
     }
 

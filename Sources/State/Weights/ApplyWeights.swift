@@ -49,7 +49,7 @@ extension Applier {
                             was: "there is a volume `\(place.volume)` already"),
                         hint: worded(
                             "choose another name with --name, or delete the volume: hivemind volume delete "
-                                + "\(place.volume)",
+                                + "\(place.volume)\(key.adviceFlag)",
                             was: "choose another name with --name, or: hivemind volume delete \(place.volume)")))
             }
         }
@@ -87,7 +87,8 @@ extension Applier {
                         was: "model `\(key)` is there already: \(known.source.model) at "
                             + "\(known.source.commit.prefix(12)), with \(known.files.count) files"),
                     hint:
-                        "choose another name with --name, or remove it first: hivemind \(Spelling.modelUninstall) \(key.name)"
+                        "choose another name with --name, or remove it first: hivemind \(Spelling.modelUninstall) "
+                        + key.adviceArgument
                 ))
         }
         guard known.volumes.contains(where: { $0.phase == .failed }) else { return .done(.unchanged) }
@@ -98,7 +99,7 @@ extension Applier {
                         .conflict, "the node of volume `\(volume.key)` was removed, or the volume is being deleted",
                         hint: worded(
                             "delete the volume, then install the model again: hivemind volume delete "
-                                + "\(volume.key.name)",
+                                + volume.key.adviceArgument,
                             was: "install the model again without it: hivemind volume delete \(volume.key.name)")))
             }
         }
@@ -213,7 +214,7 @@ extension Applier {
                     worded(
                         "nothing to cancel: model `\(key)` is fully installed",
                         was: "model `\(key)` is all there: there is nothing to cancel"),
-                    hint: "to remove it: hivemind \(Spelling.modelUninstall) \(key.name)"))
+                    hint: "to remove it: hivemind \(Spelling.modelUninstall) \(key.adviceArgument)"))
         }
         // All of them or none.
         for volume in volumes where volume.node != nil {
@@ -254,7 +255,7 @@ extension Applier {
                 .nodeLost, "the node of volume `\(volume.key)` was removed from the cluster",
                 hint: worded(
                     "delete the volume, then install the model again: hivemind volume delete "
-                        + "\(volume.key.name)",
+                        + volume.key.adviceArgument,
                     was: "delete it, and install the model again: hivemind volume delete \(volume.key.name)"))
             try notingInstallation(of: key) {
                 try set(volume.key, .failed, reason)

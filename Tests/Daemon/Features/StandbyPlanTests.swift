@@ -3,6 +3,7 @@ import APIModel
 import Expectations
 import FeatureAPI
 import Model
+import Orchestrator
 import StandbyPlan
 import Store
 import Testing
@@ -66,6 +67,38 @@ import Testing
         return try state.read {
             try StandbyGroup(of: key, $0).takeover(by: "n2", book, $0, now: clock.advanced(by: milliseconds))
         }
+    }
+
+    /// The actions that are offered for the lost volume, and for the service that waits for it.
+    private func offered() throws -> [String] {
+        try state.read { (view: StateView) -> [String] in
+            let lost: LostVolume = try #require(try view.lostVolumes().first)
+            let service: ServiceRow = try #require(try view.services(of: key).first)
+            let waiting: Reason? = Scheduler(try ClusterPicture(view), now: clock.wall).refusal(of: service)
+            let reasons: [Reason?] = [try VolumeRecovery.reason(lost, in: view, now: clock.wall), waiting]
+            return reasons.flatMap { FixAction.all(in: $0?.hint) ?? [] }.map(\.action).filter { $0.hasPrefix("volume") }
+        }
+    }
+
+    @Test func `no fix is offered before or during an automatic failover`() throws {
+        try apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
+        try expectEqual(offered(), [])
+        try plan { _, _ in }
+        #expect(try all().allSatisfy { $0.record.claim != nil })
+        try expectEqual(offered(), [])
+        try set("n2", .down)
+        #expect(try offered().contains("volume.restore"), "the copy is out of reach")
+    }
+
+    @Test func `a restore is offered beside a manual failover only if the backup is newer`() throws {
+        try plan { try $0.setRule(StandbyRule(failover: .manual), of: key, $1) }
+        try set("n1", .down)
+        try expectEqual(offered(), ["volume.failover"])
+        let at: Timestamp = clock.wall + 1_000
+        let path: String = "/b/\(VolumeBackupPlan.fileName(key, at: at))"
+        let file = VolumeBackupFile(at: at, path: path, node: "n2", bytes: 1)
+        try apply(.putBackupPlace(PutBackupPlace(volume: key, place: "/b", file: file)))
+        try expectEqual(offered(), ["volume.failover", "volume.restore"])
     }
 
     @Test func `a group that is too large gets no standbys, and a tenant gets a share of them`() throws {

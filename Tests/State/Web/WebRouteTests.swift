@@ -20,6 +20,13 @@ import Testing
         return fixture
     }
 
+    @Test func `a second namespace is not told to delete the routes of the first`() throws {
+        let fixture = try Self.fixture()
+        try fixture.apply(Self.route("a.example", "web"))
+        let refusal: Problem? = try fixture.refusal(Self.route("a.example", "web", in: "team"))
+        expectEqual(refusal?.hint, "choose another domain for namespace `team`")
+    }
+
     @Test func `the name of the web UI is reserved, and keeps its certificate without a route`() throws {
         let fixture = try Self.fixture()
         let host: String = "hivemind.a.example"

@@ -19,6 +19,7 @@ public struct ClusterPicture: Hashable, Sendable {
     private(set) var volumes: [ObjectKey: NodeID]
     /// Of those that were moved, or are on their way.
     private(set) var moved: [ObjectKey: MovedVolume]
+    private(set) var standbys: [ObjectKey]
     /// Only the apps that have written to host paths.
     private(set) var hostPaths: [ObjectKey: [HostPathHome]]
     /// UDP, of every node.
@@ -63,6 +64,7 @@ public struct ClusterPicture: Hashable, Sendable {
         devices = try Self.devices(of: nodes, state)
         heldDevices = Array(repeating: [:], count: nodes.count)
         loans = try DeviceLoan.all(state)
+        standbys = try state.volumesWithStandbys()
         shares = [:]
         let counts = try state.taskCounts(), reservations = try state.reservations()
         shares = Dictionary(
@@ -121,6 +123,7 @@ public struct ClusterPicture: Hashable, Sendable {
         if !staleVolumes.isEmpty { moved = try state.movedVolumes() }
         staleVolumes = []
         loans = try DeviceLoan.all(state)
+        standbys = try state.volumesWithStandbys()
     }
 
     /// In the order of `nodes`.

@@ -66,7 +66,7 @@ package struct SecretResponder: Sendable {
         }
         guard let bytes = SecretBytes(base64: Secret(try key.open(row.sealedData))) else {
             throw DaemonError(
-                "secret `\(row.key)` is corrupt", hint: "set it again: hivemind secret set \(row.key.name)")
+                "secret `\(row.key)` is corrupt", hint: "set it again: hivemind secret set \(row.key.argument)")
         }
         return bytes
     }

@@ -212,7 +212,7 @@ package struct BackupPlaces: Sendable {
         guard let access = access ?? known else {
             throw Problem(
                 .notFound, "the credentials for `\(place)` are no longer configured",
-                hint: "add --credentials to the command: hivemind volume restore \(volume.name) --from "
+                hint: "add --credentials to the command: hivemind volume restore \(volume.argument) --from "
                     + "\(place)/FILE")
         }
         return access
@@ -238,7 +238,7 @@ package struct BackupPlaces: Sendable {
         guard let row else {
             throw Problem(
                 .notFound, "secret `\(secret)` with the backup credentials does not exist",
-                hint: "create it: hivemind secret set \(secret.name)")
+                hint: "create it: hivemind secret set \(secret.argument)")
         }
         do {
             return try await seal.open(

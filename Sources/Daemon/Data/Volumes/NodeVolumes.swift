@@ -183,13 +183,13 @@ extension StateView {
             throw Problem(
                 .conflict, "job `\(name)` \(task.goal == .run ? "" : "is still stopping and ")uses volume `\(key)`",
                 hint: task.goal == .run
-                    ? "wait until the job has ended, or cancel it: hivemind job cancel \(name)"
+                    ? "wait until the job has ended, or cancel it: hivemind job cancel \(task.app.argument)"
                     : "try again in a few seconds")
         }
         guard let app = users.first?.app.name else { return }
         throw Problem(
             .conflict, "app `\(app)` is running and uses volume `\(key)`",
-            hint: "stop the app first: hivemind stop \(app)")
+            hint: "stop the app first: hivemind stop \(app)\(key.namespaceFlag)")
     }
 
 }

@@ -80,7 +80,9 @@ package struct AlertCauses: Sendable {
     package static func explain(_ alert: Alert, by cause: Finding) -> Alert {
         var explained: Alert = alert
         // Admins read the alert too, so it must not get the advice to ask one. The node's own alert has the fix.
-        if alert.kind == "node" || cause.code != NodeDown.code { explained.hint = cause.advice ?? alert.hint }
+        // It also outlasts a volume's recovery, when a restore would lose the new writes.
+        let hasOwnAlert: Bool = cause.code == NodeDown.code || cause.reasonCode == .volumeElsewhere
+        if alert.kind == "node" || !hasOwnAlert { explained.hint = cause.advice ?? alert.hint }
         guard alert.kind != "node" else { return explained }
         // Display only: the message of such an alert is its symptom, then the reason that the state records.
         let symptom: Substring = alert.message.split(separator: ": ", maxSplits: 1).first ?? ""

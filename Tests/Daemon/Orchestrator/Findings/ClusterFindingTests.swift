@@ -128,6 +128,12 @@ import Testing
         expectEqual(causes.explain(alerts), alerts, "an alert that begins again is examined again")
     }
 
+    @Test func `the alert of an app does not repeat the restore of its volume`() {
+        let lost = Reason(.volumeElsewhere, "lost", hint: "hivemind volume restore data --from latest")
+        let cause = Finding(lost, Finding.Object("volume", Self.key), code: "volume_lost")
+        expectEqual(AlertCauses.explain(alert("app_short"), by: cause).hint, alert("app_short").hint)
+    }
+
     @Test func `an app that is short for a moment is not examined`() {
         var plan = AlertPlan()
         let (found, start) = ([alert("app_short")], Timestamp(milliseconds: 0))

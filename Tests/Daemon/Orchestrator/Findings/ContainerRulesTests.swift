@@ -14,6 +14,7 @@ private struct Scene {
     var spec = ServiceSpec(name: "web", image: "web:1")
     var status = TaskStatus(state: .running, ready: true, pid: 7)
     var incident: Reason?
+    var service: String = "web"
     var inspected = InspectedTask()
     var usage = InspectedTask.Usage()
     /// With their age in seconds.
@@ -69,7 +70,7 @@ private struct Scene {
             guard var app = try AppPicture(state, key) else { return [] }
             var row: TaskRow = app.tasks[0]
             (row.spec, row.status, app.services[0].spec) = (spec, status, spec)
-            row.status.startedAt = now + -60_000
+            (row.service, row.status.startedAt) = (service, now + -60_000)
             var (node, task) = (NodeObservation(), inspected)
             task.usage = status.pid == nil ? nil : usage
             node.containers = ContainerObservation()
@@ -199,6 +200,14 @@ struct ContainerRulesTests {
         try expect("exits_immediately", "-- sh -c 'cd / && sshd -D'") { $0.exitEarly("sh", "-c", "cd / && sshd") }
         try expect("exits_immediately", "-- sleep infinity") { $0.exitEarly("/bin/bash") }
         try expect("exits_immediately") { $0.exitEarly("echo", "done") }
+    }
+
+    @Test func `a failed migration is not told to run the migrations`() throws {
+        var scene: Scene = Scene()
+        scene.service = ReleaseCommand.taskName(of: "web")
+        scene.crash(1, "ERROR:  relation \"users\" does not exist")
+        let finding: Finding = try #require(try scene.findings().first { $0.code == "logged_error" })
+        expectEqual(finding.fix?.hasPrefix("correct the migration"), true)
     }
 
     @Test func `the errors of common servers and libraries have their own cause`() throws {

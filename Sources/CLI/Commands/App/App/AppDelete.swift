@@ -67,8 +67,8 @@ package struct AppDelete: AsyncParsableCommand {
         if let part = given.first(where: { $0.contains("/") }) {
             throw CLIError.usage(
                 "cannot delete `\(part)`: it is a service, and only whole apps can be deleted",
-                hint: "run `hivemind stop \(part)` to stop the service, or `hivemind rm "
-                    + "\(part.prefix { $0 != "/" })` to delete the app")
+                hint: "run `hivemind stop \(part)\(output.context)` to stop the service, or `hivemind rm "
+                    + "\(part.prefix { $0 != "/" })\(output.context)` to delete the app")
         }
         // An app that does not exist is an error before the question.
         let known = given.count > 1 || !yes && terminal.canAsk ? try await KnownApps(given, client) : nil

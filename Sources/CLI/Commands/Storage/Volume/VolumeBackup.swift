@@ -147,7 +147,7 @@ struct VolumeBackup: AsyncParsableCommand {
         guard regular.isEmpty, bucket.isEmpty, file == nil, !stop, !force, !test, freeze == nil else {
             throw CLIError.usage(
                 "--delete-data applies to all targets of the volume, and accepts no other backup options",
-                hint: "hivemind volume backup \(name) --delete-data \(id.printable)")
+                hint: "hivemind volume backup \(name) --delete-data \(id.printable)\(output.context)")
         }
         try output.terminal.confirm("delete all backups of data \(id.printable) of volume `\(name)`", yes: yes)
         let answer = try await client.call(

@@ -102,7 +102,8 @@ struct VolumeFailover: AsyncParsableCommand {
             guard let time = volume.lastBackupAt, time > copied else { continue }
             terminal.note(
                 "warning: volume `\(volume.name)` has a backup from \(time), which is newer than the copy\n"
-                    + "hint: to use it instead: hivemind volume restore \(volume.name) --from latest")
+                    + "hint: to use it instead: hivemind volume restore \(volume.name) --from latest"
+                    + ObjectKey.flag(namespace: volume.namespace))
         }
     }
 

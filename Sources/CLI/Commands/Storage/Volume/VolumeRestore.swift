@@ -80,7 +80,7 @@ struct VolumeRestore: AsyncParsableCommand {
                 "warning: skipped the newer backup `\(skipped.path.printable)` from \(skipped.at), which cannot "
                     + "be read")
         }
-        if let outcome { Self.warn(of: outcome, before: before, name, terminal) }
+        if let outcome { Self.warn(of: outcome, before: before, name, output) }
         try output.show(json: after.body, names: [name]) { _ in
             let place = after.value.node == before?.node ? "" : " on node `\(after.value.node)`"
             guard !empty else { return "volume `\(name)` recreated empty\(place)\n" }
@@ -96,8 +96,9 @@ struct VolumeRestore: AsyncParsableCommand {
 
     /// One name may have stood for several bodies of data, and the user may have meant another one.
     private static func warn(
-        of outcome: VolumeRestoreOutcome, before: VolumeView?, _ name: String, _ terminal: Terminal
+        of outcome: VolumeRestoreOutcome, before: VolumeView?, _ name: String, _ output: Output
     ) {
+        let terminal: Terminal = output.terminal
         if let old = before?.dataId, let chosen = outcome.file.dataId, chosen != old {
             terminal.note("note: the backup is of other data (ID \(chosen)) than volume `\(name)` had (ID \(old))")
         }
@@ -106,7 +107,7 @@ struct VolumeRestore: AsyncParsableCommand {
             terminal.note(
                 "warning: `\(other.place.printable)` also holds backups of \(kind) under this name; the newest is "
                     + "from \(other.at)\nhint: to restore that backup: hivemind volume restore \(name) --from "
-                    + "\(other.path.printable) --stop")
+                    + "\(other.path.printable) --stop\(output.context)")
         }
     }
 

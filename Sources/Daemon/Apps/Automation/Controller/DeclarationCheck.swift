@@ -131,6 +131,7 @@ package struct DeclarationCheck: DeployHook {
         throw Problem(
             .notFound, "no secret `\(name)`",
             hint: "create it with the access keys or the password: hivemind secret set \(name) --file FILE"
+                + ObjectKey.flag(namespace: namespace)
         ).about(Problem.Subject(kind: "secret", name: name, namespace: namespace))
     }
 }

@@ -32,9 +32,10 @@ package enum SourceReports {
         }
         for endpoint in [AppAPI.delete.description, AppAPI.rename.description] {
             routes = routes.wrapping(endpoint) { request, next in
-                if try await store.source(try request.key("app")) != nil {
+                let key: ObjectKey = try request.key("app")
+                if try await store.source(key) != nil {
                     RequestContext.current?.warn(
-                        "the git source of `\(request.name)` remains; to delete it: hivemind app source rm \(request.name)"
+                        "the git source of `\(key.name)` remains; to delete it: hivemind app source rm \(key.argument)"
                     )
                 }
                 return try await next()

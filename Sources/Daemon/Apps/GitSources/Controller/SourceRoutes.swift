@@ -146,7 +146,8 @@ package enum SourceRoutes {
             }
             if let name: String = settings.secretNames.first(where: { !secrets.contains($0) }) {
                 throw Problem(
-                    .notFound, "secret `\(name)` does not exist", hint: "create it: hivemind secret set \(name)")
+                    .notFound, "secret `\(name)` does not exist",
+                    hint: "create it: hivemind secret set \(name)\(key.namespaceFlag)")
             }
             guard source != nil || count < SourceStore.records.limits.perNamespace else {
                 throw Problem(

@@ -81,7 +81,8 @@ struct SourceStore: Sendable {
     func secret(_ name: String, of source: Source) async throws -> SecretBytes {
         let key = ObjectKey(namespace: source.key.namespace, name: name)
         guard let row: SecretVersionRow = try await backend.state.read({ try $0.newestSecret(key) }) else {
-            throw Problem(.notFound, "secret `\(key)` does not exist", hint: "create it: hivemind secret set \(name)")
+            throw Problem(
+                .notFound, "secret `\(key)` does not exist", hint: "create it: hivemind secret set \(key.argument)")
         }
         _ = try await backend.calls.clusterKey()
         return try SecretResponder(state: backend.state, files: backend.seal.files).open(row)

@@ -244,7 +244,7 @@ package struct Jobs: Sendable {
             throw Problem(.notFound, "no job `\(id)`", hint: "run `hivemind job ls` to list the jobs")
         }
         guard row.state.isEnded else {
-            throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", hint: "hivemind job cancel \(id.name)")
+            throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", hint: "hivemind job cancel \(id.argument)")
         }
         try await backend.state.read { try JobAuthor.permit(retrying: row, backend.grants, in: $0) }
         var spec = row.spec

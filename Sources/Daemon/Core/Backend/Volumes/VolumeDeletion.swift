@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 package import Model
 internal import Orchestrator
 internal import Store
@@ -14,12 +15,15 @@ package struct VolumeDeletion: Sendable {
         let index: UInt64
         do { index = try await backend.write(.deleteVolume(VolumeChange(volume: key))).index } catch let problem
             as Problem
-            where problem.code == .volumeInUse && loss != nil
+            where problem.code == .volumeInUse
         {
+            guard let loss else { throw problem }
+            let recovery: Reason = try await backend.state.read {
+                try VolumeRecovery.reason(loss, in: $0, now: Clock.now())
+            }
             throw Problem(
-                .volumeInUse, "\(problem.detail), and \(loss?.fault == nil ? "its node is gone" : "its data is lost")",
-                hint: "to get the app running again: \(VolumeRecovery.command("restore", key, "--from latest")), "
-                    + "or --empty to start without data")
+                .volumeInUse, "\(problem.detail), and \(loss.fault == nil ? "its node is gone" : "its data is lost")",
+                hint: recovery.hint)
         }
         if let loss, loss.isNodeDown {
             throw Problem(

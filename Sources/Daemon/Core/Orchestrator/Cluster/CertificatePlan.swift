@@ -234,7 +234,7 @@ public struct CertificatePlan: Hashable, Sendable {
             guard end - now < min(alertMilliseconds, life(of: pair.certificate, end) / 6) else { continue }
             var hint = "hivemind route check '\(pair.route.address)'"
             if pair.certificate.source == .given, let secret = pair.route.spec.certificate {
-                hint = "cat fullchain.pem privkey.pem | hivemind secret set \(secret)"
+                hint = "cat fullchain.pem privkey.pem | hivemind secret set \(secret)\(pair.route.app.namespaceFlag)"
             }
             alerts.append(
                 Alert(

@@ -31,7 +31,7 @@ struct DeviceLoan: Hashable, Sendable {
         Reason(
             .deviceLent, "its device is lent to job `\(job.name)`",
             hint: "it restarts automatically when that job finishes; to cancel the job: hivemind job cancel "
-                + "\(job.name)", subject: job.name)
+                + job.argument, subject: job.name)
     }
 
     /// - Complexity: most often one look at the tasks that have devices.

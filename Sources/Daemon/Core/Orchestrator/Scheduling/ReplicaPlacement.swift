@@ -57,8 +57,9 @@ extension Scheduler {
                     .volumeElsewhere,
                     "replica \(number) is waiting for its volume `\(volume.name)`, whose data was lost"
                         + (home == .noData ? "" : " with its node"),
-                    hint: VolumeRecovery.command("restore", volume, "--from latest")
-                        + ", or --empty to start without data", cause: .volumeLost, subject: volume.name)
+                    hint: recovery(of: volume)
+                        + (standbys.contains(volume) ? "" : ", or --empty to start without data"),
+                    cause: .volumeLost, subject: volume.name)
             }
             return refusal(of: position, want).map { reason in
                 Reason(

@@ -28,6 +28,12 @@ extension Scheduler {
         return refusal(of: position, want)
     }
 
+    /// A standby may be newer than the backup, or be failing over.
+    func recovery(of volume: ObjectKey) -> String {
+        standbys.contains(volume)
+            ? VolumeRecovery.command("info", volume, "") : VolumeRecovery.command("restore", volume, "--from latest")
+    }
+
     func refusal(of position: Int, _ want: Want) -> Reason? {
         guard let obstacle = obstacle(of: position, want) else { return nil }
         let node = nodes[position], load = loads[position]
@@ -76,7 +82,7 @@ extension Scheduler {
                     + "\(taint)-"
             )
         case .volume(let volume, let home):
-            let restore = VolumeRecovery.command("restore", volume, "--from latest")
+            let restore: String = recovery(of: volume)
             guard let owner = positions[home].map({ nodes[$0] }) else {
                 var fact = "was on a node that was removed"
                 if home.isBeforeRestore { fact = "has no data since the cluster was restored" }
@@ -88,7 +94,7 @@ extension Scheduler {
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is on node `\(owner.name)`",
                 hint: owner.liveness == .down
-                    ? "start node `\(owner.name)`, or restore the volume: \(restore)"
+                    ? "start node `\(owner.name)`, or recover the volume: \(restore)"
                     : "hivemind why node \(owner.name)", cause: .volumeUnavailable, subject: volume.name)
         case .movingVolume(let volume):
             return Reason(

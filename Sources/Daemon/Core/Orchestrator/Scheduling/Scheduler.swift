@@ -66,6 +66,7 @@ public struct Scheduler: Sendable {
     /// Where each volume lies; a volume without a node is bound by its first task.
     private(set) var volumes: [ObjectKey: NodeID]
     let moved: [ObjectKey: MovedVolume]
+    let standbys: [ObjectKey]
     private(set) var hostPaths: [ObjectKey: [HostPathHome]]
     /// Ports of nodes that tasks have for themselves, and of which service those are.
     private(set) var ports: [Ports]
@@ -97,6 +98,7 @@ public struct Scheduler: Sendable {
         }
         self.volumes = volumes
         moved = [:]
+        standbys = []
         hostPaths = [:]
         self.ports = nodes.map { ports[$0.id] ?? [:] }
         self.devices = nodes.map { devices[$0.id] ?? [] }
@@ -113,6 +115,7 @@ public struct Scheduler: Sendable {
         running = picture.running
         volumes = picture.volumes
         moved = picture.moved
+        standbys = picture.standbys
         hostPaths = picture.hostPaths
         ports = picture.ports
         devices = picture.devices

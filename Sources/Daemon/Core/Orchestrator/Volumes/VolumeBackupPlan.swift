@@ -126,6 +126,7 @@ public enum VolumeBackupPlan {
             // `volume_lost` explains why a volume without its data gets no backups.
             guard let volume = try state.volume(row.volume), volume.data?.fault == nil, hasLevel6 || row.nextAt != nil
             else { return nil }
+            if row.nextAt == nil, try state.loss(of: volume) != nil, try state.hasStandby(row.volume) { return nil }
             // The cluster resumes its own schedule, and rejects the commands that this alert would advise.
             if row.nextAt == nil, row.rule.isOfCluster { return nil }
             if row.nextAt == nil, row.rule.declared == true, volume.data != nil {
@@ -153,7 +154,7 @@ public enum VolumeBackupPlan {
                 "backup_stopped",
                 "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when the volume was deleted or lost")
             stopped.hint =
-                "restore the volume to resume them: "
+                "to resume them, replace its files: "
                 + "\(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up the new data: "
                 + "\(VolumeRecovery.command("backup", key, "--schedule '\(row.rule.schedule)' \(target)")); or "
                 + "remove the schedule with --off"

@@ -16,17 +16,26 @@ public enum VolumeRecovery {
         let key = lost.volume.key
         var fact: String = Self.fact(of: lost)
         if let service = try state.operatorService(of: lost.volume) { return advice(for: service, lost, fact) }
+        let standby: (at: Timestamp?, isAutomatic: Bool)? = try state.standbyCopy(of: key)
+        if standby?.isAutomatic == true, lost.fault == nil {
+            return Reason(
+                .volumeElsewhere, "\(fact); a failover is pending",
+                hint: "do nothing; if the app does not start within a minute, `\(command("info", key, ""))` shows why")
+        }
         var wait = lost.isNodeDown ? "start that node, or " : ""
         if lost.fault == .missing || lost.fault == .foreign {
             wait = "mount its disk or move its directory back on that node, or "
         }
-        if try state.hasStandby(key) {
-            wait += "use its standby: \(command("failover", key, "")); or "
-        }
+        let failover: String = "\(wait)use its standby: \(command("failover", key, ""))"
+        if try state.hasStandby(key) { wait = "\(failover); or " }
         var backups = try state.ownBackups(of: key)
         if backups.isEmpty {
             backups = try state.knownBackups(of: key)
             if backups.first?.dataId != nil { fact += "; only earlier data under its name was backed up" }
+        }
+        // A restore would also overwrite the newer copy.
+        if let copied: Timestamp = standby?.at, !backups.contains(where: { $0.at > copied }) {
+            return Reason(.volumeElsewhere, "\(fact); its standby has its newest data", hint: failover)
         }
         // The directories of a node that is up can be read.
         let lostNode: String? = lost.fault == nil ? lost.nodeName : nil

@@ -302,7 +302,8 @@ struct DatabaseAdmission: ServiceOperator {
             .conflict,
             "service `\(spec.name)` would start as an empty database, without the data in volume `\(source)`",
             hint:
-                "to keep the data, run `hivemind down` and `hivemind volume clone \(source) \(first)`, then deploy again"
+                "to keep the data, run `hivemind down\(key(source).namespaceFlag)` and "
+                + "`hivemind volume clone \(source) \(key(first).argument)`, then deploy again"
         )
     }
 

@@ -68,16 +68,17 @@ extension RolePlan {
         let hasFailed: Bool = [state.lastPrimary, state.standby].compactMap(member).contains {
             $0.replica.nodeState == .active && $0.replica.task != nil && $0.report?.hasData != false
         }
+        let scope: String = ObjectKey.flag(namespace: view.namespace)
         var hint: String =
             hasFailed
             ? "see `hivemind logs \(view.name)`; if it fails since a deploy, deploy the previous image and settings"
             : "bring that replica back"
         if !hasFailed, members.count == 1 {
             hint += "; if its node is permanently lost, remove the node and run "
-            hint += "`hivemind database restore \(view.name)\(ObjectKey.flag(namespace: view.namespace))`"
+            hint += "`hivemind database restore \(view.name)\(scope)`"
         } else if !hasFailed || members.contains(where: { canTakeOver($0.number) }) {
             hint += "; if its data is gone, accept the loss of commits with "
-            hint += "`hivemind database switchover \(view.name) --to REPLICA --force`"
+            hint += "`hivemind database switchover \(view.name) --to REPLICA --force\(scope)`"
         }
         return Reason(
             .waiting,

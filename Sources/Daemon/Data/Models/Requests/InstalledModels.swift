@@ -68,7 +68,8 @@ package struct InstalledModels: Sendable {
                 {
                     reason = Reason(
                         .nodeDown, "node `\(node.name)` is down; the download resumes when it is back",
-                        hint: "start the node, or run `hivemind model cancel \(row.key.name)` and install the model "
+                        hint:
+                            "start the node, or run `hivemind model cancel \(row.key.argument)` and install the model "
                             + "on another node")
                 }
                 if volume.phase == .failed, reason?.code == .registryUnreachable {

@@ -191,7 +191,7 @@ package struct StandbyGroup: Sendable {
             throw Problem(
                 .conflict,
                 "\(loss.fault == nil ? "node" : "data on node") `\(loss.nodeName)` is lost, so the standby may be the only copy of volume `\(key)`",
-                hint: "delete the volume, or fail over first: \(VolumeRecovery.command("failover", key, ""))")
+                hint: "fail over first: \(VolumeRecovery.command("failover", key, ""))")
         }
         members[index].record.ownRule = new
     }

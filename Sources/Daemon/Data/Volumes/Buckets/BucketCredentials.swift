@@ -34,7 +34,7 @@ package struct BucketCredentials: Hashable, Sendable {
             throw Problem(
                 .badRequest, "\(source) does not contain bucket access keys",
                 hint: "store an AWS credentials file, or the key id and secret key on separate lines"
-                    + (secret.map { ": hivemind secret set \($0.name)" } ?? ""))
+                    + (secret.map { ": hivemind secret set \($0.argument)" } ?? ""))
         }
         self.init(id: found[0], key: Secret(found[1]), token: found.count > 2 ? Secret(found[2]) : nil)
     }

@@ -97,7 +97,7 @@ package struct VolumeBackups: Sendable {
         if let owner = volumes.first(where: { $0.data?.id == data && !$0.deleting }) {
             throw Problem(
                 .conflict, "cannot delete the backups of data \(data): it is the data of volume `\(owner.key)`",
-                hint: "lower --keep of its schedule, or delete the volume first")
+                hint: "lower --keep of its schedule")
         }
         guard !files.isEmpty, let usual = targetNode(of: volumes.first { $0.key == key }, among: nodes) else {
             throw Problem(
@@ -326,7 +326,7 @@ package struct VolumeBackups: Sendable {
         guard access.isOfCluster || !versions.isEmpty else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
-                hint: "create it with \(content): hivemind secret set \(secret.name)\(source)"
+                hint: "create it with \(content): hivemind secret set \(secret.argument)\(source)"
             ).at("bucket.credentials").about(Problem.Subject(kind: "secret", secret))
         }
         if let record = choice.record { try await backend.writePrerequisite(.changeRecords(ChangeRecords([record]))) }

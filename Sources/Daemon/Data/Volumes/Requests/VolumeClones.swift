@@ -24,7 +24,7 @@ extension VolumeTransfers {
         guard existing == nil else {
             throw Problem(
                 .conflict, "volume `\(new)` already exists",
-                hint: "choose another name, or delete the existing volume: hivemind volume delete \(new.name)"
+                hint: "choose another name"
             ).at("name")
         }
         guard let home = nodes.first(where: { $0.id == volume.node }) else {

@@ -86,7 +86,7 @@ struct ResticFault: Hashable, Sendable {
             case .busy:
                 "try again when the other operation has finished; to remove a stale lock, run `restic unlock "
                     + "--remove-all`"
-            case .forbidden: "store the repository password in the secret: hivemind secret set \(secret.name)"
+            case .forbidden: "store the repository password in the secret: hivemind secret set \(secret.argument)"
             case .notFound: "check the repository location, or add --init to `hivemind volume backup` to create it"
             case .noSpace:
                 "free disk space at the backup destination, or keep fewer backups; existing backups are not "

@@ -25,7 +25,7 @@ struct ResticSecret: Sendable {
             throw Problem(
                 .badRequest, "secret `\(secret)` does not contain a repository password",
                 hint: "store only the password, or lines such as RESTIC_PASSWORD=…: hivemind secret set "
-                    + "\(secret.name)")
+                    + secret.argument)
         }
         self.values = values
     }

@@ -79,7 +79,7 @@ package enum JobRoutes {
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
                         .conflict, "cannot delete the install job of a model while the model exists",
-                        hint: "hivemind model uninstall \(model.name)")
+                        hint: "hivemind model uninstall \(model.argument)")
                 }
                 return try await Jobs(backend).removeJob(request.key("job"))
             },

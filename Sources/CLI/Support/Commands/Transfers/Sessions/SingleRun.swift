@@ -76,7 +76,7 @@ package struct SingleRun: Sendable {
         } catch let error as CLIError where error.code == Problem.Code.preconditionFailed.rawValue {
             throw CLIError(
                 .conflict, "app `\(app)` already exists",
-                hint: "choose another --name, or run hivemind app rm \(app)")
+                hint: "choose another --name")
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: app, client: client)
         }

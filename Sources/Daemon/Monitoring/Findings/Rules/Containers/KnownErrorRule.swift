@@ -14,6 +14,7 @@ enum KnownErrorRule {
         var phrases: [String]
         var cause: String
         var fix: String
+        var releaseCommandFix: String?
     }
 
     static let code: String = "logged_error"
@@ -47,7 +48,8 @@ enum KnownErrorRule {
         Entry(
             source: .databaseClient, phrases: ["\" does not exist", "unknown database '", "no such table"],
             cause: "its database lacks a table, column, user or database that it needs",
-            fix: "run the app's migrations, for example as a release command, or correct the name"),
+            fix: "run the app's migrations, for example as a release command, or correct the name",
+            releaseCommandFix: "correct the migration, or the name of its database"),
         Entry(
             source: .databaseClient,
             phrases: [
@@ -74,7 +76,9 @@ enum KnownErrorRule {
             source: .crash,
             phrases: ["postmaster.pid\" already exists", "a server is already running", "unable to lock ./ibdata"],
             cause: "its data is locked by another replica, or by a file that an earlier run left",
-            fix: "let only one replica use the volume; if none runs, delete the lock file"),
+            fix:
+                "let only one replica use the volume; if none runs, delete the lock file"
+        ),
         Entry(
             source: .crash, phrases: ["no module named", "cannot load such file", "cannot find package"],
             cause: "the program imports a module that it cannot find",
@@ -114,8 +118,9 @@ enum KnownErrorRule {
             else { continue }
             // An empty password may be why a login is rejected.
             let empty: Finding? = entry.source == .databaseClient ? EmptyVariableRule.find(task) : nil
+            let own: String? = ReleaseCommand.service(ofTask: task.row.service) == nil ? nil : entry.releaseCommandFix
             return task.finding(
-                code, entry.cause, error: error, evidence: empty.map { [$0.message] } ?? [], fix: entry.fix)
+                code, entry.cause, error: error, evidence: empty.map { [$0.message] } ?? [], fix: own ?? entry.fix)
         }
         return nil
     }

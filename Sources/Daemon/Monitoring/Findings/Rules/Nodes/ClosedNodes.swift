@@ -41,11 +41,11 @@ package enum ClosedNodes {
             } else if isJob {
                 reason = Reason(
                     .nodeDrained, "keeps running until its job finishes",
-                    hint: "to cancel the job, run: hivemind job cancel \(task.app.name)")
+                    hint: "to cancel the job, run: hivemind job cancel \(task.app.argument)")
             } else if task.spec.standalone != nil {
                 reason = Reason(
                     .nodeDrained, "is a standalone container, which stays on its node",
-                    hint: "to stop it, run: hivemind app stop \(task.app.name)")
+                    hint: "to stop it, run: hivemind app stop \(task.app.argument)")
             } else if task.spec.isGlobal, !stays {
                 reason = Reason(.nodeDrained, "is about to stop")
             } else if isBound {
@@ -54,7 +54,7 @@ package enum ClosedNodes {
                 // Released wording: `node drain` of 0.2.0 looks for `hivemind app restart` in the hint.
                 reason = Reason(
                     .nodeDrained, "runs once and stays on this node until it finishes",
-                    hint: "to restart it on another node, run: hivemind app restart \(target)")
+                    hint: "to restart it on another node, run: hivemind app restart \(target)\(task.app.namespaceFlag)")
             } else {
                 reason = try replacement(of: task, among: services, scheduler, facts)
             }
@@ -93,7 +93,7 @@ package enum ClosedNodes {
         guard let first = volumes.first, !hasPath else {
             return Reason(
                 .volumeElsewhere, "cannot move because it writes to a volume or path on node `\(node)`",
-                hint: "hivemind app rm \(task.app.name), or hivemind app scale \(task.app.name) 0; if all nodes share "
+                hint: "to stop it, run: hivemind app stop \(task.app.argument); if all nodes share "
                     + "its host paths, deploy it with the label `\(ServiceSpec.sharedHostPathsLabel)=true`")
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")

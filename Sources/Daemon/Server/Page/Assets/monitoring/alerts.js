@@ -47,10 +47,7 @@ const affected = objects => objects?.length > 0 && h('p', { 'data-test': 'affect
 /** First the cause, then what is down, then the fixes. */
 function incident(alert, consequences) {
   const isActive = !alert.ended_at, related = [...consequences, alert];
-  // An app's alert outlasts the restore of its volume. A second restore would lose the new writes.
-  const isStale = (fix, owner) => /^volume\.(restore|failover)$/.test(fix.action) && owner.kind === 'app'
-    && !(known.alerts ?? []).some(other => other.kind === 'volume' && other.name === fix.arguments[0] && !other.ended_at);
-  const actions = related.flatMap(one => [...one.actions ?? [], ...nextSteps(one.hint)].filter(fix => !isStale(fix, one)).map(fix => ({ namespace: one.namespace, ...fix })));
+  const actions = related.flatMap(one => [...one.actions ?? [], ...nextSteps(one.hint)].map(fix => ({ namespace: one.namespace, ...fix })));
   // Advice is folded away where a button stands for it.
   const isFolded = actions.length > 0 || consequences.length > 0, hint = isActive && alert.hint && h('p.dim', prose(alert.hint));
   return h('li', { key: `${alert.id}/${alert.since}`, class: isOpenAlert(alert) ? '' : 'taken', 'data-test': 'incident' },
