@@ -6,10 +6,17 @@ internal import Glibc
 
 /// Files of this machine that a Compose file names.
 package struct LocalFiles: Sendable {
+    struct Survey: Sendable {
+        var files: [String] = []
+        var strayLink: String?
+    }
+
     package var access: FileAccess
     /// Paths below a directory of all its files, also through links. Nil when there are more than the number, or a link
     /// leaves the directory.
     package var list: @Sendable (_ path: String, _ most: Int) -> [String]?
+    /// Like `list`, but it names a link that is broken or leaves the directory.
+    var survey: @Sendable (_ path: String, _ most: Int) -> Survey? = { _, _ in nil }
     /// Tells a file from another one that has taken its name; nil where nobody knows.
     package var number: @Sendable (_ path: String) -> UInt64? = { _ in nil }
 
@@ -68,11 +75,8 @@ package struct LocalFiles: Sendable {
                     guard bytes.count <= bytesMax else { throw FileAccess.Failure("it is larger than 64 MiB") }
                 }
             }),
-        list: { path, most in
-            var files: [String] = []
-            var links: Int = most
-            return collect(path, "", most, links: &links, into: &files) ? files.sorted() : nil
-        },
+        list: { path, most in walk(path, most).flatMap { $0.strayLink == nil ? $0.files.sorted() : nil } },
+        survey: walk,
         number: { path in
             var info = stat()
             return stat(path, &info) == 0 ? UInt64(info.st_ino) : nil
@@ -82,10 +86,16 @@ package struct LocalFiles: Sendable {
             return stat(path, &info) == 0 && info.st_mode & S_IXUSR != 0
         })
 
+    private static func walk(_ path: String, _ most: Int) -> Survey? {
+        var found: Survey = Survey()
+        var links: Int = most
+        return collect(path, "", most, links: &links, into: &found) ? found : nil
+    }
+
     /// - Parameter links: the number that may still be followed, which ends a loop.
-    /// - Returns: false when there are more than `most`, a directory cannot be read, or a link cannot be followed.
+    /// - Returns: false when there are more than `most`, or a directory cannot be read.
     private static func collect(
-        _ root: String, _ below: String, _ most: Int, links: inout Int, into files: inout [String]
+        _ root: String, _ below: String, _ most: Int, links: inout Int, into found: inout Survey
     ) -> Bool {
         guard let names = try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(below)") else { return false }
         for name in names {
@@ -94,16 +104,19 @@ package struct LocalFiles: Sendable {
             guard lstat("\(root)/\(path)", &info) == 0 else { continue }
             if info.st_mode & S_IFMT == S_IFLNK {
                 links -= 1
+                if links < 0 { return false }
                 // In a container, a link that leaves the directory would point to the image's files, and not to ours.
-                guard links >= 0, ConfinedFiles.isInside("\(root)/\(path)", root), stat("\(root)/\(path)", &info) == 0
-                else { return false }
+                guard ConfinedFiles.isInside("\(root)/\(path)", root), stat("\(root)/\(path)", &info) == 0 else {
+                    found.strayLink = path
+                    continue
+                }
             }
             switch info.st_mode & S_IFMT {
-            case S_IFDIR: guard collect(root, path, most, links: &links, into: &files) else { return false }
-            case S_IFREG: files.append(path)
+            case S_IFDIR: guard collect(root, path, most, links: &links, into: &found) else { return false }
+            case S_IFREG: found.files.append(path)
             default: continue
             }
-            if files.count > most { return false }
+            if found.files.count > most { return false }
         }
         return true
     }

@@ -192,6 +192,14 @@ struct MountMapping: Sendable {
 
     /// A directory that is too large to go with a release is mounted once the user has imported it.
     private mutating func bind(_ mount: Project.Mount, large source: String) -> Verdict {
+        if let found = ground.files.survey(source, Self.filesMax), let link = found.strayLink,
+            Self.read(found.files, in: source, on: ground) != nil
+        {
+            return (
+                .refused,
+                "the link `\(link)` is broken or leaves the directory; delete it, or replace it with a copy of its target"
+            )
+        }
         let name = known.name(ofPath: source) ?? app
         let isPlain = source.utf8.allSatisfy { (45...57).contains($0) || (65...90).contains($0 & ~32) || $0 == 95 }
         let command = "hivemind volume import \(name) \(isPlain ? source : source.singleQuoted)"
@@ -204,16 +212,28 @@ struct MountMapping: Sendable {
             let first = isInUse ? "run `hivemind app stop \(app)` so that the copy misses no write, " : ""
             return (
                 .refused,
-                "the directory is unreadable, has a link that leaves it, or is too large for a release (\(Self.filesMax) files, each up to "
+                "the directory is unreadable or too large for a release (\(Self.filesMax) files, each up to "
                     + "\(Self.textBytesMax >> 10) KiB of text or \(Validation.secretBytesMax >> 10) KiB of other data); "
                     + "\(first)copy it into a volume, then deploy again: `\(command)`"
+            )
+        }
+        // Such a volume was not imported. It has the files of the last release, which would run on.
+        let isCopied: Bool = ground.present.contains { spec in
+            spec.volume(at: mount.target) == name
+                && (spec[.config] + spec[.secret]).contains { $0.copied == true && $0.path(below: mount.target) != nil }
+        }
+        if isCopied {
+            return (
+                .refused,
+                "the directory is now unreadable or too large for a release (\(Self.filesMax) files); make it smaller, or "
+                    + "mount `\(name)` as an external volume and replace its files with `\(command) --stop`"
             )
         }
         volumes.append(name)
         append(.volume(name), mount)
         return (
             .changed,
-            "volume `\(name)` is mounted instead; the directory is too large for a release or has a link that leaves it, so changes to it are not "
+            "volume `\(name)` is mounted instead; the directory is too large for a release, so changes to it are not "
                 + "deployed. To replace all files in the volume, run `\(command) --stop`"
         )
     }
@@ -286,7 +306,12 @@ struct MountMapping: Sendable {
 
     /// The files below a directory, or nil when they do not fit into a release.
     static func smallFiles(in directory: String, on ground: ProjectPlan.Ground) -> [(path: String, content: [UInt8])]? {
-        guard let paths = ground.files.files(below: directory, most: filesMax) else { return nil }
+        ground.files.files(below: directory, most: filesMax).flatMap { read($0, in: directory, on: ground) }
+    }
+
+    private static func read(_ paths: [String], in directory: String, on ground: ProjectPlan.Ground)
+        -> [(path: String, content: [UInt8])]?
+    {
         var files: [(path: String, content: [UInt8])] = []
         for path in paths {
             guard let content = try? ground.files.read("\(directory)/\(path)"),

@@ -11,7 +11,7 @@ import Testing
 /// Project directories and anonymous volumes on a cluster.
 @Suite struct DirectoryMountTests {
     private func plan(
-        _ services: String, files: [String: String] = ["media/logo.txt": "logo"],
+        _ services: String, files: [String: String] = ["media/logo.txt": "logo"], link: String? = nil,
         _ change: (inout ProjectPlan.Ground) -> Void = { _ in }
     ) throws -> ProjectPlan {
         let directory = try TemporaryDirectory("mounts")
@@ -21,6 +21,9 @@ import Testing
             try FileManager.default.createDirectory(
                 at: path.deletingLastPathComponent(), withIntermediateDirectories: true)
             try Data(content.utf8).write(to: path)
+        }
+        if let link {
+            try FileManager.default.createSymbolicLink(atPath: directory.file("media/link"), withDestinationPath: link)
         }
         try directory.write("name: shop\nservices: {\(services)}\n", to: "compose.yaml")
         let request = ComposeRequest(environment: [:], currentDirectory: directory.path)
@@ -75,6 +78,17 @@ import Testing
         expectEqual(inUse?.contains("run `hivemind app stop shop` so that"), true)
         let imported = try plan(Self.web, files: files) { $0.volumes = ["shop-media"] }
         #expect(imported.refused.isEmpty && imported.services[0].mounts == [Self.media] && imported.files.isEmpty)
+        let linked = try plan(Self.web, files: files, link: "missing") { $0.volumes = ["shop-media"] }
+        #expect(linked.refused.isEmpty, "\(linked.refused)")
+        let small: [ServiceSpec] = try plan(Self.web).services
+        let grown = try plan(Self.web, files: files) { ($0.volumes, $0.present) = (["shop-media"], small) }
+        expectEqual(grown.refused.first?.message.contains("is now unreadable or too large"), true)
+    }
+
+    @Test(arguments: ["missing", "../compose.yaml"])
+    func `a link that cannot be copied is refused, also if the volume exists`(link: String) throws {
+        let plan = try plan(Self.web, link: link) { $0.volumes = ["shop-media"] }
+        expectEqual(plan.refused.first?.message.hasPrefix("the link `link` is broken or leaves"), true)
     }
 
     @Test func `a mount inside a directory hides its files`() throws {

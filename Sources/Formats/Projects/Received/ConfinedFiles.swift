@@ -40,6 +40,7 @@ struct ConfinedFiles: Sendable {
             })
         var files: LocalFiles = LocalFiles(
             access: access, list: { path, most in real(path).flatMap { node.list($0, most) } })
+        files.survey = { path, most in real(path).flatMap { node.survey($0, most) } }
         files.isExecutable = { path in real(path).map(node.isExecutable) ?? false }
         return files
     }

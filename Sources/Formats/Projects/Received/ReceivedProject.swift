@@ -111,7 +111,7 @@ package enum ReceivedProject {
         // An imported volume would keep the old files, while the source calls the commit deployed.
         if job.origin == .commit, let large: KeyFinding = bare.refused.first(where: { $0.remedy == .importVolume }) {
             throw CLIError.usage(
-                "service `\(large.service ?? "")`: the directory of \(large.key) has too many or too large files for a bind mount, or a link that leaves it",
+                "service `\(large.service ?? "")`: the directory of \(large.key) has too many or too large files for a bind mount",
                 hint: "copy it into the image with a Dockerfile")
         }
         let ground: ProjectPlan.Ground = ground(of: job, folder.files, absent: nil)
