@@ -5,6 +5,7 @@ import Expectations
 import FeatureAPI
 import Foundation
 import Model
+import TestSupport
 import Testing
 
 @testable import Compose
@@ -251,11 +252,14 @@ import Testing
     }
 
     @Test func `a broken file is skipped, and the others are read`() throws {
-        let catalog: TemplateCatalog = try TemplateReader.catalog(of: [
-            "a.yaml": "services: [", "b.yml": "services: {b: {image: b}}", "c d.yaml": "services: {b: {image: b}}",
-        ])
+        let directory = try TemporaryDirectory("templates")
+        defer { directory.remove() }
+        try directory.write("services: [", to: "a.yaml")
+        for name in ["b.yml", "c d.yaml"] { try directory.write("services: {b: {image: b}}", to: name) }
+        try Data("services: {b: {image: b}} # ".utf8 + [0xE9]).write(to: URL(filePath: directory.file("latin.yaml")))
+        let catalog: TemplateCatalog = try TemplateReader.catalog(of: try TemplateReader.files(in: directory.path))
         expectEqual(catalog.templates.map(\.name), ["b"])
-        expectEqual(catalog.skipped.count, 2)
+        expectEqual(catalog.skipped.count, 3)
     }
 
     @Test(arguments: [

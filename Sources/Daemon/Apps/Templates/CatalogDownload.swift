@@ -55,7 +55,10 @@ struct CatalogDownload: Sendable {
             }
             if name != nil || reply.isSuccess && reply.body.first(where: { $0 > 32 }) == UInt8(ascii: "{") {
                 (source.view.kind, source.view.commit) = (.url, nil)
-                let files: [String: String] = [name ?? "templates.json": String(decoding: reply.body, as: UTF8.self)]
+                guard let text: String = try? String(userFile: reply.body[...]) else {
+                    throw Problem(.invalidSpec, "\(view.location): \(NotUTF8.message)", hint: NotUTF8.hint)
+                }
+                let files: [String: String] = [name ?? "templates.json": text]
                 return try await TemplateWorker.run(.read(files: files), for: caller.share)
             }
         }

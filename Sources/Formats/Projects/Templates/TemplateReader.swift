@@ -13,6 +13,8 @@ package enum TemplateReader {
     /// Repositories have several editions of one catalogue. These come first, and the first that can be read counts.
     private static let catalogs: [String] = ["service-templates-latest.json", "templates.json", "templates-2.0.json"]
     private static let skippedMax: Int = 50
+    /// Stands for a file that is not UTF-8, so that only this file is skipped.
+    private static let notText: String = "\0"
 
     /// - Returns: a `TemplateCatalog` or a `TemplateProject`.
     package static func answer(_ job: TemplateJob) throws -> Data {
@@ -56,7 +58,7 @@ package enum TemplateReader {
             let content: [UInt8] = try local.read(path)
             bytes += content.count
             guard bytes <= 4 * TemplateCatalog.bytesMax else { throw tooLarge }
-            files[PathText.name(of: path)] = String(decoding: content, as: UTF8.self)
+            files[PathText.name(of: path)] = (try? String(userFile: content[...])) ?? notText
         }
         return files
     }
@@ -75,7 +77,10 @@ package enum TemplateReader {
                 catalog.skipped.append(line("\(label): \((error as? Problem)?.detail ?? "\(error)")", 300))
             }
         }
-        let names: [String] = files.keys.sorted()
+        for file in files.keys.sorted() where files[file] == notText {
+            add(file) { throw Problem(.invalidSpec, NotUTF8.message) }
+        }
+        let names: [String] = files.keys.sorted().filter { files[$0] != notText }
         let indexes: [String] = names.filter { $0.lowercased().hasByteSuffix(".json") }
         func text(of file: String) -> String { String((files[file] ?? "").trimmingPrefix("\u{FEFF}")) }
         func rank(_ file: String) -> Int { catalogs.firstIndex(of: file.lowercased()) ?? catalogs.count }
@@ -141,10 +146,10 @@ package enum TemplateReader {
 
     /// An entry of `service-templates.json`.
     private static func coolify(name: String, _ entry: JSONValue) throws -> TemplateView {
-        guard let data: Data = entry["compose"]?.text.flatMap({ Data(base64Encoded: $0) }) else {
-            throw Problem(.invalidSpec, "its Compose file is not base64")
-        }
-        return coolify(name: name, entry.fields, compose: String(decoding: data, as: UTF8.self))
+        guard let data: Data = entry["compose"]?.text.flatMap({ Data(base64Encoded: $0) }),
+            let text: String = try? String(userFile: ArraySlice(data))
+        else { throw Problem(.invalidSpec, "its Compose file is not UTF-8 in base64") }
+        return coolify(name: name, entry.fields, compose: text)
     }
 
     private static func coolify(name: String, _ header: [String: JSONValue], compose: String) -> TemplateView {

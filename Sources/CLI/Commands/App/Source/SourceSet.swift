@@ -94,8 +94,7 @@ struct SourceSet: AsyncParsableCommand {
         let watch = try SourceWatch(app, global, scope, wait)
         func text(_ file: String?) throws -> String? {
             guard let file, !file.isEmpty else { return file }
-            return String(
-                decoding: try watch.output.terminal.readFile(InputSource(argument: file)), as: UTF8.self)
+            return try TextFile.text(try watch.output.terminal.readFile(InputSource(argument: file)), name: file)
         }
         func list(_ values: [String]) -> [String]? { values.isEmpty ? nil : values.filter { !$0.isEmpty } }
         var body = SourceSettings(git: git)
