@@ -192,7 +192,7 @@ import Testing
         #expect(daemon.log.contains("DELETE /v1/apps/once"))
     }
 
-    @Test func `down with a profile names what goes along of the others`() async throws {
+    @Test func `down with a profile does not delete the services of other profiles`() async throws {
         let directory = try TemporaryDirectory("down-profile")
         defer { directory.remove() }
         let text = "name: web\nservices: {a: {image: a, profiles: [x]}, b: {image: b, profiles: [z]}}\n"
@@ -202,7 +202,9 @@ import Testing
             .on("GET /v1/apps/web", .ok(app)).on("GET /v1/apps", .ok(ItemList<AppView>(items: [], index: 1)))
             .on("DELETE /v1/apps/web", .ok(app, status: 202))
         let result = await hivemind("down", directory.path, "--profile", "x", "--no-wait", daemon: daemon)
-        #expect(result.status == 0 && result.err.contains("services of other profiles: b\n"), "\(result)")
+        #expect(result.status != 0 && result.err.contains("`b` belongs to another profile"), "\(result)")
+        #expect(!daemon.log.contains("DELETE /v1/apps/web"))
+        await expectEqual(hivemind("down", directory.path, "--no-wait", daemon: daemon).status, 0)
     }
 
     @Test func `a directory with nothing in it is as good as none`() throws {

@@ -73,13 +73,10 @@ import Testing
         #expect(result.err.contains("route check a.example") && !result.err.contains("app update"), "\(result)")
     }
 
-    @Test func `an empty secret is accepted, but empty input does not erase a value`() async throws {
-        let missing = FakeDaemon().on("GET /v1/secrets/db", .problem(Problem(.notFound, "no secret `db`")))
-            .on(Self.put, .ok(Self.view()))
-        await expectEqual(hivemind("secret", "set", "db", daemon: missing).status, 0)
+    @Test func `an empty file is a secret, but empty input is not`() async throws {
         let present = FakeDaemon().on("GET /v1/secrets/db", .ok(Self.view())).on(Self.put, .ok(Self.view()))
         let piped = await hivemind("secret", "set", "db", daemon: present)
-        #expect(piped.status == 1 && piped.err.contains("--file /dev/null") && present.requests.count == 1, "\(piped)")
+        #expect(piped.status == 1 && piped.err.contains("--file /dev/null") && present.requests.isEmpty, "\(piped)")
         let named = await hivemind(
             "secret", "set", "db", "--file", "pw", daemon: present, options: .init(files: ["pw": ""]))
         #expect(named.status == 0 && named.out.contains("secret `db` updated"), "\(named)")

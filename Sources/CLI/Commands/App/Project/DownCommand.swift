@@ -50,6 +50,12 @@ package struct DownCommand: AsyncParsableCommand {
         if chosen.profile.isEmpty { chosen.profile = ["*"] }
         let target: DownTarget = try await DownTarget.find(chosen, client, terminal)
         let (app, current): (String, CurrentApp?) = (target.name, target.current)
+        let unchosen = Set((target.project?.leftOut ?? []).map { ObjectName.make($0) })
+        if let other = current?.services.first(where: { unchosen.contains($0.name) }) {
+            throw CLIError(
+                .conflict, "`down` deletes the whole app, but service `\(other.name)` belongs to another profile",
+                hint: "leave out --profile, or run `hivemind stop SERVICE`")
+        }
         var plan: ProjectPlan?
         if let project: Project = target.project {
             plan = ProjectPlan(project, on: try await .find(for: project, client, isSocket: false, present: current))
@@ -120,13 +126,6 @@ package struct DownCommand: AsyncParsableCommand {
         var keptFiles: Set<FileKey> = []
         if let plan { keptFiles = try await removeFiles(of: plan, current, client) }
         if let reply { try output.show(json: reply.body, names: [app]) { _ in "app `\(app)` deleted\n" } }
-        let unchosen = Set((target.project?.leftOut ?? []).map { ObjectName.make($0) })
-        let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
-        if !along.isEmpty {
-            output.note(
-                "note: the whole app is deleted, including services of other profiles: "
-                    + "\(along.joined(separator: ", "))")
-        }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
         let anonymous = volumes ? [] : own.filter { plan?.isAnonymous($0) == true },
             kept = own.filter { !anonymous.contains($0) }

@@ -65,7 +65,12 @@ struct SecretSet: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let content = SecretBytes(try read(name, output.terminal))
         do throws(Problem) { try Validation.secretData(content) } catch { throw CLIError(error) }
-        if content.bytes.isEmpty, file == nil || file == "-" { try await confirmEmpty(name, client, output) }
+        // Empty input usually means that the command before the pipe failed.
+        if content.bytes.isEmpty, file == nil || file == "-" {
+            throw CLIError(
+                .general, "the input is empty, so secret `\(name)` was not set",
+                hint: "to store an empty value: hivemind secret set \(name) --file /dev/null")
+        }
         var body: PutSecretRequest = PutSecretRequest(content)
         if hashPasswords {
             let text: String = try TextFile.text(content.bytes, name: "the passwords")
@@ -88,16 +93,6 @@ struct SecretSet: AsyncParsableCommand {
         if let app = apps.first { return output.next("app info \(app)") }
         if let route = await route(with: answer.value, client) { return output.next("route check \(route)") }
         output.next("app update APP --secret \(name)", "secret info \(name)")
-    }
-
-    /// Empty input usually means that the command before the pipe failed. That must not erase a password.
-    private func confirmEmpty(_ name: String, _ client: Client, _ output: Output) async throws {
-        let hint: String = "to store an empty value: hivemind secret set \(name) --file /dev/null"
-        do { _ = try await client.send(SecretAPI.get, name) } catch let error as CLIError where error.exit == .notFound
-        {
-            return output.note("warning: secret `\(name)` is empty")
-        }
-        throw CLIError(.general, "the input is empty, so secret `\(name)` was not changed", hint: hint)
     }
 
     /// A domain whose certificate or users it has: that takes it by itself.
