@@ -118,6 +118,7 @@ class Containers(ContainerTest):
             self.assertEqual(status, expected, body)
         self.assertEqual((self.engine.names("all=1"), self.engine.http("GET", "/volumes/unused")[0]), ([], 404))
         host = {"BlkioWeight": 50, "MemorySwappiness": 0, "LogConfig": {"Config": {"max-size": "1"}}}
+        host["CgroupParent"] = "/docker/buildx"
         fields = {"Image": "box", "StopTimeout": -1, "HostConfig": host | {"NetworkMode": "none"}}
         fields["Healthcheck"] = {"Test": ["CMD", "true"], "Retries": 5000}
         fields["NetworkingConfig"] = {"EndpointsConfig": {"none": {"Aliases": ["db"]}}}
@@ -132,6 +133,7 @@ class Containers(ContainerTest):
             ("POST", "/containers/warned/start", {"Binds": ["data:/data"]}, 400),
             ("POST", "/containers/warned/start?checkpoint=one", None, 501),
             ("POST", "/build/prune?filters=[", None, 400),
+            ("POST", "/build?squash=1", None, 400),
             ("GET", "/images/box/get?platform=linux/s390x", None, 400),
             ("DELETE", '/images/box?platforms={"os":"linux","architecture":"s390x"}', None, 400),
         ]:

@@ -33,6 +33,8 @@ struct ContainerDraft {
         try Self.checkRemoval(spec, self.own)
         mounts = try MountDraft.all(in: host, notes: &notes)
         ports = try PortDraft.all(config, host, image: image)
+        // buildx sends this by default, and the cgroup has no limits.
+        host.accept("CgroupParent", among: ["/docker/buildx"])
         let limits: [String] = ["BlkioDevice", "CgroupParent", "StorageOpt", "Paths", "ReadOnlyForceRecursive"]
         if let name = host.ignored.first(where: { name in limits.contains { name.contains($0) } }) {
             throw DockerError(400, "\(name) is not supported; remove it to run without that restriction")

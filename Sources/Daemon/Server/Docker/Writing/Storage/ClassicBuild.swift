@@ -16,7 +16,7 @@ struct ClassicBuild: Sendable {
     /// Parameters that the builder has no option for.
     private static let unused: [String] = [
         "cachefrom", "cgroupparent", "cpuperiod", "cpuquota", "cpusetcpus", "cpusetmems", "cpushares",
-        "isolation", "memory", "memswap", "securityopt", "squash",
+        "isolation", "memory", "memswap", "securityopt",
     ]
 
     let images: DockerImages
@@ -29,6 +29,9 @@ struct ClassicBuild: Sendable {
         }
         guard request.query("version") != "2", !isSet("outputs") else {
             throw DockerError(501, "Hivemind does not implement this form of BuildKit; install the buildx plugin")
+        }
+        guard !request.flag("squash") else {
+            throw DockerError(400, "--squash is not supported, so deleted files would stay; use a multi-stage build")
         }
         try request.requireOwnPlatform()
         let file: String = request.query("dockerfile") ?? "Dockerfile"
