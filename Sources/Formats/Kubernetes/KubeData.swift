@@ -71,7 +71,7 @@ package struct KubeData: Sendable {
             pullSecrets[object.name] = contents[".dockerconfigjson"].map { SecretBytes($0) }
             findings.say(
                 .changed, object.node,
-                "logins apply to the whole cluster, so this one is saved only if an image of these files needs it; "
+                "logins apply to the whole namespace, so this one is saved only if an image of these files needs it; "
                     + "to save it yourself: hivemind registry login REGISTRY")
             return []
         }

@@ -37,6 +37,7 @@ struct KubeProxyWishes: Sendable {
         for (key, node) in object.node["metadata"]?["annotations"]?.entries ?? [] {
             let text = node.text ?? ""
             let isPrivate: Bool = (key.hasSuffix("/scheme") || key.hasSuffix(".class")) && KubeRoutes.isPrivate(text)
+            let isOff: Bool = ["", "false", "none"].contains(node.text)
             let word: Word
             if key == "\(Self.nginx)auth-secret" {
                 word = users(node, text, object, &draft)
@@ -44,14 +45,14 @@ struct KubeProxyWishes: Sendable {
                 word = known
             } else if !Self.proxies.contains(where: { key.contains($0) }), !isPrivate {
                 word = (.ignored, "the annotation has no effect")
-            } else if Self.locks.contains(where: { key.contains($0) }) && !key.contains("ssl-") && text != "false"
+            } else if Self.locks.contains(where: { key.contains($0) }) && !key.contains("ssl-") && !isOff
                 || isPrivate
                 || key.contains("snippet") && Self.lockingDirectives.contains(where: { text.contains($0) })
             {
                 word = (
                     .refused,
                     "this access control annotation is not supported; remove it and restrict the route instead: "
-                        + "hivemind route create DOMAIN --app APP --users SECRET"
+                        + "hivemind route create DOMAIN --app APP, with --users, --allow or --rate"
                 )
             } else {
                 word = (

@@ -60,8 +60,7 @@ struct KubeServices: Sendable {
                 .refused, spec["type"] ?? spec, "invalid type `\(type)`: expected ClusterIP, NodePort or LoadBalancer")
         }
         for (key, node) in object.node["metadata"]?["annotations"]?.entries ?? [] where type == "LoadBalancer" {
-            guard key.contains("load-balancer"), !["", "false"].contains(node.text) else { continue }
-            guard KubeRoutes.isPrivate(key + (node.text ?? "")) || key.hasSuffix("source-ranges") else { continue }
+            guard Self.restricts(key, node.text?.lowercased() ?? "") else { continue }
             draft.say(.refused, node, "the Service would be open to all addresses; remove this, or use ClusterIP")
         }
         let selector = spec["selector"]?.pairs ?? [:]
@@ -312,5 +311,15 @@ struct KubeServices: Sendable {
             .changed, place,
             "`\(apps[goal.app].name)` is served on \(port) of every node, for any host name and without TLS; add a "
                 + "host to the rule to give it a domain")
+    }
+}
+
+extension KubeServices {
+    /// Whether an annotation keeps clients from a load balancer. Others, such as `use-private-ip`, only sound like it.
+    private static func restricts(_ key: String, _ value: String) -> Bool {
+        guard key.contains("balancer"), !["", "false"].contains(value) else { return false }
+        if key.hasSuffix("source-ranges") || key.hasSuffix("allow-rules") { return value != "0.0.0.0/0" }
+        let switches: [String] = ["internal", "internal-load-balancer", "private", "disable-public-network"]
+        return switches.contains(where: key.hasSuffix) || ["internal", "intranet", "private"].contains(value)
     }
 }

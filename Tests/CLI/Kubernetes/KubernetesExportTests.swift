@@ -33,6 +33,13 @@ import Testing
         }
     }
 
+    @Test func `a service without a network gets a policy that closes the pod's`() throws {
+        var spec = ServiceSpec(name: "web", image: "a", options: ContainerOptions())
+        spec.options?.network = ContainerNetworkMode.none
+        let text: String = try Self.export(spec).text
+        for word in ["NetworkPolicy", "- Ingress", "- Egress"] { #expect(text.contains(word), "\(text)") }
+    }
+
     @Test func `what is exported and imported again is the same app`() throws {
         var web = ServiceSpec(
             name: "web", image: "nginx:1.27", replicas: 2, entrypoint: ["/run"], command: ["a $(HOME)", "$$b"],

@@ -136,6 +136,22 @@ import Testing
     }
 
     @Test(arguments: [
+        ("load-balancer.hetzner.cloud/use-private-ip: 'true'", 0),
+        ("service.beta.kubernetes.io/aws-load-balancer-name: internal-api", 0),
+        ("service.beta.kubernetes.io/load-balancer-source-ranges: 0.0.0.0/0", 0),
+        ("service.beta.kubernetes.io/load-balancer-source-ranges: 10.0.0.0/8", 1),
+        ("service.beta.kubernetes.io/aws-load-balancer-internal: 0.0.0.0/0", 1),
+        ("service.beta.kubernetes.io/do-loadbalancer-network: INTERNAL", 1),
+        ("load-balancer.hetzner.cloud/disable-public-network: 'true'", 1),
+    ])
+    func `only a load balancer that must be private is refused`(annotation: String, count: Int) throws {
+        let plan = try Self.plan(
+            "kind: Service\nmetadata: {name: out, annotations: {\(annotation)}}\n"
+                + "spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 8080}]}\n")
+        expectEqual(plan.refused.count, count, "\(plan.refused)")
+    }
+
+    @Test(arguments: [
         ("nginx.ingress.kubernetes.io/auth-url", "x"), ("traefik.ingress.kubernetes.io/router.middlewares", "x"),
         ("nginx.ingress.kubernetes.io/auth-type", "basic"), ("haproxy.org/allow-list", "10.0.0.0/8"),
         ("nginx.ingress.kubernetes.io/server-snippet", "deny all;"), ("konghq.com/plugins", "keys"),

@@ -22,6 +22,7 @@ package struct KubeExport: Sendable {
         for spec in services {
             workloads.append(workload(spec))
             workloads += names(spec)
+            if spec.options?.network == ContainerNetworkMode.none { workloads.append(isolation(spec)) }
             if let ports = web.ports[spec.name] { workloads.append(routed(spec, ports)) }
         }
         if let ingress = web.ingress { workloads.append(ingress) }
@@ -54,6 +55,14 @@ package struct KubeExport: Sendable {
 
     private func labels(_ spec: ServiceSpec) -> [String: JSONValue] {
         ["app.kubernetes.io/name": .text(spec.name), "app.kubernetes.io/part-of": .text(app)]
+    }
+
+    /// Every pod has a network, so a policy closes it.
+    private func isolation(_ spec: ServiceSpec) -> JSONValue {
+        [
+            "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": ["name": .text(spec.name)],
+            "spec": ["podSelector": ["matchLabels": .object(labels(spec))], "policyTypes": ["Ingress", "Egress"]],
+        ]
     }
 
     /// Longer texts, and those with other characters, are annotations.

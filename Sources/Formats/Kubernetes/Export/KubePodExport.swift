@@ -47,9 +47,6 @@ struct KubePodExport: Sendable {
         ]
         if options.network == .host { pod["hostNetwork"] = true }
         if options.hostProcesses == true { pod["hostPID"] = true }
-        if options.network == ContainerNetworkMode.none {
-            lose("the pod gets a network, although the service has none")
-        }
         if options.usesHost(.ipc) { pod["hostIPC"] = true }
         var plain: ServiceSpec = service
         plain.options?.hostNamespaces = options.hostNamespaces == [.ipc] ? nil : options.hostNamespaces
