@@ -34,17 +34,19 @@ extension Applier {
 
     /// The version that last worked on a service's files. One that only crashed has rejected them.
     private func lastWriter(_ name: String, of app: ObjectKey) throws -> ReleaseService? {
-        let worked: Row? = try db.row(
+        let worked: [Int] = try db.rows(
             """
-            SELECT 1 FROM tasks t JOIN services s ON s.namespace = t.namespace AND s.app = t.app AND s.name = t.service
-            WHERE t.namespace = ? AND t.app = ? AND t.service = ? AND t.generation = s.generation
-                AND t.started_at IS NOT NULL AND t.state != 'failed' AND (t.ready OR t.restarts = 0)
-            """, [app.namespace, app.name, name])
-        if worked != nil, let present = try serviceRows(app).first(where: { $0.name == name && !$0.removed }) {
-            return ReleaseService(
-                name: name, generation: present.generation, replicas: present.replicas, spec: present.spec)
+            SELECT generation FROM tasks WHERE namespace = ? AND app = ? AND service = ?
+                AND started_at IS NOT NULL AND state != 'failed' AND (ready OR restarts = 0)
+            """, [app.namespace, app.name, name]
+        ).map { $0.integer("generation") }
+        let good: Int = try lastGoodRelease(app, before: .max) ?? 0
+        // A later release may have superseded that version before it succeeded, or removed the service.
+        for number in try StateView(db: db).releases(of: app).map(\.number) {
+            guard let service = try releaseServices(app, number).first(where: { $0.name == name }) else { continue }
+            if number <= good || worked.contains(service.generation) { return service }
         }
-        return try lastGoodRelease(app, before: .max).flatMap { try releaseServices(app, $0).first { $0.name == name } }
+        return nil
     }
 }
 
@@ -69,11 +71,13 @@ extension ServiceSpec {
             && !others.contains(where: needs)
     }
 
-    /// Through `depends_on`, or a variable that has the other's host name.
+    /// Through `depends_on`, or a variable or argument that has the other's host name.
     private func needs(_ other: ServiceSpec) -> Bool {
         if dependsOn?.contains(where: { $0.service == other.name }) == true { return true }
-        return environment.values.contains { value in
-            value == other.name || value.split { "/@, ".contains($0) }.contains { $0.hasPrefix("\(other.name):") }
+        let arguments: [String] = (command ?? []).filter { $0.contains(":") }
+        return (arguments + environment.values).contains { value in
+            let words: [Substring] = value.replacing("://", with: "@").split { "@,;= ".contains($0) }
+            return words.contains { word in word.prefix { !":/".contains($0) } == other.name }
         }
     }
 }

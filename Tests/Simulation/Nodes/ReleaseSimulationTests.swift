@@ -96,6 +96,7 @@ import Testing
 
     @Test(arguments: [
         ("redis", "", true), ("store", "tcp://db:1", true), ("store", "", false), ("web-api", "db", false),
+        ("store", "store://ana:pw@db/shop", true), ("store", "port=1 host=db", true), ("store", "/var/db/x", false),
     ])
     func `a rollback of another service keeps a newer database`(image: String, address: String, isKept: Bool) throws {
         let node = try node(seed: 3), key = ObjectKey(name: "web")
@@ -123,6 +124,13 @@ import Testing
         try expectEqual(node.picture("web")?.rollout?.reason?.message.contains("`db` keeps image"), isKept)
         try expectEqual(versions(after: deploy(4)), "44")
         try expectEqual(versions(after: .rollBackApp(RollBackApp(app: key, release: 1))), isKept ? "41" : "11")
+        // Version 5 has run when a release supersedes its own, and fails before version 6 starts.
+        _ = try node.perform(deploy(5))
+        _ = try node.run(milliseconds: 60_000) { try node.serving("web").contains { $0.spec.image == "\(image):5" } }
+        _ = try node.perform(deploy(6))
+        let rollout: String = try #require(try node.picture("web")?.rollout?.id)
+        let abort = EndRollout(id: rollout, outcome: .failed(Reason(.stopped, "aborted"), task: nil))
+        try expectEqual(versions(after: .endRollout(abort)), isKept ? "51" : "11")
     }
 
     /// Whatever happens, no two commands run at a time, and each generation has one that ended well at most.
