@@ -55,6 +55,7 @@ import Testing
             return watch.failure(in: ["web": web, "grpc": 1, "new": 0], before: ["web": 2, "grpc": 1], now: now)
         }
         expectEqual(failures, [nil, nil, nil, nil, "web"])
+        expectEqual([200, 302, 401, 403, 404, 503].map { RouteWatch.Answer(status: $0).rawValue }, [3, 3, 3, 2, 2, 1])
     }
 
     @Test func `services that share an image get one release, and a rollback lasts`() async throws {

@@ -13,7 +13,18 @@ struct RouteWatch: Sendable {
         case unreachable
         /// A server error, or no HTTP/1.1 response. A server for gRPC or the PROXY protocol gets no better rank.
         case failing
+        /// A client error, such as the 404 or 403 of an image whose files have moved.
+        case rejecting
         case working
+
+        /// A request for a login or for patience comes from an app that works.
+        init(status: Int) {
+            switch status {
+            case ..<400, 401, 429: self = .working
+            case ..<500: self = .rejecting
+            default: self = .failing
+            }
+        }
     }
 
     struct Probe: Sendable {
@@ -57,7 +68,7 @@ struct RouteWatch: Sendable {
 
     private static func answer(to request: HTTPRequest) async -> Answer {
         do throws(HTTPError) {
-            return try await client.stream(request).status < 500 ? .working : .failing
+            return Answer(status: try await client.stream(request).status)
         } catch {
             return error.code == .couldNotConnect ? .unreachable : .failing
         }
