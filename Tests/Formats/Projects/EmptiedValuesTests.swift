@@ -47,6 +47,7 @@ import Testing
         "environment: {KEY: 'db://ana:${PASS}@db'}", "environment: {KEY: *key}", "environment: {KEY: '${URL}'}",
         "env_file: web.env", "command: 'serve --key ${PASS}'", "build: {args: [PASS]}", "build: {args: {A: $URL}}",
         "healthcheck: {test: 'ping ${PASS}'}", "labels: {a: $PASS}", "configs: [c]",
+        "environment: {KEY: '${PASS:-}'}", "labels: {a: '${PASS-}'}", "command: 'serve ${PASS:+--key $PASS}'",
     ])
     func `an unset variable may empty a value only if it is empty or removed`(keys: String) async throws {
         try await expectEqual(rejected(keys), "PASS")
@@ -57,9 +58,20 @@ import Testing
     @Test(arguments: [
         ("environment: {KEY: '${PASS}'}", "PASS"), ("command: 'serve $PASS'", "PASS"),
         ("environment: {KEY: '', NEW: '${PASS}'}", nil), ("environment: {A: b}", nil),
-        ("environment: {KEY: '${PASS:-}'}", nil), ("environment: {KEY: '${PASS:-a}'}", nil), ("command: serve", nil),
+        ("environment: {KEY: '${PASS:-}'}", "PASS"), ("environment: {KEY: '${PASS:-a}'}", nil), ("command: serve", nil),
     ])
     func `the file itself may change, empty or delete a value`(keys: String, variable: String?) async throws {
         try await expectEqual(rejected(keys, after: "environment: {KEY: sesame}, command: serve sesame"), variable)
+    }
+
+    @Test func `an edit may shorten a value beside a variable that was never set`() async throws {
+        try await expectEqual(rejected("command: 'serve ${MORE:-}'", after: "command: 'serve -v ${MORE:-}'"), nil)
+    }
+
+    @Test func `a variable may not leave a kept env file`() throws {
+        var (last, request) = (KeptProject(origin: "up"), PutAppRequest(services: []))
+        last.files = [KeptProject.File(path: ".env", text: Secret("A=1\nPASS=sesame\n"))]
+        request.unset = [UnsetVariable("PASS")]
+        #expect(throws: Problem.self) { try EmptiedValues(present: [], last: last).check(request, services: []) }
     }
 }

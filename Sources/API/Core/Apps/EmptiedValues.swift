@@ -3,8 +3,6 @@ internal import BaseText
 package import Model
 
 /// Rejects a deploy in which an unset variable would empty a value of the running app, or a part of one. Pure.
-///
-/// A variable that was unset in the last deploy too takes nothing away.
 package struct EmptiedValues: Sendable {
     /// The `subject` of the rejection names the variable.
     package static let subject: String = "variable"
@@ -32,7 +30,14 @@ package struct EmptiedValues: Sendable {
         )
         let parts: [String] = use.value?.splitBytes(at: "/", maxSplits: 1) ?? []
         let (name, owner): (String, String) = (parts.last ?? "", "service `\(use.service ?? "")`")
-        func shrinks(_ before: String?, _ after: String?) -> Bool { after?.utf8.count ?? 0 < before?.utf8.count ?? 0 }
+        // Beside a variable that was unset before, an edit may shorten the rest of the value.
+        let isEdit: Bool =
+            last?.lacks(use.name) == true
+            && (last?.files != request.project?.files || last?.variables != request.project?.variables)
+        func shrinks(_ before: String?, _ after: String?) -> Bool {
+            let count: Int = after?.utf8.count ?? 0
+            return count < before?.utf8.count ?? 0 && (count == 0 || !isEdit)
+        }
         let other: String = "the app would lose its value of `\(name)`"
         switch parts.first {
         case "environment":
@@ -53,5 +58,17 @@ package struct EmptiedValues: Sendable {
 }
 
 extension KeptProject {
-    fileprivate func value(of name: String) -> String? { variables.first { $0.name == name }?.value?.text }
+    /// A `.env` that a service reads is kept as a file, and `variables` does not repeat it.
+    fileprivate func value(of name: String) -> String? {
+        if let variable: Variable = variables.first(where: { $0.name == name }) { return variable.value?.text }
+        let lines: [String] = files.first { $0.path == ".env" }?.text.text.splitBytes(at: "\n") ?? []
+        let line: String? = lines.last { $0.hasBytePrefix("\(name)=") || $0.hasBytePrefix("export \(name)=") }
+        return line.map { String($0.drop { $0 != "=" }.dropFirst()) }
+    }
+
+    /// Whether the project was deployed with this variable unset or empty.
+    fileprivate func lacks(_ name: String) -> Bool {
+        guard partial != true, value(of: name)?.isEmpty != false else { return false }
+        return files.contains { $0.text.text.containsBytes("${\(name)") || $0.text.text.containsBytes("$\(name)") }
+    }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A value of a file in which a variable was replaced by nothing, because it is unset and has no default.
+/// A value of a file in which a variable was replaced by nothing, because it is unset.
 public struct BlankUse: Sendable, Equatable {
     public var variable: String
     /// The whole value after the substitution.

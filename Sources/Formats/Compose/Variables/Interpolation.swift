@@ -23,7 +23,7 @@ struct Interpolation {
     /// Names that were taken as empty since they are nowhere set.
     private(set) var unset: [String] = []
     private(set) var uses: [VariableUse] = []
-    /// The unset variables without a default in the last expanded text.
+    /// The unset variables that were replaced by nothing in the last expanded text.
     private(set) var blanks: [String] = []
     private var unsetBefore: Set<String> = []
     private static let depthMax = 50
@@ -76,6 +76,7 @@ struct Interpolation {
         guard !name.isEmpty else { throw .invalid("${\(Self.text(expression))}") }
         if rest.isEmpty { return try bytes(value(of: name)) }
         var value = lookup(Self.text(name))
+        let isUnset: Bool = value == nil
         if rest.first == UInt8(ascii: ":") {
             rest.removeFirst()
             if value?.isEmpty == true { value = nil }
@@ -88,8 +89,12 @@ struct Interpolation {
         switch rest.popFirst() {
         case UInt8(ascii: "-"):
             if let value { return try bytes(value) }
-            return try expand(rest, depth: depth + 1)
-        case UInt8(ascii: "+"): return value == nil ? [] : try expand(rest, depth: depth + 1)
+            let fallback: [UInt8] = try expand(rest, depth: depth + 1)
+            if isUnset, fallback.isEmpty { blanks.append(Self.text(name)) }
+            return fallback
+        case UInt8(ascii: "+"):
+            if isUnset { blanks.append(Self.text(name)) }
+            return value == nil ? [] : try expand(rest, depth: depth + 1)
         case UInt8(ascii: "?"):
             if let value { return try bytes(value) }
             throw .required(name: Self.text(name), reason: Self.text(try expand(rest, depth: depth + 1)[...]))
