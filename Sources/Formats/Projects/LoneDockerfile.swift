@@ -9,7 +9,7 @@ internal import Model
 /// The Compose file that a folder with only a Dockerfile stands for.
 package enum LoneDockerfile {
     static let composeNames: [String] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"]
-    fileprivate static let key: String = "x-only-dockerfile"
+    static let key: String = "x-only-dockerfile"
     /// The key's value in a file that is not the user's, and so cannot state all settings.
     fileprivate static let keepsSettings: String = "keep-settings"
     private static let portsMax: Int = 8
@@ -52,10 +52,7 @@ package enum LoneDockerfile {
         var (base, wanted): (ServiceSpec, ServiceSpec) = (old ?? ServiceSpec(name: new.name, image: ""), new)
         if old == nil {
             base.restart = new.restart
-            // The ports of `EXPOSE` follow the Dockerfile, unless the user has published them.
-            let own: [PortSpec] = deployed.ports.filter { $0.hostPort != nil || $0.hostAddress != loopback }
-            wanted.ports = own + new.ports.filter { !own.map(\.containerPort).contains($0.containerPort) }
-            base.ports = deployed.ports
+            (base.ports, wanted.ports) = (deployed.ports, ports(exposing: new.ports, over: deployed.ports))
         }
         if isScaled { base.replicas = deployed.replicas }
         for (name, value) in ground.setVariables { (base.environment[name], wanted.environment[name]) = (nil, value) }
@@ -63,7 +60,21 @@ package enum LoneDockerfile {
         return try ServicePatch(from: base, to: wanted)
     }
 
+    /// The ports of `EXPOSE` follow the Dockerfile, and those that the user has published stay.
+    /// - Returns: none if the daemon is to take them from the image.
+    private static func ports(exposing exposed: [PortSpec], over deployed: [PortSpec]) -> [PortSpec] {
+        let own: [PortSpec] = deployed.filter {
+            $0.hostAddress != loopback || !chosenPorts.contains($0.hostPort ?? 30000)
+        }
+        guard !exposed.isEmpty else { return own.isEmpty ? [] : deployed }
+        let kept: [PortSpec] = deployed.filter {
+            own.contains($0) || exposed.map(\.containerPort).contains($0.containerPort)
+        }
+        return kept + exposed.filter { !kept.map(\.containerPort).contains($0.containerPort) }
+    }
+
     private static let loopback: IPAddress? = IPAddress("127.0.0.1")
+    private static let chosenPorts: ClosedRange<UInt16> = 30000...32767
 
     private static func canSubstitute(_ name: String) -> Bool {
         name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
@@ -109,7 +120,7 @@ extension Project {
     /// - Parameter deployed: the services of the app.
     func checkLoneDockerfile(over deployed: [ServiceSpec]) throws(CLIError) {
         guard isLoneDockerfile, deployed.contains(where: { $0.labels[OriginLabel.compose] != nil }),
-            !deployed.contains(where: \.publishesExposedPorts)
+            !deployed.contains(where: \.isLoneDockerfile)
         else { return }
         throw .usage(
             "app `\(ObjectName.make(name))` was deployed from a Compose file, but this folder has only a Dockerfile",

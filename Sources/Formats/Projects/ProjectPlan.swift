@@ -38,7 +38,7 @@ package struct ProjectPlan: Sendable {
 
         /// The deployed service of a lone Dockerfile.
         func keptService(_ name: String) -> ServiceSpec? {
-            present.first { $0.name == name && $0.publishesExposedPorts }
+            present.first { $0.name == name && $0.isLoneDockerfile }
         }
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {

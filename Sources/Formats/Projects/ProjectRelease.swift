@@ -35,6 +35,9 @@ package struct ProjectRelease: Sendable {
         var services: [ServiceSpec] = plan.services
         for index in services.indices {
             services[index].labels[OriginLabel.compose] = project.name
+            if services[index].publishesExposedPorts, project.extensions[LoneDockerfile.key] == nil {
+                services[index].labels[ServiceSpec.ownFileLabel] = "true"
+            }
             // Without a list, the service would keep the routes that have left the file.
             services[index].routes = services[index].routes ?? []
         }

@@ -32,6 +32,11 @@ extension ServiceSpec {
 
     public var publishesExposedPorts: Bool { labels[Self.publishExposedLabel] == "true" }
 
+    /// Marks a service that has `publishExposedLabel` from a Compose file of the user's, which states all its settings.
+    public static let ownFileLabel: String = "hivemind.own-file"
+
+    public var isLoneDockerfile: Bool { publishesExposedPorts && labels[Self.ownFileLabel] == nil }
+
     public var exposedPorts: [UInt16] {
         (labels[Self.exposeLabel] ?? "").split(separator: ",").compactMap { UInt16($0) }
     }

@@ -100,6 +100,12 @@ class Sources(SourceTest):
         self.source("sync")
         self.assertEqual((self.view()["state"], self.spec()["environment"]), ("synced", {}))
 
+    def test_a_file_that_was_saved_from_a_lone_dockerfile_has_drift(self):
+        self.repo.push(compose(labels={"hivemind.publish-exposed": "true"}))
+        self.set(interval="1h")
+        self.one.cli("app", "update", self.app, "--env", "A=1")
+        self.assertEqual(self.view()["drift"], ["service web: env A changed"])
+
     def test_only_a_signed_webhook_causes_a_check(self):
         first = self.repo.push(compose())
         self.one.cli("secret", "set", "hook", stdin="s3cret\n")

@@ -39,7 +39,8 @@ package struct AppFingerprint: Hashable, Codable, Sendable {
                 continue
             }
             // A deploy of a lone Dockerfile keeps all settings but the image.
-            let isLone: Bool = before.keys.contains { $0.hasSuffix(ServiceSpec.publishExposedLabel) }
+            func has(_ label: String) -> Bool { before.keys.contains { $0.hasSuffix(label) } }
+            let isLone: Bool = has(ServiceSpec.publishExposedLabel) && !has(ServiceSpec.ownFileLabel)
             let changed: [String] = Set(before.keys).union(after.keys).sorted().filter { field in
                 before[field] != after[field] && !(automatic[name] ?? []).contains { field.hasPrefix($0) }
                     && (!isLone || field.hasPrefix("image"))

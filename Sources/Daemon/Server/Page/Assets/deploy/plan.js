@@ -77,4 +77,7 @@ export function gitNotice(app) {
 }
 
 /** An app from a lone Dockerfile keeps its settings through every deploy. */
-export const isLone = app => app.services?.length === 1 && Boolean(app.services[0].spec.labels?.['hivemind.publish-exposed']);
+export const isLone = app => {
+  const labels = app.services?.length === 1 && app.services[0].spec.labels || {};
+  return Boolean(labels['hivemind.publish-exposed']) && !labels['hivemind.own-file'];
+};
