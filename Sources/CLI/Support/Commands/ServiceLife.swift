@@ -72,10 +72,7 @@ package struct ServiceLife: Sendable {
         }
         // What one of them meets comes before any wait.
         try await DryRun.each(parts) { part in
-            var action = self.action
-            if action == .start { action = await .starting(part.app, service: part.service, client) }
-            answers.append(
-                try await client.call(AppAPI.endpoint(for: action), part.app, query: [("service", part.service)]))
+            answers.append(try await action.send(to: part.app, service: part.service, client))
         }
         for (index, (part, answer)) in zip(parts, answers).enumerated() {
             guard action == .stop else {

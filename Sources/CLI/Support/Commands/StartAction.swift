@@ -1,16 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
-internal import APIModel
+package import APIModel
 package import Model
 
 extension ServiceAction {
-    /// What makes an app run, or one service of it. Nobody stopped what ended by itself, so only new tasks run it again.
-    package static func starting(_ app: String, service: String? = nil, _ client: Client) async -> ServiceAction {
-        // A name that is wrong is told when it is started.
-        let view: Answer<AppView>? = try? await client.call(AppAPI.get, app)
-        guard let view = view?.value else { return .start }
-        guard let service else { return view.hasEnded ? .restart : .start }
-        return view.services.contains { $0.name == service && $0.hasEnded(in: view) } ? .restart : .start
+    /// Nobody stopped what ended by itself, so `start` runs it again with a restart.
+    /// - Parameter service: nil for the whole app.
+    /// - Returns: the answer to the last request.
+    package func send(to app: String, service: String? = nil, _ client: Client) async throws -> Answer<AppView> {
+        func call(_ action: ServiceAction, _ service: String?) async throws -> Answer<AppView> {
+            try await client.call(AppAPI.endpoint(for: action), app, query: [("service", service)])
+        }
+        // The start reports a wrong name.
+        guard self == .start, let view: AppView = try? await client.call(AppAPI.get, app).value else {
+            return try await call(self, service)
+        }
+        let ended: [ServiceView] = view.services.filter { $0.hasEnded(in: view) }
+        if service == nil ? view.hasEnded : ended.contains(where: { $0.name == service }) {
+            return try await call(.restart, service)
+        }
+        var answer: Answer<AppView> = try await call(.start, service)
+        // A migration that others have waited for has done its work.
+        let awaited: [String] = view.services.flatMap { $0.spec.dependsOn ?? [] }
+            .filter { $0.condition == .completed }.map(\.service)
+        for other in ended where service == nil && !(awaited.contains(other.name) && other.reason?.code == .completed) {
+            answer = try await call(.restart, other.name)
+        }
+        return answer
     }
 }
 
@@ -33,7 +49,10 @@ extension ServiceView {
         case .deploying, .deleting, .stopped, .asleep: return false
         case .failed, .degraded, .running: break
         }
-        guard stopped != true, replicas.desired > 0, replicas.running == 0 else { return false }
+        guard stopped != true, replicas.running < replicas.desired else { return false }
+        guard replicas.running == 0 else {
+            return spec.restart == .no && [.exited, .killed, .outOfMemory].contains(reason?.code)
+        }
         switch spec.restart {
         case .no: return true
         // Any other reason is that of a failure, after which it is tried again.

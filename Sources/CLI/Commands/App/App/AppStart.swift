@@ -54,10 +54,7 @@ struct AppLauncher {
         let known = given.count > 1 ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
-        try await DryRun.each(names) { name in
-            let needed = action == .start ? await ServiceAction.starting(name, client) : action
-            answers.append(try await client.call(AppAPI.endpoint(for: needed), name))
-        }
+        try await DryRun.each(names) { answers.append(try await action.send(to: $0, client)) }
         for (name, answer) in zip(names, answers) {
             let outcome = RolloutOutcome(client: client, output: output, app: name, verb: action.rawValue)
             try await outcome.finish(answer, wait: wait, started: started)
