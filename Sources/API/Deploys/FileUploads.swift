@@ -32,14 +32,15 @@ package struct FileUploads: Sendable {
         request.files = entries
     }
 
-    /// All files, each with its content as long as the request has space for it.
+    /// All files, each with its content as long as the request has space for it. The smallest come first, because the
+    /// daemon needs the content of a password to see whether `secret set` has replaced it.
     private var fitting: [AppFile] {
-        var space = AppFile.inlineBytesMax
-        return files.map { file in
-            var entry = file.upload
-            if file.content.bytes.count <= space { space -= file.content.bytes.count } else { entry.data = nil }
-            return entry
+        var space: Int = AppFile.inlineBytesMax
+        var entries: [AppFile] = files.map(\.upload)
+        for (size, index) in zip(files.map(\.content.bytes.count), files.indices).sorted(by: <) {
+            if size <= space { space -= size } else { entries[index].data = nil }
         }
+        return entries
     }
 }
 

@@ -30,10 +30,11 @@ public struct ReplacedSecrets: Sendable {
 
 extension StateView {
     /// Follows from the kept releases, so it includes what was set before the upgrade. None below feature level 9.
-    public func replacedSecrets(of app: ObjectKey) throws -> ReplacedSecrets {
+    /// - Parameter kind: `config` for the configs that `config set` has replaced.
+    public func replacedSecrets(of app: ObjectKey, kind: FileKind = .secret) throws -> ReplacedSecrets {
         var replaced: ReplacedSecrets = ReplacedSecrets()
         guard try StateMachine.level(db) >= .level9 else { return replaced }
-        let secrets: [FileKey] = try ownFiles(of: app).filter { $0.kind == .secret }
+        let secrets: [FileKey] = try ownFiles(of: app).filter { $0.kind == kind }
         guard !secrets.isEmpty else { return replaced }
         let releases: [ReleaseRow] = try releases(of: app)
         for file in secrets {
@@ -43,7 +44,8 @@ extension StateView {
                 if let before, let version = asked[index], version > before { replaced.versions[file] = version }
             }
             // `secret set` makes no release while no service uses the secret.
-            guard let newest = try newestSecret(ObjectKey(namespace: app.namespace, name: file.name)) else { continue }
+            guard kind == .secret, let newest = try newestSecret(ObjectKey(namespace: app.namespace, name: file.name))
+            else { continue }
             let isReleased: Bool = try Set(asked).contains { version in
                 try version.flatMap { try secret(newest.key, version: $0) }?.sealedData == newest.sealedData
             }

@@ -178,6 +178,49 @@ class Declarations(NodeTest):
         self.assertTrue(secret["unchanged"])
         self.assertEqual(service["spec"]["secrets"][0]["version"], secret["version"])
 
+    def test_a_rotated_secret_outlasts_down_until_the_file_changes(self):
+        vault = Project(self.one, "vault", secrets=["pin"])
+        vault.file["secrets"] = {"pin": {"file": "pin"}}
+        (pin := vault.path.parent / "pin").write_text("old")
+        vault.up()
+        self.one.cli("secret", "set", "vault.pin", stdin="rotated")
+        for in_file, wanted in ("old", "rotated"), ("old", "rotated"), ("new", "new"):
+            pin.write_text(in_file)
+            vault.cli("down")
+            vault.up()
+            self.assertTrue(self.one.json("secret", "set", "vault.pin", stdin=wanted)["unchanged"], wanted)
+
+    def test_a_kept_domain_follows_a_replaced_port_unless_it_names_one(self):
+        door = Project(self.one, "door", ports=["8181:80"], restart="always")
+        door.up("--domain", "free.test", "--domain", "fixed.test=web:80")
+        self.addCleanup(door.cli, "down")
+        for ports in ["8181:3000"], []:
+            door.web["ports"] = ports
+            door.up()
+            routes = door.get()["services"][0]["spec"]["routes"]
+            self.assertEqual([route["spec"]["port"] for route in routes], [80, 3000])
+
+    def test_the_content_of_config_set_is_a_loss(self):
+        sign = Project(self.one, "sign", configs=["motd"])
+        sign.file["configs"] = {"motd": {"content": "old"}}
+        sign.up()
+        self.one.cli("config", "set", "sign.motd", stdin="by hand")
+        self.assertIn("loses the content of `config set`", sign.up("--dry-run").stdout)
+        self.assertIn("loses the content of `config set`", sign.up().stderr)
+        sign.file["configs"]["motd"]["content"] = "new"
+        self.assertNotIn("loses", sign.up().stderr)
+
+    def test_start_runs_what_has_exited_but_no_finished_migration(self):
+        mill = Project(self.one, "mill", restart="always")
+        mill.web["depends_on"] = {"migrate": {"condition": "service_completed_successfully"}}
+        mill.file["services"] |= {"migrate": {"image": "web:1", "command": "exit 0"}, "worker": {"image": "web:1"}}
+        mill.up()
+        before = set(mill.tasks())
+        self.one.cli("kill", "mill/worker")
+        eventually(lambda: mill.get()["replicas"]["running"] == 1)
+        self.one.cli("start", "mill", "--timeout", "30s")
+        self.assertEqual((mill.get()["replicas"]["running"], len(set(mill.tasks()) - before)), (2, 1))
+
     def test_a_missing_backup_target_is_reported_until_it_exists(self):
         mail = self.project("mail")
         mail.extra["backups"] = {"schedule": RARELY, "to": str(mail.path.parent / "later")}

@@ -7,6 +7,7 @@ public struct DeployLoss: Hashable, Codable, Sendable {
     /// In the order in which losses are listed.
     public enum Kind: String, Hashable, Codable, Sendable, CaseIterable {
         case database, service, volume, backup, standby, schedule, autoscaling, route, port, replicas, variable, limit
+        case config
         /// Any other field that returns to its default.
         case setting
 

@@ -16,7 +16,7 @@ extension ServiceAction {
             return try await call(self, service)
         }
         let ended: [ServiceView] = view.services.filter { $0.hasEnded(in: view) }
-        if service == nil ? view.hasEnded : ended.contains(where: { $0.name == service }) {
+        if service == nil ? ended == view.services : ended.contains(where: { $0.name == service }) {
             return try await call(.restart, service)
         }
         var answer: Answer<AppView> = try await call(.start, service)
@@ -30,19 +30,8 @@ extension ServiceAction {
     }
 }
 
-// Whether nothing of it runs, and nothing will by itself.
-
-extension AppView {
-    fileprivate var hasEnded: Bool {
-        switch status {
-        case .completed: true
-        case .failed, .degraded: replicas.running == 0 && services.allSatisfy { $0.spec.restart == .no }
-        case .deploying, .running, .deleting, .stopped, .asleep: false
-        }
-    }
-}
-
 extension ServiceView {
+    /// Whether a replica has ended that nothing will start again.
     fileprivate func hasEnded(in app: AppView) -> Bool {
         switch app.status {
         case .completed: return true
@@ -50,13 +39,10 @@ extension ServiceView {
         case .failed, .degraded, .running: break
         }
         guard stopped != true, replicas.running < replicas.desired else { return false }
-        guard replicas.running == 0 else {
-            return spec.restart == .no && [.exited, .killed, .outOfMemory].contains(reason?.code)
-        }
         switch spec.restart {
-        case .no: return true
+        case .no: return replicas.running == 0 || [.exited, .killed, .outOfMemory].contains(reason?.code)
         // Any other reason is that of a failure, after which it is tried again.
-        case .onFailure: return reason?.code == .completed
+        case .onFailure: return replicas.running == 0 && reason?.code == .completed
         case .always: return false
         }
     }

@@ -39,11 +39,8 @@ extension Deployer {
         {
             let deployed = present.first { $0.name == service.name && $0.publishesExposedPorts }
             // A plan assumes that an image which is not built yet exposes the same ports as the present one.
-            var numbers = deployed?.ports.map(\.containerPort) ?? []
-            if let digest = service.imageDigest {
-                let pinned = "\(try ImageReference(service.storedImage).name)@\(digest)"
-                numbers = try await ImageChoice(backend).storedImage(pinned)?.ports ?? numbers
-            }
+            let numbers =
+                try await ImageChoice(backend).ports(of: service) ?? deployed?.ports.map(\.containerPort) ?? []
             result.services[index].ports = numbers.prefix(Self.exposedPortsMax).map {
                 PortSpec(
                     hostPort: nil, containerPort: $0, protocol: .tcp, mode: .ingress,
@@ -51,6 +48,13 @@ extension Deployer {
             }
         }
         return result
+    }
+}
+
+extension ImageChoice {
+    func ports(of service: ServiceSpec) async throws -> [UInt16]? {
+        guard let digest: String = service.imageDigest else { return nil }
+        return try await storedImage("\(try ImageReference(service.storedImage).name)@\(digest)")?.ports
     }
 }
 

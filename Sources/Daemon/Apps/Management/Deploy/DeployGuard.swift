@@ -12,24 +12,16 @@ struct DeployGuard: Sendable {
     private let key: ObjectKey
     private let present: [ServiceSpec]
     /// The project of the last deploy; nil if there is none, or the request has none.
-    private var last: KeptProject?
+    private let last: KeptProject?
 
     init(for request: PutAppRequest, of key: ObjectKey, over present: [ServiceSpec], _ backend: NodeBackend)
         async throws
     {
         (self.backend, self.key, self.present) = (backend, key, present)
-        guard request.project != nil, !present.isEmpty,
-            let record = try await backend.state.read({ try $0.project(of: key) })
-        else { return }
-        do { last = try await ProjectSeal(backend).project(in: record, of: key)?.project } catch let problem as Problem
-            where problem.code == .busy
-        {
-            // No node can decrypt a project after a restore with another key, and the app must still be deployable.
-            last = nil
-        }
+        last = request.project == nil ? nil : try await ProjectSeal(backend).lastProject(of: key)
     }
 
-    var values: EmptiedValues { EmptiedValues(present: present, last: last) }
+    var values: EmptiedValues { EmptiedValues(present: present, last: present.isEmpty ? nil : last) }
 
     /// The routes of an earlier `--domain` stay until `route rm`. Only the editor lists all domains.
     func keepDomains(in spec: inout AppSpec, of request: inout PutAppRequest) async throws {
@@ -58,9 +50,27 @@ struct DeployGuard: Sendable {
             request.project?.domains.append(spec.services[index].name == owner.name ? text : "\(address)")
             guard !spec.routes.contains(where: { $0.webAddress == address }) else { continue }
             route.spec.service = spec.services[index].name
+            if let port: UInt16 = route.spec.port, !text.drop(while: { $0 != "=" }).contains(":") {
+                route.spec.port = try await following(port, from: owner, to: spec.services[index])
+            }
             spec.services[index].routes?.append(route)
             spec.services[index].routes?.sort { $0.address < $1.address }
         }
+    }
+
+    /// A domain that names no port follows its service to a port that replaces the present one.
+    /// - Returns: nil to take the port of the new image.
+    private func following(_ port: UInt16, from old: ServiceSpec, to new: ServiceSpec) async throws -> UInt16? {
+        func ports(_ spec: ServiceSpec) -> [UInt16] {
+            spec.ports.filter { $0.protocol == .tcp }.map(\.containerPort) + spec.exposedPorts
+        }
+        let (before, after): ([UInt16], [UInt16]) = (ports(old), ports(new))
+        guard after.isEmpty else {
+            return before.contains(port) && !after.contains(port) ? after.first { !before.contains($0) } ?? port : port
+        }
+        guard before.isEmpty || new.publishesExposedPorts else { return port }
+        let exposed: [UInt16]? = before.isEmpty ? try await ImageChoice(backend).ports(of: old) : before
+        return exposed == [port] ? nil : port
     }
 
     /// - Parameter domain: `DOMAIN[=SERVICE[:PORT]]`
@@ -107,7 +117,7 @@ struct DeployGuard: Sendable {
     /// Whether the project has deployed this content before, and the secret has another one by now.
     private func isReplaced(_ file: FileKey, _ data: SecretBytes) async throws -> Bool {
         let mark: String? = last?.secretMarks?[file.name]
-        guard !present.isEmpty, mark == nil || mark == PutAppRequest.mark(of: data.bytes) else { return false }
+        guard mark == nil ? !present.isEmpty : mark == PutAppRequest.mark(of: data.bytes) else { return false }
         let secret: ObjectKey = ObjectKey(namespace: key.namespace, name: file.name)
         let (newest, earlier): (SecretVersionRow?, [SecretVersionRow]) = try await backend.state.read { view in
             let newest: SecretVersionRow? = try view.newestSecret(secret)

@@ -68,7 +68,15 @@ extension Deployer {
     func losses(of key: ObjectKey, from present: [ServiceSpec], to release: [ServiceSpec]) async throws -> [DeployLoss]
     {
         var losses: [DeployLoss] = DeployLoss.between(present, release)
-        guard present.map(\.name).sorted() != release.map(\.name).sorted() else { return losses }
+        let edited: ReplacedSecrets = try await backend.state.read { try $0.replacedSecrets(of: key, kind: .config) }
+        for (file, version) in edited.versions.sorted(by: { $0.key < $1.key }) {
+            guard let owner: ServiceSpec = present.first(where: { $0.version(of: file) == version }),
+                release.contains(where: { $0.version(of: file) ?? version != version })
+            else { continue }
+            let text: String = "config `\(file.name)` loses the content of `config set`"
+            losses.append(DeployLoss(.config, service: owner.name, name: file.name, text))
+        }
+        guard present.map(\.name).sorted() != release.map(\.name).sorted() else { return DeployLoss.sorted(losses) }
         // A route that was added by hand stays, but may lose the service that it points to.
         func rows(_ specs: [ServiceSpec]) -> [ServiceRow] {
             specs.map { ServiceRow(app: key, name: $0.name, replicas: $0.replicas, generation: 0, spec: $0) }

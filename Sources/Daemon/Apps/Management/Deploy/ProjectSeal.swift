@@ -2,6 +2,7 @@
 package import APIModel
 package import Backend
 internal import FoundationEssentials
+internal import HTTPAPI
 package import Model
 internal import Raft
 internal import Replication
@@ -16,6 +17,10 @@ enum ProjectCall: NodeCall {
 
 /// Decrypts the project that a deploy has left with its release.
 package struct ProjectSeal: Sendable {
+    /// Release 0 of a deleted app: a project with only the marks of its secrets, which outlive the app.
+    private static let remains: RecordType<ObjectPart, NoValue> = RecordType(
+        "app_secret_marks", coding: .exact, level: .level9, limits: RecordLimits(keepNewest: 1000))
+
     private let backend: NodeBackend
 
     package init(_ backend: NodeBackend) { self.backend = backend }
@@ -29,7 +34,7 @@ package struct ProjectSeal: Sendable {
     }
 
     /// - Returns: also the limits of the caller who deployed it. A project that was too large is nil, or has no files.
-    package func project(in record: StoredRecord<ObjectPart, ReleaseProject>, of app: ObjectKey) async throws -> (
+    package func project(in record: StoredRecord<ObjectPart, some Sendable>, of app: ObjectKey) async throws -> (
         project: KeptProject, limits: CallerLimits?
     )? {
         guard let sealed: String = record.sealed, let release: Int = Int(record.key.part) else { return nil }
@@ -53,13 +58,37 @@ package struct ProjectSeal: Sendable {
         return (try JSON.decodeExact(KeptProject.self, from: json), limits)
     }
 
+    func lastProject(of app: ObjectKey) async throws -> KeptProject? {
+        let (record, left) = try await backend.state.read {
+            (try $0.project(of: app), try $0.app(app) == nil ? $0.get(Self.remains, ObjectPart(app, "0")) : nil)
+        }
+        do {
+            if let left { return try await project(in: left, of: app)?.project }
+            if let record { return try await project(in: record, of: app)?.project }
+        } catch let problem as Problem where problem.code == .busy {
+            // No node can decrypt a project after a restore with another key, and the app must still be deployable.
+        }
+        return nil
+    }
+
+    /// Before an app is deleted. Its next deploy can then tell a rotated secret from a changed file.
+    package func keepSecretMarks(of app: ObjectKey) async throws {
+        guard DryRun.current == nil, try await backend.state.read({ try $0.meta().level >= .level9 }) else { return }
+        var rest: KeptProject = KeptProject(origin: "")
+        rest.secretMarks = try await lastProject(of: app)?.secretMarks
+        guard rest.secretMarks != nil, let sealed = try await Deployer(backend).sealed(rest)?.sealed else { return }
+        let item: ChangeRecords.Item = try Self.remains.put(ObjectPart(app, "0"), NoValue(), sealed: sealed)
+        try await backend.writePrerequisite(.changeRecords(ChangeRecords([item])))
+    }
+
     /// For a node without the cluster key.
     private func open(_ app: ObjectKey, _ release: Int, for member: MemberID) async throws -> Secret {
         let sealed: String? = try await backend.state.read { view in
             guard try view.nodes().contains(where: { $0.member == member }),
                 try !view.meta().configuration.membership.removed.contains(member)
             else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
-            return try view.get(ReleaseProject.records, ObjectPart(app, "\(release)"))?.sealed
+            let key: ObjectPart = ObjectPart(app, "\(release)")
+            return try view.get(ReleaseProject.records, key)?.sealed ?? view.get(Self.remains, key)?.sealed
         }
         guard let sealed else { throw Problem(.notFound, "release \(release) of app `\(app)` has no Compose file") }
         return try open(sealed)

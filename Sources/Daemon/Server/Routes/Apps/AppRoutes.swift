@@ -36,6 +36,7 @@ package enum AppRoutes {
             },
             Route(AppAPI.delete, takesCondition: true, dryRun: .supported) { request in
                 let key = try request.key("app"), condition = try request.condition()
+                try await ProjectSeal(backend).keepSecretMarks(of: key)
                 return APIReply(.accepted, index: try await Apps(backend).deleteApp(key, condition))
             },
             Route(AppAPI.scale, dryRun: .supported) { request in
