@@ -32,7 +32,7 @@ struct BorrowedMounts: Sendable {
             if lent.isEmpty {
                 result.verdicts.append(
                     (
-                        .changed,
+                        .refused,
                         "volumes declared only by the image of `\(lender.name)` are not shared; add them to that "
                             + "service's `volumes`"
                     )

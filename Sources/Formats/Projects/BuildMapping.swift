@@ -132,8 +132,9 @@ struct BuildMapping: Sendable {
         build.ssh += (values["ssh"]?.list ?? []).compactMap(\.text)
         for use in values["secrets"]?.list ?? [] {
             let name: String = use["source"]?.text ?? ""
+            let content = project.secrets.first(where: { $0.name == name })?.content
             let bytes: [UInt8]? =
-                switch project.secrets.first(where: { $0.name == name })?.content {
+                switch content {
                 case .file(let path)?: try? files.read(path)
                 case .variable(_, let text?)?, .text(let text)?: Array(text.utf8)
                 default: nil
@@ -141,7 +142,10 @@ struct BuildMapping: Sendable {
             guard let bytes else {
                 let fix: String =
                     "give it a `file` that is in the project, or `environment: NAME` and set that variable"
-                say(.changed, "secrets", "the build does not get `\(name)`; \(fix)", service)
+                // As in Docker, an unset variable stands for an optional secret.
+                var isOptional: Bool = ground.skipsBuilds
+                if case .variable? = content { isOptional = true }
+                say(isOptional ? .changed : .refused, "secrets", "the build does not get `\(name)`; \(fix)", service)
                 continue
             }
             build.secrets[use["target"]?.text?.replacingBytes("/run/secrets/", with: "") ?? name] = SecretBytes(bytes)

@@ -28,6 +28,7 @@ package struct ProjectPlan: Sendable {
         /// Below level 7, the options that version 0.3.0 lacks are left out with a warning.
         package var level: FeatureLevel = .newest
         package var renewsAnonymousVolumes = false
+        package var skipsBuilds: Bool = false
         /// For an upload or a commit, which usually leave out the files of secrets: the cluster's secret stands in.
         var usesStoredSecrets: Bool = false
         /// For an edit of a kept project.

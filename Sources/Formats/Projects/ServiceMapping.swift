@@ -511,11 +511,11 @@ struct ServiceMapping: Sendable {
 
     private mutating func secure(_ spec: inout ServiceSpec) {
         for text in service.securityOptions {
-            switch text.split(separator: ":").joined(separator: "=") {
+            switch text.lowercased().split(separator: ":").joined(separator: "=") {
             case "no-new-privileges", "no-new-privileges=true": spec.noNewPrivileges = true
             case "", "no-new-privileges=false", "seccomp=builtin", "apparmor=docker-default": break
             case let option where option.hasPrefix("label"): break
-            case let option where Confinement.lifted(by: [option]) != nil: break
+            case _ where Confinement.lifted(by: [text]) != nil: break
             default:
                 say(.refused, "security_opt", "`\(text)` is not supported; remove it to use the default profile")
             }

@@ -99,12 +99,18 @@ import Testing
     }
 
     @Test func `profiles are switched off one by one, and other restrictions are not dropped`() throws {
-        let plan = try Self.plan("security_opt: ['apparmor:unconfined', seccomp=unconfined]")
+        let plan = try Self.plan("security_opt: ['apparmor:unconfined', seccomp=unconfined, no-new-privileges=True]")
         expectEqual(plan.services.first?.options?.unconfined, [.seccomp, .apparmor])
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
         let network = "networks: {default: {driver_opts: {com.docker.network.bridge.enable_icc: 'false'}}}"
         let own = try Self.plan("security_opt: [seccomp=own.json], runtime: runsc, tmpfs: '/t:size=1%'", network)
         expectEqual(own.refused.count, 4)
+    }
+
+    @Test(arguments: [("file: missing", 1), ("external: true", 1), ("environment: UNSET", 0)])
+    func `a build does not run without its secret, unless a variable is unset`(source: String, count: Int) throws {
+        let plan = try Self.plan("build: {context: ., secrets: [key]}", "secrets: {key: {\(source)}}")
+        expectEqual(plan.refused.count { $0.key == "build.secrets" }, count)
     }
 
     @Test func `volumes of another service are mounted as it has them`() throws {
@@ -114,6 +120,7 @@ import Testing
         expectEqual(mine.mounts, [MountSpec(source: theirs.source, target: "/data", readOnly: true)])
         expectEqual(mine.dependsOn?.map(\.service), ["b"])
         #expect(plan.refused.isEmpty)
+        try expectEqual(Self.plan("volumes_from: [b]", "  b: {image: b}\n").refused.map(\.key), ["volumes_from"])
         try expectEqual(Self.plan("volumes_from: ['container:x']").refused.map(\.key), ["volumes_from"])
     }
 

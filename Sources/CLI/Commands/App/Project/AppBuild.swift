@@ -44,6 +44,9 @@ struct AppBuild: AsyncParsableCommand {
         guard !plan.builds.isEmpty else {
             return output.note("nothing to build: no \(names.isEmpty ? "" : "selected ")service has a `build` key")
         }
+        if let fault: KeyFinding = plan.refused.first(where: { $0.key == "build.secrets" }) {
+            throw CLIError.usage(fault.text)
+        }
         var made = ItemList<ImageSummary>(items: [], index: 0)
         for var build in ImageBuild.merged(plan.builds) {
             build.arguments += buildArg

@@ -30,6 +30,7 @@ struct ProjectDeploy: Sendable {
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
         var ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: isSocket, present: current)
         ground.renewsAnonymousVolumes = renewsAnonymousVolumes
+        ground.skipsBuilds = keepsImages
         for name in ProjectRelease.comparedConfigs(of: project, on: ground) {
             do {
                 let stored: String = try await client.call(ConfigAPI.get, name).value.data
