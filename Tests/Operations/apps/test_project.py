@@ -83,6 +83,11 @@ class Declarations(NodeTest):
         self.assertIn("part of the release", self.one.cli("route", "rm", "b.test", "--yes").stderr)
         self.one.cli("app", "update", "site", "--env", "A=1")
         self.assertEqual(routes(), {"a.test": 80, "manual.test": 1})
+        del site.web["command"]
+        site.up("--domain", "flag.test=web:80")
+        self.assertNotIn("part of the release", self.one.cli("route", "rm", "flag.test", "--yes").stderr)
+        site.up()
+        self.assertEqual(routes(), {"a.test": 81, "manual.test": 1})
         site.cli("down")
         self.assertEqual(routes(), {})
 

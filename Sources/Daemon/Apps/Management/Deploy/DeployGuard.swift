@@ -73,6 +73,14 @@ struct DeployGuard: Sendable {
         return exposed == [port] ? nil : port
     }
 
+    /// Whether a route comes from `--domain`, so that the next deploy leaves it as it is.
+    static func keeps(_ route: WebAddress, of key: ObjectKey, _ backend: NodeBackend) async throws -> Bool {
+        guard let last: KeptProject = try await ProjectSeal(backend).lastProject(of: key) else { return false }
+        let written: [WebAddress] = try last.domains.filter { last.sourceDomains?.contains($0) != true }.map(address)
+        let names: ShortNames = try await ShortNames(for: written, in: key.namespace, backend)
+        return written.map(names.completed).contains(route)
+    }
+
     /// - Parameter domain: `DOMAIN[=SERVICE[:PORT]]`
     private static func address(of domain: String) throws -> WebAddress {
         try WebAddress(String(domain.prefix { $0 != "=" }))

@@ -105,7 +105,9 @@ package final class WebRoutes: Sendable {
     }
 
     private func declaringApp(of address: WebAddress, in namespace: String) async throws -> ObjectKey? {
-        try await backend.state.read { try $0.routeOwners(address).first { $0.namespace == namespace } }
+        let owners: [ObjectKey] = try await backend.state.read { try $0.routeOwners(address) }
+        guard let app: ObjectKey = owners.first(where: { $0.namespace == namespace }) else { return nil }
+        return try await DeployGuard.keeps(address, of: app, backend) ? nil : app
     }
 
     /// The change is allowed, because released scripts turn on maintenance mode or shift weights this way.
