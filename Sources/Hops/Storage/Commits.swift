@@ -65,7 +65,7 @@ extension StoreContext {
     /// - Parameters:
     ///   - replacing: the rows replace all earlier ones, which stay readable as of earlier commits.
     ///   - expectedHead: commits only if this is still the newest commit.
-    /// - Returns: nil if `expectedHead` is outdated.
+    /// - Returns: nil if `expectedHead` is outdated, or if an upsert lacks a new feature.
     @discardableResult
     public func commit(_ batch: Batch, to group: FeatureGroup, replacing: Bool = false, expectedHead: Int64? = nil)
         throws -> Commit?
@@ -102,6 +102,8 @@ extension StoreContext {
             }
             let head = try store.head(of: group, in: db)
             guard expectedHead ?? head == head else { return nil }
+            // The rows would erase the values of a feature that was added and filled meanwhile.
+            guard kind != .upsert || current.features.count == group.features.count else { return nil }
             return try append(batch, to: group, kind: kind == .upsert && head == 0 ? .replace : kind, in: db)
         }
         if commit != nil { finishCommit(to: group) }

@@ -50,7 +50,10 @@ public final class StoreContext {
         return "\(scratch)/\(Files.randomName())\(suffix)"
     }
 
-    public func warn(_ text: String) { warnings.append(text) }
+    public func warn(_ text: String) {
+        // A write that is repeated finds the same things again.
+        if !warnings.contains(text) { warnings.append(text) }
+    }
 
     /// Lets the engine use a file outside the store.
     public func allow(_ path: String) { allowedFiles.append(path) }

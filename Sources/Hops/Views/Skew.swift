@@ -34,7 +34,6 @@ extension FeatureView {
     /// Fails for a difference between training and online values, unless an earlier release accepted the view.
     public func report(_ fault: HopsError, in context: StoreContext) throws {
         guard isStrict != true else { throw fault }
-        let warning = "\(fault.message); \(fault.hint ?? "")"
-        if !context.warnings.contains(warning) { context.warn(warning) }
+        context.warn("\(fault.message); \(fault.hint ?? "")")
     }
 }

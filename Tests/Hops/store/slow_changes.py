@@ -2,13 +2,16 @@
 """Wider types, new TTLs and filled features keep all stored values."""
 
 import contextlib
+import fcntl
 import json
+import os
+import re
 import shutil
 import sqlite3
 import struct
 from pathlib import Path
 
-from support import HopsTest, local_only
+from support import HopsTest, local_only, wait_until
 
 from store.changes import ChangeTest
 
@@ -148,3 +151,30 @@ class Filling(ChangeTest):
         self.assertEqual(self.fill("p", {"id": "a", "part": "m", "x": 1}).returncode, 0)
         self.assertEqual(self.fill("p", {"id": "b", "x": 2}).returncode, 0)
         self.assertEqual([row["x"] for row in self.rows("p")], [1, None, 2])
+
+
+class ConcurrentWrites(ChangeTest):
+    def start_insert(self, name, value):
+        file = self.write(f"{name}.json", json.dumps({"id": 1, "at": self.at, name: value}))
+        return self.start("fg", "insert", "g", "--file", file)
+
+    def test_inserts_of_different_features_keep_each_other(self):
+        values = {"n": 8, "x": 0.5, "price": 2, "tags": [3]}
+        inserts = [self.start_insert(name, value) for name, value in values.items()]
+        self.assertEqual([insert.wait() for insert in inserts], [0] * 4)
+        self.assertEqual(self.rows("g")[0], self.row(1, **values))
+
+    @local_only
+    def test_an_insert_keeps_a_feature_that_is_added_while_it_runs(self):
+        self.insert("g", {"id": 1, "at": self.at, "n": 7})
+        lock = os.open(next(self.store.rglob("online-only.lock")), os.O_RDONLY)
+        self.addCleanup(os.close, lock)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        insert = self.start_insert("x", 0.5)
+        waiting = rf"-> FLOCK +\w+ +WRITE +{insert.pid} "
+        wait_until(lambda: re.search(waiting, Path("/proc/locks").read_text()), "the insert has read its file")
+        self.hops("fg", "update", "g", "--add-features=city", "--widen=n:bigint")
+        self.insert("g", self.row(1, city="Oslo", n=2**40))
+        fcntl.flock(lock, fcntl.LOCK_UN)
+        self.assertEqual(insert.wait(), 0)
+        self.assertEqual(self.rows("g")[0], self.row(1, city="Oslo", n=2**40, x=0.5))

@@ -70,6 +70,7 @@ private func commitOnlineOnlyRows(_ group: FeatureGroup, _ context: StoreContext
     for _ in 0..<100 {
         context.progress(0.3, "reading the online store")
         let head = try context.store.head(of: group)
+        let group = try context.store.current(group)
         guard let query = try context.onlineOnlyRows(of: group) else { return nil }
         let batch = try context.prepare(query: query, for: group)
         context.progress(0.6, "writing \(batch.rows) rows")

@@ -245,6 +245,11 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
     for _ in 0..<100 {
         context.progress(0.1, "reading the rows")
         let head = try context.store.head(of: group)
+        // The input must be read again if another writer has added or widened a feature.
+        if group.id != 0, try context.store.current(group).fields != group.fields {
+            lock = nil
+            return try insert(request, context)
+        }
         let batch: Batch
         if let input {
             let path = try complete(PartialRows(input: input, group: group), asOf: head, request, in: context)

@@ -100,7 +100,7 @@ func drift(_ request: DriftRequest, _ context: StoreContext) throws -> DriftRepo
         context.warn(
             "there are too few rows to tell drift from chance for " + unsure.prefix(20).joined(separator: ", "))
     }
-    (report.drifted, report.warnings) = (report.features.contains(where: \.drifted), context.warnings.withoutDuplicates)
+    (report.drifted, report.warnings) = (report.features.contains(where: \.drifted), context.warnings)
     return report
 }
 
