@@ -120,13 +120,23 @@ class Input(HopsTest):
         self.rejects(group, "price\n1\n", "column `id`")
         self.rejects(group, "1,2,a\n", "header")
         self.rejects(group, "note,id\na,1\nTotal:,5\n", "row 3", "--keep-totals")
-        self.rejects(group, "note,id\nSum,7\na,1\nb,2\nTotal Q1,3\nc,4\n", "row 2", "total")
-        self.assertEqual(len(self.load("note,id:int", "note,id\na,1\nTotal,9\nb,2\n")), 3)
         self.rejects(group, b"ARROW1\0\0", "as Parquet")
         self.rejects(group, "", "empty")
         self.rejects(group, b"PK\x03\x04", "save the table as CSV")
         self.rejects(group, ("id,note\n" + "1,€€€\n" * 20_000).encode() + b"2,\xe9\n", "row 20002", "UTF-8")
         self.rejects(group, b"PAR1 cut off", "not a valid Parquet", name="in.parquet")
+
+    def test_totals_are_rejected_and_names_that_start_like_them_are_not(self):
+        def table(*rows):
+            return "name,n,id\n" + "".join(f"{row},{key}\n" for key, row in enumerate(rows, 1))
+
+        features = "id:int,name,n:int"
+        group, shops = self.create(features), ["a,1", "b,1", "Total,9"] * 5
+        self.rejects(group, table("Sum,7", "a,1", "b,2", "c,4"), "row 2", "total")
+        self.rejects(group, table("a,1", "b,2", "Total Q1,3", "c,4"), "row 4", "total")
+        self.rejects(group, table(*shops, "Total,55"), "row 17", "total")
+        for rows in [("a,5", "b,5", "Total Recall,7"), ("a,1", "b,1", "Total,2", *shops)]:
+            self.assertEqual(len(self.load(features, table(*rows))), len(rows))
 
     def test_guesses_are_reported(self):
         group = self.create("id:int,x:int,s,other")

@@ -199,7 +199,8 @@ struct TextTable: ~Copyable {
                 delim = '\\t', quote = '', escape = '', new_line = '\\n', hive_partitioning = false,
                 max_line_size = \(max(longestLine + 16, 1 << 19)), buffer_size = \(max(longestLine * 4, 1 << 22)))
             """
-        let numbers = columns.indices.filter { columns[$0].shape.type.isNumeric }.map { "c\($0)" }
+        let measures = columns.enumerated().filter { $1.shape.type.isNumeric && !schema.required.contains($1.name) }
+        let numbers = measures.map { "c\($0.offset)" }
         if options.keepTotals != true, let total = try totals.first(in: source, numbers: numbers, context.engine) {
             row = total.row
             throw failure(
