@@ -14,10 +14,11 @@ public struct EntityTable: Codable, Sendable {
     public var timeUnit: TimeUnit?
     public var numRows: Int64
 
+    /// - Parameter needsTimes: whether a row without a time would be lost.
     /// - Returns: the table and its scratch Parquet file, or nil without a file.
     public static func read(
         _ file: FileReference?, timeColumn: String?, options: InputOptions?, for view: FeatureView, plan: JoinPlan,
-        in context: StoreContext
+        needsTimes: Bool = false, in context: StoreContext
     ) throws -> (table: EntityTable, path: String)? {
         guard let file else {
             guard timeColumn != nil else { return nil }
@@ -53,7 +54,17 @@ public struct EntityTable: Codable, Sendable {
                     : "add a column named " + timeNames.map { "`\($0)`" }.joined(separator: " or ")
                         + ", or choose a column with --time-column")
         }
-        if let time { try checkTimes(in: table, column: time, of: file, isChosen: timeColumn != nil, in: context) }
+        let missing = try time.map {
+            try checkTimes(in: table, column: $0, of: file, isChosen: timeColumn != nil, in: context)
+        }
+        if let time, let missing, missing > 0 {
+            let problem = "`\(time)` is null in \(missing) of \(table.rows) rows of `\(file.name)`"
+            guard !needsTimes else {
+                throw HopsError(
+                    .invalid, "\(problem), so no split by time has them", hint: "give them a time, or remove them")
+            }
+            context.warn("\(problem); they match no row with an event time, and their windows are empty")
+        }
         return (
             EntityTable(columns: table.fields, timeColumn: time, timeUnit: options?.timeUnit, numRows: table.rows),
             table.path
@@ -62,9 +73,10 @@ public struct EntityTable: Codable, Sendable {
 
     /// A table that is cut from events often has the time of the prediction and the later time of the outcome.
     /// Reading the features at the wrong one would leak.
+    /// - Returns: the number of rows without a time.
     private static func checkTimes(
         in table: InputTable, column: String, of file: FileReference, isChosen: Bool, in context: StoreContext
-    ) throws {
+    ) throws -> Int64 {
         let both = table.fields.filter { !isChosen && [column, "event_timestamp"].contains($0.name) }
         let texts = both.map { $0.name.sqlName + ($0.type.isInteger ? "" : "::TIMESTAMP") + "::VARCHAR" }
         let differs = both.count == 2 ? texts.joined(separator: " IS DISTINCT FROM ") : "false"
@@ -80,10 +92,6 @@ public struct EntityTable: Codable, Sendable {
                 "`\(file.name)` has two columns of times that differ: `\(both[0].name)` and `\(both[1].name)`",
                 hint: "keep only the time of the prediction, or choose it with --time-column")
         }
-        if let missing = counts?["missing"]?.integer, missing > 0 {
-            context.warn(
-                "`\(column)` is null in \(missing) of \(table.rows) rows of `\(file.name)`; they match no row with an "
-                    + "event time, their windows are empty, and a split by time leaves them out")
-        }
+        return counts?["missing"]?.integer ?? 0
     }
 }

@@ -85,6 +85,11 @@ def feature_types(table: Any) -> dict[str, str]:
     return {name: feature_type(table[name], name) for name in table.column_names if name != UNNAMED}
 
 
+def feature_name(column: str) -> str:
+    """The feature that the store takes a column for."""
+    return re.sub("[\ufeff\u200b]", "", column).strip().lower().replace(" ", "_")
+
+
 def with_unnamed(rows: Any) -> Any:
     """Marks the keys that some dictionaries of a list lack, because a table would have null there."""
     if not isinstance(rows, list | tuple):
@@ -92,7 +97,7 @@ def with_unnamed(rows: Any) -> Any:
     table = to_arrow(rows)
     if all(len(row.keys()) == table.num_columns for row in rows):
         return table
-    names = {name: name.strip().lower().replace(" ", "_") for name in table.column_names if "," not in name}
+    names = {name: feature_name(name) for name in table.column_names if "," not in name}
     lacking = ([folded for name, folded in names.items() if name not in row] for row in rows)
     return table.append_column(UNNAMED, pa.array(f",{','.join(row)}," for row in lacking))
 
@@ -198,7 +203,7 @@ def conform(table: Any, type_of: Callable[[str], str | None]) -> Any:
     `type_of` gives a column's feature type. It is empty if the column keeps its type, and None if it is not read.
     """
     for index, name in enumerate(table.column_names):
-        target = type_of(name.strip().lower().replace(" ", "_"))
+        target = type_of(feature_name(name))
         if target is not None and (chunks := table.column(index).chunks):
             table = table.set_column(index, name, pa.chunked_array([exact(chunk, target, name) for chunk in chunks]))
     return table

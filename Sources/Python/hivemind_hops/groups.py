@@ -33,7 +33,8 @@ def seconds(ttl: Any) -> int:
         ttl = ttl.astype("timedelta64[us]").item()
     if isinstance(ttl, timedelta):
         return int(ttl.total_seconds())
-    if isinstance(ttl, numbers.Real) and not isinstance(ttl, bool) and float(ttl).is_integer():
+    is_number = isinstance(ttl, numbers.Real) and not isinstance(ttl, bool)
+    if (is_number or str(ttl).isdecimal()) and float(ttl).is_integer():
         return int(float(ttl))
     if not re.fullmatch(r"([0-9]+[smhdw])+", str(ttl)):
         raise HopsError("invalid", f"invalid `ttl`: {ttl}", 'give a timedelta, whole seconds, or a text such as "2h"')
@@ -179,14 +180,14 @@ class FeatureGroup:
 
     def _choices(self, name: str, given: Any) -> list[Any]:
         """A list is one value only for an array feature."""
-        is_list = isinstance(given, list | tuple | set | range) or getattr(given, "shape", ())
+        is_list = isinstance(given, list | tuple | set | range) or bool(getattr(given, "shape", None))
         return list(given) if is_list and not self.features.get(folded(name)[0], "").startswith("array") else [given]
 
     def _create(self, types: Mapping[str, str], rows: Source, **request: Any) -> Record | None:
         """Creates the group with its first rows. None if it adopts the group of another process instead."""
         path, definition = route("groups", self.name), self.info | {"features": fields(types)}
         try:
-            known = {name.strip().lower().replace(" ", "_"): kind for name, kind in types.items()}
+            known = {conversions.feature_name(name): kind for name, kind in types.items()}
             file = tables.upload(self._connection, rows, known.get)
             reply = self._connection.call("POST", path + "/rows", create=definition, file=file, **request)
         except HopsError as error:

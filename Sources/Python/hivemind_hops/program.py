@@ -70,8 +70,9 @@ class Program:
             self.environment.pop("HOPS_STORE", None)
         elif store:
             self.environment.pop("HOPS_HOST", None)
-        elif (directory := self.environment.get("HOPS_STORE")) and self.environment.pop("HOPS_HOST", None):
-            warn([f"HOPS_STORE and HOPS_HOST are both set; using the directory `{directory}` and not the server"])
+        elif self.environment.get("HOPS_STORE") and self.environment.get("HOPS_HOST"):
+            hint = "remove one of them, or choose with `store` or `host`"
+            raise HopsError("invalid", "HOPS_STORE and HOPS_HOST are both set", hint)
         if store := store or self.environment.get("HOPS_STORE"):
             store = os.path.abspath(os.path.expanduser(store))
         given = {"HOPS_STORE": store, "HOPS_HOST": host, "HOPS_PROJECT": project, "HOPS_API_KEY": api_key}

@@ -82,7 +82,7 @@ class FeatureStore:
         primary_key: Sequence[str],
         event_time: str | None = None,
         features: Mapping[str, str] | None = None,
-        online_enabled: bool = False,
+        online_enabled: bool | None = None,
         partition_key: Sequence[str] | None = None,
         ttl: timedelta | str | float | None = None,
         time_unit: str | None = None,

@@ -84,6 +84,11 @@ class FeatureView:
         return_type: Literal["list", "dict"] | FrameType = "list",
     ) -> Any:
         """The online features for the keys and request values. Those of an unknown key are None."""
+        if hasattr(entry, "columns"):
+            rows = conversions.to_entries(entry, self._input_type)
+            if len(rows) != 1:
+                raise HopsError("invalid", f"the entry is a table of {len(rows)} rows", "use `get_feature_vectors`")
+            entry = rows[0]
         vectors = self.get_feature_vectors([{**entry, **(request_parameters or {})}], return_type=return_type)
         return vectors[0] if return_type in ("list", "dict") else vectors
 

@@ -48,7 +48,7 @@ class Instance:
         try:
             self.process = subprocess.Popen(
                 [*command, str(listener.fileno()), str(writer)],
-                env={**os.environ, **desired["environment"], **store, "TMPDIR": str(self.work)},
+                env={**os.environ, "HOPS_STORE": "", **desired["environment"], **store, "TMPDIR": str(self.work)},
                 pass_fds=[listener.fileno(), writer],
                 preexec_fn=die_with_parent,
                 start_new_session=True,

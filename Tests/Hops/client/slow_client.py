@@ -176,6 +176,7 @@ class Cases:
                 group = self.fs.get_or_create_feature_group("g", features=given, **same)
                 view = self.fs.get_or_create_feature_view("v", group.select(["x", "y"]), **options)
             self.assertEqual(self.fs.get_or_create_feature_group("g").info, group.info)
+            self.fs.get_or_create_feature_group("g", primary_key="id", event_time="at")
         for change, text in [
             ({"ttl": np.int64(7200)}, "the TTL to 7200 "),
             ({"event_time": "when"}, "no feature `when`"),

@@ -196,8 +196,14 @@ class ValuesTest(ClientTest):
         self.hops("connector", "create", "file", "here", "--path", self.directory)
         external = ["--connector=here", "--table=t.parquet", "--primary-key=id", "--features=id:int,wait:bigint"]
         self.assertRegex(self.fails("fg", "create-external", "outside", *external, code=2), "`wait`.*durations")
-        self.fails("connector", "preview", "here", "--query=SELECT wait AS w FROM t", code=2)
+        for columns in ("wait AS w", "* RENAME (wait AS w)", "#1 AS a, #2 AS b", "COLUMNS('wait') AS w"):
+            self.assertIn(
+                "no feature can", self.fails("connector", "preview", "here", f"--query=SELECT {columns} FROM t")
+            )
         self.hops("connector", "preview", "here", "--query=SELECT wait / 1e6 AS wait FROM t")
+        nested = pa.table({"id": [1], "trip": [{"wait": dt.timedelta(seconds=1)}]})
+        parquet.write_table(nested, self.directory / "trips.parquet")
+        self.assertIn("durations", self.fails("connector", "preview", "here", "--query=SELECT trip.wait FROM trips"))
 
     def test_a_first_insert_names_a_column_of_intervals(self):
         group = self.fs.create_feature_group("g", primary_key="id")
@@ -217,18 +223,17 @@ class ValuesTest(ClientTest):
         group.widen_features({"a": "double", "b": "decimal(12,2)", "c": "bigint", "f": "double"})
         row = {"a": 1.5, "b": Decimal("2.75"), "c": 2**40, "f": 0.123456789012}
         group.insert([row | {"id": 2}])
-        self.assertEqual(view.get_feature_vector({"id": 2}, return_type="dict"), row)
+        self.assertEqual(view.get_feature_vector(pd.DataFrame({"id": [2]}), return_type="dict"), row)
         self.assertEqual(view.get_feature_vector({"id": 2}, return_type="arrow").to_pylist(), [row])
         self.assertEqual(deployment.predict(inputs=[{"id": 2}])["predictions"], [repr([*row.values()])])
 
-    def test_a_directory_wins_over_a_server_with_a_warning(self):
+    def test_a_directory_and_a_server_need_a_choice(self):
         both = {"HOPS_HOST": f"http://127.0.0.1:{free_port()}"}
         self.group("g", [{"id": 1}])
-        run = self.run_hops("fg", "list", "--json", env=both)
-        self.assertEqual((run.stderr.count("HOPS_STORE and HOPS_HOST"), '"g"' in run.stdout), (1, True))
-        self.assertEqual(self.run_hops("fg", "list", "--json", "--store", self.store, env=both).stderr, "")
-        with mock.patch.dict(os.environ, both), self.assertWarnsRegex(HopsWarning, "HOPS_STORE and HOPS_HOST"):
-            self.enterContext(self.login()).get_feature_store().get_feature_group("g", 1)
+        self.assertIn("HOPS_STORE and HOPS_HOST", self.fails("fg", "list", env=both, code=2))
+        self.assertIn('"g"', self.hops("fg", "list", "--json", "--store", self.store, env=both))
+        with mock.patch.dict(os.environ, both):
+            self.raises("invalid", "HOPS_STORE and HOPS_HOST", self.login)
 
     def test_a_deployment_finds_a_string_key_by_a_float(self):
         view = self.fs.create_feature_view("v", self.group("g", [{"id": "10115", "x": 21}]).select("x"))

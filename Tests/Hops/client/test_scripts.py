@@ -19,7 +19,7 @@ class Scripts(HopsTest):
             fs.create_feature_group("g", primary_key="id", checks="age >= 0").insert([{"id": 1, "age": -1}])
         group = fs.create_feature_group("g", primary_key="id", checks="age >= 0")
         group.insert([{"id": 1, "age": 1}])
-        group.insert([{"id": 1}, {"id": 2, "age": 2}])
+        group.insert([{"id": 1}, {"id": 2, "\ufeffAge": 2}])
         self.assertEqual(group.read().age.tolist(), [1, 2])
         view = fs.get_or_create_feature_view("v", group.select("age").join(group.select("id"), prefix="other_"))
         self.assertEqual([feature["name"] for feature in view.info["features"]], ["age"])

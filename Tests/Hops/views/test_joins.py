@@ -57,6 +57,9 @@ class PointInTime(TableTest):
             wanted = as_of(entities, users, ["key"], ["key"], "u_", pd.Timedelta("2h")).drop(columns="u_ts")
             actual = self.table("fv", "read", "users", "--entities", self.save(entities))
             self.assert_same(actual, wanted.rename(columns={"u_score": "score", "u_shop": "shop"}))
+        split = "--split=train:..2024-01-02,test:2024-01-02.."
+        lost = self.fails("td", "compute", "users", 1, "--entities", self.save(entities), split, code=2)
+        self.assertIn("`ts` is null in 1 of 405 rows", lost)
 
     def test_a_few_events_around_1970_find_their_rows(self):
         random = np.random.default_rng(SEED)

@@ -9,8 +9,6 @@ internal import Synchronization
 public struct GlobalOptions: ParsableArguments, Sendable {
     /// The program sets this at its start. Commands therefore depend on no implementation of the client.
     private static let factory = Mutex<(@Sendable (Settings) throws -> any StoreClient)?>(nil)
-    /// A command can read its settings several times.
-    private static let hasWarned: Atomic<Bool> = Atomic(false)
 
     @Flag(help: "Print JSON.") public var json = false
     @Option(help: .init("Project to use (HOPS_PROJECT).", valueName: "name")) public var project: String?
@@ -43,9 +41,9 @@ public struct GlobalOptions: ParsableArguments, Sendable {
         ]
         let level = levels.firstIndex { $0 != nil || $1 != nil } ?? 0
         let (directory, server) = levels[level]
-        if let directory, server != nil, !Self.hasWarned.exchange(true, ordering: .relaxed) {
+        guard directory == nil || server == nil else {
             let both = level == 1 ? "HOPS_STORE and HOPS_HOST are both set" : "~/.hops/config has `store` and `host`"
-            Output.warn("\(both); using the directory `\(directory)` and not the server")
+            throw HopsError(.invalid, both, hint: "remove one of them, or choose with --store or --host")
         }
         let chosen = directory.map(Settings.Location.directory) ?? server.map(Settings.Location.host)
         let nearby = chosen == nil ? try Container.store() : nil

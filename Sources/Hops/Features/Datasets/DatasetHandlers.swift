@@ -75,7 +75,7 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
     var dataset = try makeDataset(request, of: view)
     let entities = try EntityTable.read(
         request.entities, timeColumn: request.timeColumn, options: request.inputOptions, for: view, plan: plan,
-        in: context)
+        needsTimes: dataset.splits.contains { $0.share == nil }, in: context)
     dataset.entities = entities?.table
     let computation = try DatasetComputation(dataset, of: view, plan: plan)
     let directory = try context.scratchPath()
