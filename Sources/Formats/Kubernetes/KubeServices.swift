@@ -312,10 +312,8 @@ struct KubeServices: Sendable {
             "`\(apps[goal.app].name)` is served on \(port) of every node, for any host name and without TLS; add a "
                 + "host to the rule to give it a domain")
     }
-}
 
-extension KubeServices {
-    /// Whether an annotation keeps clients from a load balancer. Others, such as `use-private-ip`, only sound like it.
+    /// Whether an annotation keeps clients from a load balancer; `use-private-ip` does not.
     private static func restricts(_ key: String, _ value: String) -> Bool {
         guard key.contains("balancer"), !["", "false"].contains(value) else { return false }
         if key.hasSuffix("source-ranges") || key.hasSuffix("allow-rules") { return value != "0.0.0.0/0" }

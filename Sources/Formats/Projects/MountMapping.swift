@@ -195,10 +195,7 @@ struct MountMapping: Sendable {
         if let found = ground.files.survey(source, Self.filesMax), let link = found.strayLink,
             Self.read(found.files, in: source, on: ground) != nil
         {
-            return (
-                .refused,
-                "the link `\(link)` is broken or leaves the directory; delete it, or replace it with a copy of its target"
-            )
+            return (.refused, "the link `\(link)` is broken or leaves the directory; replace it with a file")
         }
         let name = known.name(ofPath: source) ?? app
         let isPlain = source.utf8.allSatisfy { (45...57).contains($0) || (65...90).contains($0 & ~32) || $0 == 95 }
@@ -225,7 +222,7 @@ struct MountMapping: Sendable {
         if isCopied {
             return (
                 .refused,
-                "the directory is now unreadable or too large for a release (\(Self.filesMax) files); make it smaller, or "
+                "the directory is now unreadable or too large for a release; make it smaller, or "
                     + "mount `\(name)` as an external volume and replace its files with `\(command) --stop`"
             )
         }

@@ -77,10 +77,7 @@ package enum TemplateReader {
                 catalog.skipped.append(line("\(label): \((error as? Problem)?.detail ?? "\(error)")", 300))
             }
         }
-        for file in files.keys.sorted() where files[file] == notText {
-            add(file) { throw Problem(.invalidSpec, NotUTF8.message) }
-        }
-        let names: [String] = files.keys.sorted().filter { files[$0] != notText }
+        let names: [String] = files.keys.sorted()
         let indexes: [String] = names.filter { $0.lowercased().hasByteSuffix(".json") }
         func text(of file: String) -> String { String((files[file] ?? "").trimmingPrefix("\u{FEFF}")) }
         func rank(_ file: String) -> Int { catalogs.firstIndex(of: file.lowercased()) ?? catalogs.count }
@@ -131,6 +128,7 @@ package enum TemplateReader {
     /// Comments such as `# slogan: text` describe the template.
     /// - Returns: nil for another kind of YAML file.
     private static func coolify(file: String, _ text: String) throws -> TemplateView? {
+        if text == notText { throw Problem(.invalidSpec, NotUTF8.message) }
         var header: [String: JSONValue] = [:]
         for line in text.split(whereSeparator: \.isNewline) where line.hasPrefix("#") {
             let parts: [Substring] = line.dropFirst().split(separator: ":", maxSplits: 1)

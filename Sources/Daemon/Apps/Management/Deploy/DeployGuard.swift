@@ -77,8 +77,7 @@ struct DeployGuard: Sendable {
     static func keeps(_ route: WebAddress, of key: ObjectKey, _ backend: NodeBackend) async throws -> Bool {
         guard let last: KeptProject = try await ProjectSeal(backend).lastProject(of: key) else { return false }
         let written: [WebAddress] = try last.domains.filter { last.sourceDomains?.contains($0) != true }.map(address)
-        let names: ShortNames = try await ShortNames(for: written, in: key.namespace, backend)
-        return written.map(names.completed).contains(route)
+        return written.map(try await ShortNames(for: written, in: key.namespace, backend).completed).contains(route)
     }
 
     /// - Parameter domain: `DOMAIN[=SERVICE[:PORT]]`
