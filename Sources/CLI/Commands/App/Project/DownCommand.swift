@@ -155,7 +155,7 @@ package struct DownCommand: AsyncParsableCommand {
             let users = DryRun.remaining(kept.usedBy)
             throw CLIError(
                 .conflict, "cannot delete volume `\(kept.name)`: it is also used by \(users.joined(separator: ", "))",
-                hint: "run `hivemind rm \(users[0])`, then `hivemind down --volumes`")
+                hint: "first remove it from those apps")
         }
         output.next(plan == nil ? "app ls" : "up")
     }

@@ -69,7 +69,7 @@ struct SecretSet: AsyncParsableCommand {
         if content.bytes.isEmpty, file == nil || file == "-" {
             throw CLIError(
                 .general, "the input is empty, so secret `\(name)` was not set",
-                hint: "to store an empty value: hivemind secret set \(name) --file /dev/null")
+                hint: "to store an empty value: hivemind secret set \(name) --file /dev/null\(output.context)")
         }
         var body: PutSecretRequest = PutSecretRequest(content)
         if hashPasswords {
