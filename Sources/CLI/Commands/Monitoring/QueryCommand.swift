@@ -41,7 +41,8 @@ package struct QueryCommand: AsyncParsableCommand {
         }
         let names = view.rows.compactMap(\.first).map { Self.cell($0).text }
         try output.show(json: answer.body, names: names) { table.rendered($0) }
-        if view.truncated {
+        // The JSON has the field `truncated`.
+        if view.truncated, output.format != .json {
             throw CLIError(
                 .general, "the result was truncated to \(plural(view.rows.count, "row"))",
                 hint: "add a LIMIT or WHERE clause")
