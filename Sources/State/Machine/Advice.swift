@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 
-/// Selects the hints that level 9 corrects. Earlier levels store the released ones.
+/// Below level 7 the digest includes hints, so the state must store the released ones there.
 enum Advice {
-    @TaskLocal static var isReleased: Bool = false
-
-    static func text(_ text: String, was released: String) -> String { isReleased ? released : text }
+    static func text(_ text: String, was released: String) -> String { Spelling.isReleased ? released : text }
 }
 
 extension ObjectKey {

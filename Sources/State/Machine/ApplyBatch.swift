@@ -193,11 +193,10 @@ private struct ApplyBatch {
 
     /// Applies a change with the wording that all members of this feature level store.
     private func wordedOutcome(of change: Change) throws -> Applied.Outcome {
-        guard level < .level9 else { return try outcome(of: change) }
-        return try Advice.$isReleased.withValue(true) {
-            try Spelling.$isReleased.withValue(level < .level7) {
-                try Wording.$isReleased.withValue(level < Wording.level) { try outcome(of: change) }
-            }
+        guard level < .level7 else { return try outcome(of: change) }
+        return try Spelling.$isReleased.withValue(true) {
+            guard level < Wording.level else { return try outcome(of: change) }
+            return try Wording.$isReleased.withValue(true) { try outcome(of: change) }
         }
     }
 
