@@ -37,7 +37,9 @@ import Testing
         - `stop_grace_period` is at most 7 days, and each time of a health check at most 1 day.
 
         A service can share its network, IPC and PID namespaces with one other service of the file, which must share none itself.
-        Mounts of type `image`, `cifs` volumes, volume drivers and `sctp` ports are refused.
+        Mounts of type `image`, `cifs` volumes, volume drivers and `sctp` ports are refused. So are a build secret that is `external` or whose file is
+        missing, and `volumes_from` for a service without mounts in the file. Restrictions that would not apply are refused too: custom seccomp and AppArmor
+        profiles, a sandbox in `runtime`, a tmpfs size in percent below 50, and the network options `host_binding_ipv4` and `enable_icc: "false"`.
 
         ## Defaults that differ
 

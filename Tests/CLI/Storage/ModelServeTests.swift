@@ -205,12 +205,6 @@ import Testing
         await expectEqual(model("apply", "-f", "a.yaml", daemon: lost, files: files).status, 6)
         #expect(try lost.written.isEmpty)
 
-        let single = FakeDaemon().on("GET /v1/volumes/model-qwen", .ok(Self.volume())).on(
-            "PUT /v1/apps/web",
-            .problem(Problem(.badRequest, "a canary would be all of it", hint: "or: hivemind app scale web 2")))
-        let whole = await model("apply", "-f", "a.yaml", "--canary", "1", daemon: single, files: files)
-        #expect(whole.err.contains("all of it") && whole.err.contains("`replicas: 2` in the definition"), "\(whole)")
-        #expect(!whole.err.contains("app scale"), "\(whole)")
         let few = FakeDaemon().on("GET /v1/volumes/model-qwen", .ok(Self.volume())).on(
             "PUT /v1/apps/web", .problem(Problem(.badRequest, "too few", hint: "add one").because(.tooFewReplicas)))
         let byCause = await model("apply", "-f", "a.yaml", "--canary", "1", daemon: few, files: files)

@@ -15,7 +15,7 @@ class Build(BuildTest):
             f"RUN test ! -e {self.one.socket} && test ! -e /proc/1/root{self.one.data} && test ! -e /cache",
         )
         self.set()
-        inside, outside, _ = map(int, self.read("/map").split())
+        inside, outside, *_ = map(int, self.read("/map").split())
         self.assertEqual((inside, self.read("/owner")), (0, "70\n"))
         self.assertGreater(outside, 65535)
         (job,) = self.jobs()

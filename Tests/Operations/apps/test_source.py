@@ -172,7 +172,7 @@ class Sources(SourceTest):
         self.assertEqual(self.view()["variables"], ["KEY", "WORD"])
 
         self.repo.push(compose(environment={"KEY": "${NEW_KEY}", "WORD": "${WORD}"}))
-        self.assertIn("`NEW_KEY` is unset", self.source("sync", code=None).stderr)
+        self.assertIn("`NEW_KEY` is not set", self.source("sync", code=None).stderr)
         self.assertEqual(self.spec()["environment"], {"KEY": odd, "WORD": "hi"})
         self.source("set", "--env-file", "-", "--env-rm", "WORD", stdin="NEW_KEY=${KEY}\n")
         self.assertEqual(self.spec()["environment"], {"KEY": odd, "WORD": ""})

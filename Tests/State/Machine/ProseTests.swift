@@ -20,6 +20,7 @@ import Testing
         "import_parts.data", "object_edits.object", "task_incidents.reason_subject", "rollouts.reason_cause",
         "rollouts.reason_subject", "audit_records.address", "web_routes.kept_access", "host_path_homes.namespace",
         "host_path_homes.app", "host_path_homes.service", "host_path_homes.node", "host_path_homes.paths",
+        "task_files.task", "task_files.origin",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {
