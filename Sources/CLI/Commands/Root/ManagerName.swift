@@ -65,7 +65,7 @@ enum ManagerName {
         Phrase("runtime events", "events", watch: .always),
         Phrase("runtime logs", "logs", watch: .flag("--follow")), Phrase("runtime diagnose", "why"),
         Phrase("hf", "model"), Phrase("hf describe", "model info", watch: .always),
-        Phrase("hf cache refresh", "model refresh"),
+        Phrase("hf cache refresh", "model refresh"), Phrase("hf collections", "model collection ls"),
         Phrase("secrets", "secret"), Phrase("secrets get", "secret info"), Phrase("secrets describe", "secret info"),
         Phrase("backup", "cluster backup export"), Phrase("backup create", "cluster backup export"),
         Phrase("backup run", "cluster backup snapshot create"), Phrase("backup list", "cluster backup snapshot ls"),
