@@ -71,6 +71,14 @@ class OneNode(FrontEndTest):
         self.one.cli("rollback", self.app)
         self.assertEqual((self.read(), self.specs()), ("one", specs))
 
+    def test_a_build_reaches_only_the_named_services(self):
+        shared = SLEEPER | {"image": f"{self.app}-code"}
+        self.repo.push(project(web=shared, worker=shared))
+        self.up()
+        self.repo.push({"index.html": "two"})
+        self.up("web")
+        self.assertEqual((self.read(), self.read(service="worker")), ("two", "one"))
+
     def test_a_plan_does_not_know_the_result_of_a_build(self):
         self.assertEqual(upload(self.one, self.app, archive(project()))[0], 202)
         self.specs()

@@ -15,7 +15,8 @@ extension Deployer {
         -> (ImageChoice.ChosenApp, [String: ImagePlanView])
     {
         let built = Dictionary((request.built ?? [:]).map { (NodeBackend.fullName($0.key), $0.value) }) { $1 }
-        let digests = spec.services.map { built[NodeBackend.fullName($0.image)] }
+        // A service that is not part of the deploy has its digest.
+        let digests = spec.services.map { $0.imageDigest == nil ? built[NodeBackend.fullName($0.image)] : nil }
         var request = request
         for (service, digest) in zip(spec.services, digests) where digest != nil {
             request.pull = (request.pull ?? [:]).merging([service.name: .never]) { $1 }
