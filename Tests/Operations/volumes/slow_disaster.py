@@ -212,7 +212,8 @@ class Disaster(NodeTest):
     def back_up_the_new_cluster(self):
         node = self.new[1]
         before = time.time()
-        node.cli("cluster", "backup", "--now", timeout=LONG)
+        # The database of the copy cannot reach the bucket, so the backup has its volume.
+        self.assertRegex(node.cli("cluster", "backup", "--now", timeout=LONG).stdout, "drill/shop-db")
         for code in (self.code, recovery_code(self.new)):
             flags = ["--app", "notes", "--namespace", "team", "--into-namespace", "again", "--dry-run"]
             plan = node.json(*restore_command(node, TARGET, code, self.server), *flags)

@@ -101,7 +101,7 @@ struct ClusterRuleKeeper: Controller {
         let rule: ClusterBackupRule = setup.rule
         var wanted: DatabaseBackupRule?
         // After a takeover, the WAL would wait for the target until the disk is full.
-        if let schedule, rule.target.takesDatabases, setup.status.takeover == nil {
+        if let schedule, rule.target.takes(database), setup.status.takeover == nil {
             let url: String = rule.target.databasePlace(database.key.namespace, id: database.id)
             wanted = DatabaseBackupRule(
                 repository: DatabaseRepository(url: url, bucket: .ofCluster, authority: nil), schedule: schedule,

@@ -114,7 +114,7 @@ extension StateView {
             if let service = try operatorService(of: row),
                 let database = databases.first(where: { $0.app == service.app && $0.service == service.spec.name })
             {
-                let isCopied: Bool = !target.takesDatabases && database.hasData && database.primaryVolume == row.key
+                let isCopied: Bool = !target.takes(database) && database.hasData && database.primaryVolume == row.key
                 (volume.database, volume.leftOut) = (database.key, isCopied ? nil : "it is a replica of a database")
             }
             found[row.key] = volume

@@ -170,7 +170,7 @@ extension BackupSetup {
     }
 
     /// False if the piece of the primary's volume stands for the database.
-    func hasOwnPiece(_ database: DatabaseSummary) -> Bool { rule.target.takesDatabases || !database.hasData }
+    func hasOwnPiece(_ database: DatabaseSummary) -> Bool { rule.target.takes(database) || !database.hasData }
 
     func place(of database: DatabaseSummary) -> String {
         rule.target.databasePlace(database.key.namespace, id: database.id)

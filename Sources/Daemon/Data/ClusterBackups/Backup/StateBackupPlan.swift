@@ -49,7 +49,7 @@ enum StateBackupPlan {
         case .putApp, .deleteApp, .rollBackApp, .endRollout, .renameApp, .stopApp, .startApp, .putSecret, .deleteSecret,
             .putConfig, .deleteConfig, .putVolume, .deleteVolume, .renameVolume, .restoreVolume, .recordVolumeData,
             .putVolumeBackup, .putWebRoute, .removeWebRoute, .putWebCertificate, .putCron, .deleteCron, .recordActs,
-            .raiseLevel:
+            .changeEgress, .removeNetworkPolicy, .raiseLevel:
             true
         default: false
         }

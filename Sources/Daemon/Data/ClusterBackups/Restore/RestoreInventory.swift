@@ -180,7 +180,7 @@ extension RestoreInventory.History {
         for app in try old.apps() { appsCreatedAt[app.key] = app.createdAt }
         for database in databases { firstDatabaseBackups[database.key] = database.clusterBackups.first?.finishedAt }
         for database in databases where database.clusterRule == nil {
-            guard !target.takesDatabases || database.volumes.contains(where: copied.contains) else { continue }
+            guard !target.takes(database) || database.volumes.contains(where: copied.contains) else { continue }
             copiedDatabases[database.key] = try database.volumes.compactMap { try old.volume($0)?.data?.id }
         }
         for service in try old.services() where !service.removed {

@@ -22,6 +22,8 @@ package struct DatabaseSummary: Hashable, Sendable {
     package var isStopped: Bool
     /// The nodes of all its replicas are down.
     package var isUnreachable: Bool = false
+    /// Egress policies keep its replicas from every address outside the cluster, and so from every bucket.
+    package var isConfined: Bool = false
     package var ownRule: DatabaseBackupRule?
     package var clusterRule: DatabaseBackupRule?
     /// In the cluster's target, oldest first.
@@ -38,6 +40,7 @@ package struct DatabaseSummary: Hashable, Sendable {
                 hasData: state.systemId != nil && state.lost == nil, isLost: state.lost != nil,
                 isStopped: database.view.status == .stopped,
                 isUnreachable: !database.replicas.isEmpty && database.replicas.allSatisfy { $0.nodeState == .down },
+                isConfined: try view.confines(state.service, of: database.service.app, database: stored.databaseKey),
                 ownRule: state.backup,
                 clusterRule: state.clusterBackup?.rule, clusterBackups: state.clusterBackup?.backups ?? [])
         }
@@ -46,6 +49,29 @@ package struct DatabaseSummary: Hashable, Sendable {
     /// The databases whose records this write has changed.
     package static func keys(touchedBy touched: Touched, in view: StateView) throws -> [ObjectKey] {
         try touched.keys(StoredState.records).compactMap { try StoredState.find($0, view)?.databaseKey }
+    }
+}
+
+extension ClusterTarget {
+    /// If not, the cluster backs up a copy of the primary's volume.
+    package func takes(_ database: DatabaseSummary) -> Bool { takesDatabases && !database.isConfined }
+}
+
+extension StateView {
+    fileprivate func confines(_ service: String, of app: ObjectKey, database: ObjectKey) throws -> Bool {
+        // A restore deletes its own exception as soon as the database has its data.
+        let exception: String = ImportDraft.policyName("load", database.name)
+        let policies: [EgressPolicyRow] = try egressPolicies(namespace: app.namespace).filter {
+            $0.spec.from.app == app.name && ($0.spec.from.service ?? service) == service && $0.key.name != exception
+        }
+        guard try !policies.isEmpty || egressClosedNamespaces().contains(app.namespace) else { return false }
+        return try !policies.flatMap(\.spec.to).contains { goal in
+            switch goal.place {
+            case .clients: true
+            case .app(let name, _): try externalService(ObjectKey(namespace: app.namespace, name: name)) != nil
+            case .namespace, .allNamespaces: false
+            }
+        }
     }
 }
 
