@@ -69,7 +69,7 @@ extension StateView {
             switch goal.place {
             case .clients: true
             case .app(let name, _): try externalService(ObjectKey(namespace: app.namespace, name: name)) != nil
-            case .namespace, .allNamespaces: false
+            case .namespace: false
             }
         }
     }
