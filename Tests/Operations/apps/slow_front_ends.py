@@ -156,6 +156,12 @@ class OneNode(FrontEndTest):
         (folder / "index.html").write_text("two")
         self.one.cli("up", folder, timeout=300)
         self.assertEqual(self.page(), (81, "two"))
+        self.one.cli("app", "update", self.app, "--env", "WORD=kept", timeout=300)
+        self.assertIn("it is kept", self.one.cli("down", folder).stderr)
+        self.assertEqual(self.one.api("GET", f"/v1/apps/{self.app}")["status"], "stopped")
+        self.one.cli("up", folder, timeout=300)
+        self.assertEqual(self.one.cli("exec", self.app, "--", "sh", "-c", "echo $WORD").stdout, "kept\n")
+        self.one.cli("app", "update", self.app, "--env-rm", "WORD", timeout=300)
         self.one.cli("down", folder, "--yes")
         self.assertEqual(self.one.http("GET", f"/v1/apps/{self.app}")[0], 404)
 

@@ -13,6 +13,7 @@ package struct DownCommand: AsyncParsableCommand {
         commandName: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
         discussion: """
             A secret or config stays too, unless `up` can create it again from the files.
+            An app of only a Dockerfile is just stopped if the cluster has its settings.
 
             Without a Compose file, name the app. Its secrets and configs then stay, and
             --volumes asks before it deletes the mounted volumes that are named APP-*.
@@ -55,6 +56,15 @@ package struct DownCommand: AsyncParsableCommand {
             throw CLIError(
                 .conflict, "`down` deletes the whole app, but service `\(other.name)` belongs to another profile",
                 hint: "leave out --profile, or run `hivemind stop SERVICE`")
+        }
+        if !volumes, target.hasSettingsOnlyInCluster {
+            let watch = RolloutWatch(client: client, app: app, terminal: terminal, timeout: timeout, started: started)
+            var answer: Answer<AppView> = try await client.call(AppAPI.stop, app)
+            if !wait.isNotWaiting, DryRun.current == nil { answer = try await watch.stopped(answer) }
+            try output.show(json: answer.body, names: [app]) { _ in "app `\(app)` stopped\n" }
+            output.note(
+                "only the cluster has its settings, so it is kept; to delete it: hivemind rm \(app)\(output.context)")
+            return output.next("up")
         }
         var plan: ProjectPlan?
         if let project: Project = target.project {

@@ -28,6 +28,21 @@ struct DownTarget {
         }
     }
 
+    /// Whether the folder has only a Dockerfile, and the app has settings that the next `up` could not give it again.
+    var hasSettingsOnlyInCluster: Bool {
+        guard project?.isLoneDockerfile == true, let current, let deployed = current.services.first else {
+            return false
+        }
+        let bare: ServiceSpec = ServiceSpec(name: deployed.name, image: deployed.image)
+        let fields: [Bool] = [
+            deployed.environment != bare.environment, deployed.resources != bare.resources,
+            deployed.command != nil, deployed.entrypoint != nil, deployed.replicas != bare.replicas,
+            deployed.placement != nil, deployed.automation != nil, !deployed.fileKeys.isEmpty,
+            deployed.mounts.contains { !current.isOfImage($0, deployed.name) },
+        ]
+        return fields.contains(true)
+    }
+
     private static func byName(_ options: ProjectOptions, _ client: Client, _ terminal: Terminal) async throws
         -> DownTarget?
     {

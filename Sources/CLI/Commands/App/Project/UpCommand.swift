@@ -56,7 +56,7 @@ package struct UpCommand: AsyncParsableCommand {
     var noBuild = false
     @Option(
         help: ArgumentHelp(
-            "Route a domain, or a host below the cluster domain, to a service until `route rm`; repeatable.",
+            "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.",
             valueName: "domain[=service[:port]]"))
     var domain: [String] = []
     @OptionGroup var route: RouteOption

@@ -118,7 +118,9 @@ struct PruneOptions: ParsableArguments {
                 return [
                     Cell(item.kind.noun), Cell(item.node), Cell(Format.bytes(item.sizeBytes)),
                     Cell(isOfDefault || item.kind == .buildCache ? item.name : "\(item.namespace ?? "")/\(item.name)"),
-                    Cell(origin.map { "\($0): cannot be pulled again" }),
+                    Cell(
+                        origin == "built" && item.name.contains("@")
+                            ? "untagged" : origin.map { "\($0): cannot be pulled again" }),
                 ]
             })
     }

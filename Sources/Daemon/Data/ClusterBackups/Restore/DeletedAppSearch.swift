@@ -25,7 +25,7 @@ struct DeletedAppSearch: Sendable {
                     .conflict, "cannot restore app `\(app)`: it \(row.deleting ? "is still being deleted" : "exists")",
                     hint: row.deleting
                         ? "try again when `hivemind app ls` no longer lists it"
-                        : "restore a copy with --into-namespace, or delete the app and its volumes first")
+                        : "restore a copy with --into-namespace, or delete the app first")
             }
             // The original may still run there, with the same domains and the same backup targets.
             guard try view.version(StoredTarget.records, StoredTarget.key(of: target)) != nil else {
