@@ -6,7 +6,7 @@ internal import Model
 
 package struct AppRestart: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "restart", abstract: "Restart an app by replacing its tasks one by one.",
+        commandName: "restart", abstract: "Restart the containers of an app one by one.",
         discussion: "Examples:\n  hivemind app restart web\n  hivemind app restart shop/db")
 
     @OptionGroup package var apps: AppNamesArgument

@@ -92,19 +92,14 @@ struct AppExport: AsyncParsableCommand {
     }
 
     private static func routes(of app: AppView, _ client: Client) async throws -> [ProjectRoute] {
-        do {
-            let all = try await client.call(RouteAPI.list)
-            // The list has the ports that the daemon chose, and lacks the changes that a rollout has yet to make.
-            let declared: [ProjectRoute] = CurrentApp.specs(of: app).flatMap { $0.routes ?? [] }
-                .map { ProjectRoute(address: $0.webAddress, spec: $0.spec) }
-            let manual: [ProjectRoute] = all.value.items.filter { route in
-                route.namespace == app.namespace && route.spec.app == app.name && route.declared != true
-                    && !declared.contains { $0.address == route.address }
-            }.map { ProjectRoute(address: $0.address, spec: $0.spec) }
-            return (declared + manual).sorted { $0.address < $1.address }
-        } catch let error as CLIError where error.exit == .notFound {
-            // A daemon of 0.1.0 has none.
-            return []
-        }
+        let all = try await client.call(RouteAPI.list)
+        // The list has the ports that the daemon chose, and lacks the changes that a rollout has yet to make.
+        let declared: [ProjectRoute] = CurrentApp.specs(of: app).flatMap { $0.routes ?? [] }
+            .map { ProjectRoute(address: $0.webAddress, spec: $0.spec) }
+        let manual: [ProjectRoute] = all.value.items.filter { route in
+            route.namespace == app.namespace && route.spec.app == app.name && route.declared != true
+                && !declared.contains { $0.address == route.address }
+        }.map { ProjectRoute(address: $0.address, spec: $0.spec) }
+        return (declared + manual).sorted { $0.address < $1.address }
     }
 }

@@ -86,6 +86,11 @@ package struct DownCommand: AsyncParsableCommand {
         let hasDeclarations: Bool = current?.services.contains { $0.automation != nil } ?? false
         // The runs of declared schedules are deleted with the app, and hold its volumes until they are gone.
         let jobs: [String] = hasDeclarations ? try await Self.scheduledRuns(of: key, client) : []
+        // A token that may not list routes can still delete its app.
+        let routes: [WebRouteView] = (try? await client.call(RouteAPI.list).value.items) ?? []
+        let manual: [WebRouteView] = routes.filter {
+            $0.namespace == namespace && $0.spec.app == app && $0.declared != true
+        }
         var reply: APIReply?
         do { reply = try await client.send(AppAPI.delete, app) } catch let error
             as CLIError where error.exit == .notFound
@@ -137,6 +142,10 @@ package struct DownCommand: AsyncParsableCommand {
         if let plan { keptFiles = try await removeFiles(of: plan, current, client) }
         if let reply { try output.show(json: reply.body, names: [app]) { _ in "app `\(app)` deleted\n" } }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
+        if !manual.isEmpty {
+            output.note(
+                "also deleted: the routes that no file declares, \(EachOf.list(manual.map(\.address.description)))")
+        }
         let anonymous = volumes ? [] : own.filter { plan?.isAnonymous($0) == true },
             kept = own.filter { !anonymous.contains($0) }
         if !anonymous.isEmpty {
