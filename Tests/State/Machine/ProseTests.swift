@@ -63,8 +63,8 @@ import Testing
         expectEqual((try other.digest() == fixture.state.digest()), (level == .level7))
     }
 
-    @Test(arguments: [(FeatureLevel.level8, "app rm web"), (.level9, "app rm web --namespace team")])
-    func `a stored hint names the namespace from level 9 on`(level: FeatureLevel, command: String) throws {
+    @Test(arguments: [(FeatureLevel.level6, "app delete web"), (.level7, "app rm web --namespace team")])
+    func `a stored hint names the namespace from level 7 on`(level: FeatureLevel, command: String) throws {
         let (fixture, key) = (try fixture(at: level), ObjectKey(namespace: "team", name: "web"))
         try fixture.apply(.putApp(PutApp(spec: AppSpec(key: key, services: [F.service("web")]))))
         let refusal: Problem? = try fixture.refusal(.removeExternalService(ExternalServiceChange(service: key)))
