@@ -39,7 +39,7 @@ struct TotalRows {
             return last
         }
         guard !candidates.isEmpty, !numbers.isEmpty else { return nil }
-        let isTotal = "n IN (\(candidates.keys.map { String($0) }.joined(separator: ", ")))"
+        let ends = candidates.keys.map { String($0) }.joined(separator: ", ")
         let matches = numbers.map { $0 + "::DOUBLE" }.map { value in
             let (all, own) = ("sum(\(value))", "sum(\(value)) FILTER (is_total)")
             let parts = "count(*) FILTER (NOT is_total AND \(value) != 0)"
@@ -47,8 +47,9 @@ struct TotalRows {
                 + "OR sum(\(parts)) OVER () > 1 AND abs(sum(\(all)) OVER () / \(own) - 2) < 1e-4"
         }
         let query = """
-            SELECT max(n) AS number FROM (SELECT *, count(*) FILTER (is_total) OVER (ORDER BY n DESC) AS section
-                FROM (SELECT *, \(isTotal) AS is_total FROM (SELECT *, row_number() OVER () AS n FROM \(table))))
+            SELECT max(n) AS number FROM (SELECT *, n IS NOT DISTINCT FROM section AS is_total
+                FROM (SELECT *, row_number() OVER () AS n FROM \(table))
+                ASOF LEFT JOIN (SELECT unnest([\(ends)]) AS section) ON n <= section)
             GROUP BY section QUALIFY \(matches.joined(separator: " OR ")) ORDER BY 1
             """
         let totals = try engine.run(query).compactMap { $0["number"]?.integer }.map { Int($0) }
