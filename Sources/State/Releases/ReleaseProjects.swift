@@ -41,6 +41,19 @@ public struct ReleaseProject: Hashable, Codable, Sendable {
     }
 }
 
+extension [ServiceRow] {
+    /// Leaves out the digests that the automatic update of another service with the same image changes.
+    public var withoutSharedUpdates: [ServiceRow] {
+        let updated: [ServiceSpec] = filter { !$0.removed && $0.spec.automation?.autoUpdate != nil }.map(\.spec)
+        let images: Set<String> = Set(updated.flatMap(\.containers).map(\.image))
+        return map { row in
+            var row: ServiceRow = row
+            if row.spec.containers.contains(where: { images.contains($0.image) }) { row.spec.forgetImageDigests() }
+            return row
+        }
+    }
+}
+
 extension StateView {
     /// - Returns: nil if no kept release comes from a Compose project.
     public func project(of app: ObjectKey, release: Int = .max) throws -> StoredRecord<ObjectPart, ReleaseProject>? {
@@ -51,7 +64,10 @@ extension StateView {
 
     /// Lists the changes to an app since its project was deployed. Autoscaling does not count.
     public func drift(of app: ObjectKey, from project: ReleaseProject) throws -> [String] {
-        let present: [ReleaseProject.Service] = try ReleaseProject(try services(of: app)).services
+        let rows: [ServiceRow] = try services(of: app)
+        let present: [ReleaseProject.Service] = try ReleaseProject(rows).services
+        // A project from before level 9 has the digests of the services that share an automatic update.
+        let unpinned: Set<String> = Set(try ReleaseProject(rows.withoutSharedUpdates).services.map(\.settings))
         let scaled: Set<String> = Set(try autoscalers(of: app).map(\.service))
         let sized: Set<String> = Set(try serviceSizes(of: app).map(\.service))
         return Set((present + project.services).map(\.name)).sorted().compactMap { (name: String) -> String? in
@@ -59,7 +75,8 @@ extension StateView {
                 return "service `\(name)` was added"
             }
             guard let new = present.first(where: { $0.name == name }) else { return "service `\(name)` was removed" }
-            if new.settings != old.settings || new.resources != old.resources && !sized.contains(name) {
+            let isSame: Bool = new.settings == old.settings || unpinned.contains(old.settings)
+            if !isSame || new.resources != old.resources && !sized.contains(name) {
                 return "service `\(name)` was changed"
             }
             guard new.replicas != old.replicas, !scaled.contains(name) else { return nil }
@@ -83,7 +100,9 @@ extension Applier {
         guard level >= .level7 else { return .refused(LevelGap(.level7, since: level, []).problem) }
         let outcome: Applied.Outcome = try putAppWithFiles(change)
         guard case .done = outcome else { return outcome }
-        try keep(try ReleaseProject(try serviceRows(key)), sealed: project.sealed, of: key)
+        let rows: [ServiceRow] = try serviceRows(key)
+        try keep(
+            try ReleaseProject(level >= .level9 ? rows.withoutSharedUpdates : rows), sealed: project.sealed, of: key)
         return outcome
     }
 

@@ -91,8 +91,8 @@ class OneNode(FrontEndTest):
         self.assertEqual(self.read(), "two")
 
         self.repo.push(project("three"))
-        self.assertIn("known after the build", self.up("--build", "--dry-run").stdout)
-        self.assertIn("add --build", self.up().stderr)
+        self.assertIn("known after the build", self.up("--dry-run").stdout)
+        self.up("--no-build")
         self.assertEqual(self.read(), "two")
 
     def test_a_deploy_runs_its_own_build_and_not_the_namespaces_image_of_that_name(self):
@@ -157,8 +157,8 @@ class OneNode(FrontEndTest):
         self.one.cli("up", folder, timeout=300)
         self.assertEqual(self.page(), (81, "two"))
         self.one.cli("app", "update", self.app, "--env", "WORD=kept", timeout=300)
-        self.assertIn("it is kept", self.one.cli("down", folder).stderr)
-        self.assertEqual(self.one.api("GET", f"/v1/apps/{self.app}")["status"], "stopped")
+        self.assertIn("it is kept", self.one.cli("down", self.app, cwd=folder.parent).stderr)
+        self.assertTrue(self.one.api("GET", f"/v1/apps/{self.app}")["stopped"])
         self.one.cli("up", folder, timeout=300)
         self.assertEqual(self.one.cli("exec", self.app, "--", "sh", "-c", "echo $WORD").stdout, "kept\n")
         self.one.cli("app", "update", self.app, "--env-rm", "WORD", timeout=300)

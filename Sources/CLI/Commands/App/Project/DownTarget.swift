@@ -68,11 +68,11 @@ struct DownTarget {
         return DownTarget(name: name, current: current, project: nearest)
     }
 
-    /// Nil if there is no Compose file.
+    /// Nil if there is no Compose file, and `options` names no folder with a Dockerfile.
     private static func load(_ options: ProjectOptions, _ terminal: Terminal) throws -> Project? {
         var request: ComposeRequest = try options.request(terminal)
         request.isForNames = true
-        do { return try request.load(LocalFiles.real.access) } catch {
+        do { return try request.load(options.directory == nil ? LocalFiles.real.access : request.localFiles) } catch {
             guard error.faults.allSatisfy({ $0.code == .noProject }) else {
                 throw CLIError.faults(error)
             }

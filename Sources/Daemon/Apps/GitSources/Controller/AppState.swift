@@ -33,6 +33,10 @@ extension StateView {
             automatic[row.service] = ["replicas"]
         }
         for row in try serviceSizes(of: key) { automatic[row.service, default: []].append("resources.") }
+        let rows: [ServiceRow] = try services(of: key)
+        for (row, unpinned) in zip(rows, rows.withoutSharedUpdates) where row.spec != unpinned.spec {
+            automatic[row.name, default: []].append("image_")
+        }
         return try AppFingerprint(specs, objects: objects, automatic: automatic)
     }
 }

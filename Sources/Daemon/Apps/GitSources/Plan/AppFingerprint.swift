@@ -8,7 +8,7 @@ package struct AppFingerprint: Hashable, Codable, Sendable {
 
     private var services: [String: [String: String]] = [:]
     private var objects: [String: String]
-    /// By service: prefixes of the fields that autoscaling changes.
+    /// By service: prefixes of the fields that autoscaling and automatic updates change.
     private var automatic: [String: [String]]
 
     /// - Parameter objects: the content of the app's routes and configs, by a name such as "route a.example".
