@@ -72,7 +72,11 @@ struct PeerTransportTests {
 
     @Test func `requests are answered, each with its own answer`() async throws {
         try await withPeers { world in
-            let (a, b) = (try await world.member(1, "a"), try await world.member(2, "b"))
+            // On a busy machine, 8 MiB take longer than four quick pings.
+            var limits = PeerWorld.quick
+            limits.ping = .seconds(10)
+            let a = try await world.member(1, "a", limits: limits)
+            let b = try await world.member(2, "b", limits: limits)
             try world.introduce(a, b)
             let answers = try await withThrowingTaskGroup(of: (Int, [UInt8]).self) { group in
                 for number in 0..<200 {

@@ -45,6 +45,8 @@ extension Deployer {
     {
         let caller: Caller? = try RequestContext.required()?.caller
         if let caller { try Authorization.judge(caller, .write, .app, namespace: key.namespace) }
+        // A new node raises its feature level in its first second, and the checks below need the final one.
+        _ = try await backend.hasLevel7()
         let (version, present): (UInt64?, [ServiceSpec]) = try await backend.reader.read { view in
             if let delay = try Apps.delayOfDeletion(of: key, in: view) {
                 throw Problem(.conflict, "app `\(key)` is being deleted: \(delay.message)", hint: delay.hint)
