@@ -4,7 +4,7 @@ package import APIModel
 package import Model
 
 extension ServiceAction {
-    /// Nobody stopped what ended by itself, so `start` runs it again with a restart.
+    /// A service that has exited is not marked as stopped, so `start` restarts it.
     /// - Parameter service: nil for the whole app.
     /// - Returns: the answer to the last request.
     package func send(to app: String, service: String? = nil, _ client: Client) async throws -> Answer<AppView> {
