@@ -19,6 +19,8 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
     case level9 = 9
 
     public static let first = Self.level4
+    /// The level of the previous release.
+    public static let previous: Self = .level8
     /// Of this program.
     public static let newest = Self.level9
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// RFC 9457 `application/problem+json`.
-public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertible {
+public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertible, Advising {
     public enum Code: String, Codable, Sendable, CaseIterable {
         case badRequest = "bad_request"
         case invalidName = "invalid_name"
@@ -57,6 +57,8 @@ public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertib
     public var title: String
     public var detail: String
     public var hint: String?
+    /// The commands in `hint`, as data.
+    public var actions: [FixAction]?
     public var requestId: String?
     /// Of `compacted`: the oldest index after which events are kept, and the applied index of the node that answers.
     public var oldestIndex: UInt64?
@@ -78,6 +80,11 @@ public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertib
         self.hint = hint
         status = code.status
         title = code.rawValue.split(separator: "_").joined(separator: " ")
+    }
+
+    public init(_ code: Code, _ detail: String, advice: Hint?) {
+        self.init(code, detail)
+        self.advice = advice
     }
 
     public var description: String { hint.map { "\(detail)\nhint: \($0)" } ?? detail }

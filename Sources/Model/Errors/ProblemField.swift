@@ -24,8 +24,7 @@ extension Problem {
     }
 
     public func at(_ fields: [Field]) -> Problem {
-        // The state stores its refusals, and released programs store them without fields.
-        guard !Wording.isReleased, !fields.isEmpty else { return self }
+        guard !fields.isEmpty else { return self }
         var problem: Problem = self
         problem.fields = fields
         return problem

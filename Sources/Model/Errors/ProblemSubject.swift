@@ -42,17 +42,13 @@ extension Problem {
         }
     }
 
-    // The state stores its refusals, and released programs store them without these fields. See `Wording`.
-
     public func because(_ cause: Cause) -> Problem {
-        guard !Wording.isReleased else { return self }
         var problem = self
         problem.cause = cause
         return problem
     }
 
     public func about(_ subject: Subject, ownedBy owner: Subject? = nil) -> Problem {
-        guard !Wording.isReleased else { return self }
         var problem = self
         problem.subject = subject
         problem.owner = owner

@@ -4,7 +4,7 @@
 ///
 /// `code` is for programs and comes from a closed list; `message` names the object and what failed; `hint` says what
 /// to do next.
-public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible {
+public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible, Advising {
     public enum Code: String, Codable, Sendable, CaseIterable {
         // Images
         case imageNotFound = "image_not_found"
@@ -74,6 +74,8 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible {
     public var code: Code
     public var message: String
     public var hint: String?
+    /// The commands in `hint`, as data.
+    public var actions: [FixAction]?
     /// Narrows down `code`; test it with `has`. Prefer a new cause to a new code, which released clients cannot decode.
     public var cause: Problem.Cause?
     /// The name of the object that `cause` refers to.
@@ -87,6 +89,11 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible {
         self.hint = hint
         self.cause = cause
         self.subject = subject
+    }
+
+    public init(_ code: Code, _ message: String, advice: Hint?, cause: Problem.Cause? = nil, subject: String? = nil) {
+        self.init(code, message, cause: cause, subject: subject)
+        self.advice = advice
     }
 
     public var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }

@@ -23,7 +23,7 @@ public struct EgressPolicySpec: Hashable, Codable, Sendable {
             throw Problem(
                 .invalidSpec, "an egress policy needs 1 to \(Self.goalsMax) destinations, not \(goals.count)",
                 hint:
-                    "list them with --to; to deny all destinations, use `\(Spelling.networkPolicyShort) default deny --egress`"
+                    "list them with --to; to deny all destinations, use `network policy default deny --egress`"
             ).at("to")
         }
         let from = try Problem.at("from", PolicyTarget(caller))

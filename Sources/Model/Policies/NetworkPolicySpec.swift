@@ -31,7 +31,7 @@ public struct NetworkPolicySpec: Hashable, Codable, Sendable {
         guard (1...Self.callersMax).contains(callers.count) else {
             throw Problem(
                 .invalidSpec, "a network policy needs 1 to \(Self.callersMax) callers, not \(callers.count)",
-                hint: "list them with --from; to deny all callers, use `\(Spelling.networkPolicy) default deny`"
+                hint: "list them with --from; to deny all callers, use `network policy default deny`"
             ).at("from")
         }
         var known: [PolicyCaller] = []

@@ -122,12 +122,10 @@ extension NamespaceQuota {
             let (more, raise) = (measure.number(growth), "hivemind quota set \(namespace) \(measure.flag(new))")
             return Problem(
                 .conflict,
-                worded(
-                    "\(quota): it uses \(number), and this change needs \(more) more",
-                    was: "\(quota): \(taken), and this takes \(more) more") + Self.explanation(measure, after),
-                hint: worded(
-                    "run `hivemind quota info \(namespace)` to see the usage, or ask an admin to raise the limit: \(raise)",
-                    was: "`hivemind quota info \(namespace)` shows what has them; an admin allows more: \(raise)"))
+                "\(quota): it uses \(number), and this change needs \(more) more" + Self.explanation(measure, after),
+                hint:
+                    "run `hivemind quota info \(namespace)` to see the usage, or ask an admin to raise the limit: \(raise)"
+            )
         }
         return nil
     }
@@ -187,21 +185,13 @@ extension NamespaceQuota {
     ) -> Problem {
         let (what, flag, key) =
             measure == .cpu
-            ? (worded("CPU", was: "processor time"), "--reserve-cpu 0.25", "cpus")
+            ? ("CPU", "--reserve-cpu 0.25", "cpus")
             : ("memory", "--reserve-memory 256m", "memory")
         return Problem(
             .conflict,
-            worded(
-                "namespace `\(namespace)` has a \(what) quota, but service `\(service.name)` of app `\(service.app)` "
-                    + "has no \(what) reservation or limit",
-                was:
-                    "namespace `\(namespace)` has a quota of \(what), and service `\(service.name)` of `\(service.app)` does not say "
-                    + "how much each of its tasks needs"),
-            hint: worded(
-                "add \(flag), or deploy.resources.reservations.\(key) in a Compose file, or set a limit",
-                was:
-                    "say it with \(flag), in a Compose file with deploy.resources.reservations.\(key); a limit counts as well"
-            )
+            "namespace `\(namespace)` has a \(what) quota, but service `\(service.name)` of app `\(service.app)` "
+                + "has no \(what) reservation or limit",
+            hint: "add \(flag), or deploy.resources.reservations.\(key) in a Compose file, or set a limit"
         )
     }
 

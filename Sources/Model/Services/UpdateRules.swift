@@ -78,23 +78,17 @@ extension ServiceSpec {
     /// Why a release of it cannot run whole beside the one before, with the requests of the other; nil when it can.
     public var obstacleBeside: String? {
         if hasReplicaVolumes || hasWritableVolume {
-            return worded(
-                "it has a writable volume or host path, which two releases cannot share",
-                was: "it writes a volume or path, which two releases must not do")
+            return "it has a writable volume or host path, which two releases cannot share"
         }
         if let port = hostPorts.first {
-            return worded(
-                "only one task per node can use host port \(port.hostPort)",
-                was: "port \(port.hostPort) of a node is for one task alone")
+            return "only one task per node can use host port \(port.hostPort)"
         }
-        if isGlobal { return worded("it is a global service", was: "it has one task on every node") }
+        if isGlobal { return "it is a global service" }
         if !isInCluster {
-            return worded(
-                "it has no IP address of its own, so its traffic cannot be switched",
-                was: "it has no address of its own that requests could be kept from")
+            return "it has no IP address of its own, so its traffic cannot be switched"
         }
         return update?.order == .stopFirst
-            ? worded("its update order is stop-first", was: "old tasks are to end first") : nil
+            ? "its update order is stop-first" : nil
     }
 }
 

@@ -73,7 +73,7 @@ extension ACMESettings {
         guard let eabKeyId, let eabSecret else {
             throw Problem(
                 .badRequest, "external account binding needs both eab_key_id and eab_secret",
-                hint: "specify both: `hivemind \(Spelling.acme) --eab-kid ID --eab-secret SECRET`"
+                hint: "specify both: `hivemind route acme --eab-kid ID --eab-secret SECRET`"
             ).at(eabKeyId == nil ? "eab_key_id" : "eab_secret")
         }
         guard (1...1024).contains(eabKeyId.utf8.count), eabKeyId.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {

@@ -78,7 +78,7 @@ extension RolloutView {
                 "release \(release) is healthy on \(updated) of \(plural(total, "replica")) and is waiting as a "
                     + "canary",
                 hint:
-                    "run `hivemind \(Spelling.promote) \(app)` to update all replicas, or `hivemind \(Spelling.abort) \(app)` to "
+                    "run `hivemind rollout promote \(app)` to update all replicas, or `hivemind rollout abort \(app)` to "
                     + "roll back")
         case .paused:
             let cause = reason.map { ": \($0.message)" } ?? ""
@@ -86,7 +86,7 @@ extension RolloutView {
                 reason?.code ?? .waiting,
                 "release \(release) is paused at \(updated) of \(plural(total, "replica"))\(cause)",
                 hint:
-                    "run `hivemind rollout resume \(app)` to continue, or `hivemind \(Spelling.abort) \(app)` to roll "
+                    "run `hivemind rollout resume \(app)` to continue, or `hivemind rollout abort \(app)` to roll "
                     + "back")
         }
     }

@@ -75,8 +75,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no alert \(Validation.shown(change.id))",
-                    hint: worded(
-                        "run `hivemind alert ls` to list the alerts", was: "`hivemind alert ls` shows what there is")))
+                    hint: "run `hivemind alert ls` to list the alerts"))
         }
         return .done(.changed)
     }
@@ -106,9 +105,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "limit of \(known.count) notification targets reached",
-                        was: "there are \(known.count) places already"), hint: "hivemind notify rm NAME"))
+                    "limit of \(known.count) notification targets reached", hint: "hivemind notify rm NAME"))
         }
         try db.run(
             """
@@ -136,12 +133,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound,
-                    worded(
-                        "no notification target \(Validation.shown(change.name))",
-                        was: "nobody named \(Validation.shown(change.name)) is told of alerts"),
-                    hint: worded(
-                        "run `hivemind notify ls` to list the notification targets",
-                        was: "`hivemind notify ls` shows who is")))
+                    "no notification target \(Validation.shown(change.name))",
+                    hint: "run `hivemind notify ls` to list the notification targets"))
         }
         try db.run("DELETE FROM notify_jobs WHERE target = ?", [change.name])
         try db.run("DELETE FROM notify_alerts WHERE target = ?", [change.name])

@@ -18,7 +18,7 @@ extension Applier {
     func unknownApp(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no app `\(key)`",
-            hint: worded("run `hivemind app ls` to list the apps", was: "`hivemind app ls` shows what there is"))
+            hint: "run `hivemind app ls` to list the apps")
     }
 
     func check(_ condition: Precondition, version: UInt64?, what: String) -> Problem? {
@@ -28,7 +28,7 @@ extension Applier {
             version.map {
                 Problem(
                     .preconditionFailed,
-                    worded("\(what) already exists (version ID \($0))", was: "\(what) exists already (version \($0))"))
+                    "\(what) already exists (version ID \($0))")
             }
         case .version(let wanted):
             version == wanted
@@ -36,13 +36,9 @@ extension Applier {
                 : Problem(
                     .preconditionFailed,
                     version.map {
-                        worded(
-                            "\(what) has version ID \($0), not \(wanted)",
-                            was: "\(what) has version \($0), not \(wanted)")
+                        "\(what) has version ID \($0), not \(wanted)"
                     } ?? "\(what) does not exist",
-                    hint: worded(
-                        "read the current version and apply your change to it",
-                        was: "read it again and repeat the change on what you find"))
+                    hint: "read the current version and apply your change to it")
         }
     }
 }

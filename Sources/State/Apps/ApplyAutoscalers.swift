@@ -24,10 +24,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .badRequest,
-                    worded(
-                        "cannot autoscale service `\(change.service)` of app `\(key)`: it is global and runs "
-                            + "one task on every node",
-                        was: "service `\(change.service)` of app `\(key)` is global: it has one task on every node"),
+                    "cannot autoscale service `\(change.service)` of app `\(key)`: it is global and runs "
+                        + "one task on every node",
                     hint: "deploy it with --mode replicated"))
         }
         if level >= .level7 { try forgetUnusableRules(of: key) }

@@ -68,13 +68,9 @@ extension Applier {
                 guard let heir = heirs.first(where: users.contains) else { continue }
                 let problem = Problem(
                     .conflict,
-                    worded(
-                        "volume `\(name)` holds the data of app `\(heir)`, which was renamed from "
-                            + "`\(key.name)`",
-                        was: "volume `\(name)` has the data of app `\(heir)`, which was called `\(key.name)`"),
-                    hint: worded(
-                        "specify another volume for this app: --volume NAME:\(mount.target)",
-                        was: "name another one for this app: --volume NAME:\(mount.target)"))
+                    "volume `\(name)` holds the data of app `\(heir)`, which was renamed from "
+                        + "`\(key.name)`",
+                    hint: "specify another volume for this app: --volume NAME:\(mount.target)")
                 guard try StateMachine.level(db) >= .level7 else { return problem }
                 return problem.about(
                     .init(kind: "volume", name: name, namespace: key.namespace),

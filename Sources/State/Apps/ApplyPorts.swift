@@ -22,7 +22,7 @@ extension Applier {
                 if let owner = try owner(of: name, for: port.mode, besides: key) {
                     return Problem(
                         .portConflict, "port \(name) is published by app `\(owner)`",
-                        hint: "choose another host port" + Advice.text("", was: " or delete that app")
+                        hint: "choose another host port" + ""
                     ).about(
                         Problem.Subject(kind: "port", name: "\(name)"), ownedBy: Problem.Subject(kind: "app", owner))
                 }

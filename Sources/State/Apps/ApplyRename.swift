@@ -84,7 +84,7 @@ extension Applier {
         note(.app, key, .deleted)
         note(.app, names.new, .created)
         try happened(
-            .app, names.new, "renamed", detail: worded("previous name: \(key.name)", was: "it was called \(key.name)"))
+            .app, names.new, "renamed", detail: "previous name: \(key.name)")
         touched.apps.formUnion([key, names.new])
         return .done(.changed)
     }
@@ -102,41 +102,29 @@ extension Applier {
         if let other = try appRow(new) {
             return Problem(
                 .conflict,
-                worded("app `\(new)` already exists", was: "there is an app `\(new)` already")
-                    + (other.deleting ? worded(" and is being deleted", was: ", which is being deleted") : ""),
+                "app `\(new)` already exists"
+                    + (other.deleting ? " and is being deleted" : ""),
                 hint: other.deleting
                     ? "try again when `hivemind app ls` no longer shows it"
-                    : worded(
-                        "choose another name, or rename that app first: hivemind app rename \(new.name) NAME",
-                        was: "choose another name, or give that app one first: hivemind app rename \(new.name) "
-                            + "NAME"))
+                    : "choose another name, or rename that app first: hivemind app rename \(new.name) NAME")
         }
         if let problem = try refusal(ofNaming: new) { return problem }
         if let rollout = try currentRollout(old), rollout.state == .running {
             let rests = try guide(of: rollout)?.rest != nil
             return Problem(
                 .conflict,
-                worded(
-                    "cannot rename app `\(old)` during the rollout of release \(rollout.release)",
-                    was: "release \(rollout.release) of app `\(old)` is coming in"),
+                "cannot rename app `\(old)` during the rollout of release \(rollout.release)",
                 hint: rests
-                    ? worded(
-                        "finish the rollout first: `hivemind \(Spelling.promote) \(old.name)` or `hivemind \(Spelling.abort) "
-                            + "\(old.name)`",
-                        was: "decide about it first: `hivemind app promote \(old.name)` or `hivemind app abort "
-                            + "\(old.name)`")
-                    : worded(
-                        "try again after the rollout; run `hivemind app info \(old.name)` to see its progress",
-                        was: "try again when it is there: `hivemind app info \(old.name)` says how far it is"))
+                    ? "finish the rollout first: `hivemind rollout promote \(old.name)` or `hivemind rollout abort "
+                        + "\(old.name)`"
+                    : "try again after the rollout; run `hivemind app info \(old.name)` to see its progress")
         }
         // Both would have one name.
         guard names.hasService, try hasService(new.name, of: old) else { return nil }
         return Problem(
             .conflict,
-            worded(
-                "an earlier release of app `\(old)` has both a service `\(new.name)` and a service "
-                    + "`\(old.name)`",
-                was: "an earlier release of app `\(old)` has a service `\(new.name)` beside `\(old.name)`"),
+            "an earlier release of app `\(old)` has both a service `\(new.name)` and a service "
+                + "`\(old.name)`",
             hint: "choose another name")
     }
 

@@ -15,11 +15,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .badRequest,
-                    worded(
-                        "cannot scale service `\(change.service)` of app `\(change.app)`: it is global and "
-                            + "runs one task on every eligible node",
-                        was: "service `\(change.service)` of app `\(change.app)` is global: one task runs on "
-                            + "every node that fits"),
+                    "cannot scale service `\(change.service)` of app `\(change.app)`: it is global and "
+                        + "runs one task on every eligible node",
                     hint: "deploy it with --mode replicated, or choose its nodes with --constraint"))
         }
         if service.replicas == change.replicas { return .done(.unchanged) }

@@ -42,9 +42,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no service `\(change.service)`",
-                    hint: worded(
-                        "use one of its services: \(names.joined(separator: ", "))",
-                        was: "it has \(names.joined(separator: ", "))")))
+                    hint: "use one of its services: \(names.joined(separator: ", "))"))
         }
         let isStopped = try StateView(db: db).stopTime(of: key) != nil
         switch change.action {

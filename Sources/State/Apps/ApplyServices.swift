@@ -32,10 +32,8 @@ extension Applier {
             else {
                 return Problem(
                     .conflict,
-                    worded(
-                        "no free virtual IP address for service `\(spec.name)`",
-                        was: "no virtual address is free for service `\(spec.name)`"),
-                    hint: worded("delete unused apps", was: "delete apps no longer needed"))
+                    "no free virtual IP address for service `\(spec.name)`",
+                    hint: "delete unused apps")
             }
             vip = address
         }

@@ -31,19 +31,15 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded(
-                            "a rotation of the cluster's certificate authority is already in progress",
-                            was: "another exchange of the cluster's authority is under way"),
-                        hint: worded(
-                            "see which nodes it is waiting for: hivemind security certs status",
-                            was: "see whom it waits for: hivemind security certs status")))
+                        "a rotation of the cluster's certificate authority is already in progress",
+                        hint: "see which nodes it is waiting for: hivemind security certs status"))
             }
             guard authorities.contains(where: { $0.phase == .issuing }) else {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded("the cluster has no certificate authority", was: "the cluster has no authority"),
-                        hint: worded("create one: hivemind cluster init", was: "hivemind cluster init makes one")))
+                        "the cluster has no certificate authority",
+                        hint: "create one: hivemind cluster init"))
             }
             authority.phase = .coming
             return try putAuthority(authority)
@@ -80,9 +76,7 @@ extension Applier {
             if let known, known.shown.serial != shown.serial {
                 try happened(
                     .node, ObjectKey(namespace: "", name: name), "renewed",
-                    detail: worded(
-                        "node certificate, valid until \(shown.notAfter)",
-                        was: "its certificate, until \(shown.notAfter)"))
+                    detail: "node certificate, valid until \(shown.notAfter)")
             }
             // What was asked for is done with when another serial is shown.
             let renew = known?.renewSerial == shown.serial ? known?.renewSerial : nil

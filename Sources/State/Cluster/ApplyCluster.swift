@@ -24,10 +24,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .badRequest,
-                    worded(
-                        "invalid node down timeout: \(milliseconds) ms",
-                        was: "a node cannot be down after \(milliseconds) ms"),
-                    hint: worded("specify a value between 3 seconds and 1 hour", was: "between 3 seconds and an hour")))
+                    "invalid node down timeout: \(milliseconds) ms",
+                    hint: "specify a value between 3 seconds and 1 hour"))
         }
         try db.run("UPDATE meta SET down_after_ms = ? WHERE id = 1", [milliseconds])
         return .done(.changed)
@@ -106,14 +104,9 @@ extension Applier {
         guard count < 2 else {
             return Problem(
                 .conflict,
-                worded(
-                    "cannot change traffic encryption after other nodes have joined: the cluster has "
-                        + "\(count) nodes",
-                    was: "whether nodes encrypt their traffic is decided before others join: there are "
-                        + "\(count)"),
-                hint: worded(
-                    "enable it before other nodes join: hivemind cluster init --encrypt",
-                    was: "on a node that is alone: hivemind cluster init --encrypt"))
+                "cannot change traffic encryption after other nodes have joined: the cluster has "
+                    + "\(count) nodes",
+                hint: "enable it before other nodes join: hivemind cluster init --encrypt")
         }
         guard isEncrypted else {
             try db.run("DELETE FROM settings WHERE name = 'encryption'")
@@ -127,14 +120,12 @@ extension Applier {
     func refusal(ofOverlayPort port: UInt16) throws -> Problem? {
         guard port > 0 else {
             return Problem(
-                .badRequest, worded("invalid overlay port 0", was: "0 is not a port"), hint: "for example 4790")
+                .badRequest, "invalid overlay port 0", hint: "for example 4790")
         }
         if try StateView(db: db).settings().nodePorts.contains(port) {
             return Problem(
                 .portConflict,
-                worded(
-                    "UDP port \(port) is reserved for other traffic between nodes",
-                    was: "nodes have UDP port \(port) for other traffic of theirs"),
+                "UDP port \(port) is reserved for other traffic between nodes",
                 hint: "choose another overlay port")
         }
         let owner = try db.row(
@@ -158,20 +149,14 @@ extension Applier {
         guard nodes.count == 1, var node = nodes.first else {
             return Problem(
                 .conflict,
-                worded(
-                    "cannot change the address ranges after other nodes have joined: the cluster has "
-                        + "\(nodes.count) nodes",
-                    was: "the address ranges of a cluster of \(nodes.count) nodes cannot change"))
+                "cannot change the address ranges after other nodes have joined: the cluster has "
+                    + "\(nodes.count) nodes")
         }
         if let app = try view.apps().first {
             return Problem(
                 .conflict,
-                worded(
-                    "cannot change the address ranges while apps exist, such as `\(app.key.name)`",
-                    was: "the address ranges cannot change while there are apps: `\(app.key.name)`"),
-                hint: worded(
-                    "delete all apps first; run `hivemind app ls` to list them",
-                    was: "delete them first: hivemind app ls"))
+                "cannot change the address ranges while apps exist, such as `\(app.key.name)`",
+                hint: "delete all apps first; run `hivemind app ls` to list them")
         }
         try db.run(
             "UPDATE meta SET container_range = ?, virtual_range = ? WHERE id = 1",

@@ -28,9 +28,7 @@ extension Applier {
             try happened(
                 .node, ObjectKey(namespace: "", name: node.name),
                 has.contains(held.device) ? "device_back" : "device_gone",
-                detail: worded(
-                    "\(held.device), used by task \(held.task) of app `\(held.app)`",
-                    was: "\(held.device), which task \(held.task) has"))
+                detail: "\(held.device), used by task \(held.task) of app `\(held.app)`")
         }
         // The node is another one for whoever chose it before.
         try db.run("UPDATE nodes SET changed_index = ? WHERE id = ?", [version, node.id.raw])

@@ -19,14 +19,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "nodes `\(ownerName)` and `\(node.name)` have the same encryption key",
-                        was: "node \(owner.text("node")) encrypts with the same key as `\(node.name)`"),
-                    hint: worded(
-                        "one node has a copy of the other's data directory: empty that directory and join "
-                            + "the node again",
-                        was: "one has a copy of the other's data directory: give it an empty one, and let it join "
-                            + "again")))
+                    "nodes `\(ownerName)` and `\(node.name)` have the same encryption key",
+                    hint: "one node has a copy of the other's data directory: empty that directory and join "
+                        + "the node again"))
         }
         try db.run(
             "INSERT OR REPLACE INTO node_keys VALUES (?, ?, ?)", [node.id.raw, key, Int(change.end.port)])

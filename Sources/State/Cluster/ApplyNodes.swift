@@ -18,9 +18,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "subnet \(subnet) belongs to node `\(other.text("name"))`",
-                    hint: worded(
-                        "if node.json is missing from the data directory, restore it from a backup",
-                        was: "a data directory whose node.json was lost must be started with its backup")))
+                    hint: "if node.json is missing from the data directory, restore it from a backup"))
         }
         guard let existing = try nodeRow(node.id) else {
             var new = node
@@ -44,34 +42,23 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "node `\(existing.name)` (id \(existing.id)) is already in this cluster",
-                        was: "node \(existing.id) (`\(existing.name)`) is a node of this cluster already"),
-                    hint: worded(
-                        "run `hivemind node ls` to list the nodes; if its join never finished: hivemind "
-                            + "\(Spelling.nodeRemove) \(existing.name)",
-                        was: "`hivemind node ls` shows them; one that never came: hivemind node remove "
-                            + "\(existing.name)")))
+                    "node `\(existing.name)` (id \(existing.id)) is already in this cluster",
+                    hint: "run `hivemind node ls` to list the nodes; if its join never finished: hivemind "
+                        + "node rm \(existing.name)"))
         }
         guard let token = try db.row("SELECT * FROM join_tokens WHERE id = ?", [change.token]).map(JoinTokenRow.init)
         else {
             return .refused(
                 Problem(
                     .unauthenticated,
-                    worded(
-                        "unknown join token \(change.token): it was revoked or belongs to another cluster",
-                        was: "join token \(change.token) is not known here: revoked, or of another cluster"),
-                    hint: worded(
-                        "create a new token on a node of the cluster: hivemind cluster token create",
-                        was: "make a new one on a node of the cluster: hivemind cluster token create")))
+                    "unknown join token \(change.token): it was revoked or belongs to another cluster",
+                    hint: "create a new token on a node of the cluster: hivemind cluster token create"))
         }
         guard token.expiresAt > now else {
             return .refused(
                 Problem(
                     .unauthenticated, "join token \(token.id) expired at \(token.expiresAt)",
-                    hint: worded(
-                        "create a new token on a node of the cluster: hivemind cluster token create",
-                        was: "make a new one on a node of the cluster: hivemind cluster token create")))
+                    hint: "create a new token on a node of the cluster: hivemind cluster token create"))
         }
         if token.role != .auto, node.pin != .auto, node.pin != token.role {
             return .refused(
@@ -79,11 +66,8 @@ extension Applier {
                     .forbidden,
                     "join token \(token.id) is for nodes of role \(token.role.rawValue), not \(node.pin.rawValue)",
                     hint:
-                        worded(
-                            "omit --role, or create another token: hivemind cluster token create --role "
-                                + "\(node.pin.rawValue)",
-                            was: "leave --role out, or make another token: hivemind cluster token create --role "
-                                + "\(node.pin.rawValue)")
+                        "omit --role, or create another token: hivemind cluster token create --role "
+                        + "\(node.pin.rawValue)"
                 ))
         }
         if let left = token.usesLeft {
@@ -91,9 +75,7 @@ extension Applier {
                 return .refused(
                     Problem(
                         .unauthenticated, "join token \(token.id) is used up",
-                        hint: worded(
-                            "create a new token on a node of the cluster: hivemind cluster token create",
-                            was: "make a new one on a node of the cluster: hivemind cluster token create")))
+                        hint: "create a new token on a node of the cluster: hivemind cluster token create"))
             }
             try db.run(
                 "UPDATE join_tokens SET uses_left = ?, version = ? WHERE id = ?", [left - 1, version, token.id])
@@ -106,9 +88,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "no subnet is free for another node",
-                    hint: worded(
-                        "remove unused nodes: hivemind \(Spelling.nodeRemove) NAME",
-                        was: "remove nodes that are gone: hivemind node remove NAME")))
+                    hint: "remove unused nodes: hivemind node rm NAME"))
         }
         node.subnet = subnet
         node.member = try nextMember()
@@ -134,28 +114,18 @@ extension Applier {
         if let other = try db.row("SELECT id FROM nodes WHERE name = ? AND id != ?", [node.name, node.id.raw]) {
             return Problem(
                 .conflict,
-                worded(
-                    "node name `\(node.name)` is already used by another node (id \(other.text("id")))",
-                    was: "node name `\(node.name)` is taken by node \(other.text("id"))"),
+                "node name `\(node.name)` is already used by another node (id \(other.text("id")))",
                 hint:
-                    worded(
-                        "choose another --node-name; if the name is left from an unfinished join of this "
-                            + "machine, run this on a node of the cluster: hivemind \(Spelling.nodeRemove) \(node.name)",
-                        was: "choose another --node-name; if it was an earlier attempt of this machine that did "
-                            + "not end, remove it on a node of the cluster: hivemind node remove \(node.name)"))
+                    "choose another --node-name; if the name is left from an unfinished join of this "
+                    + "machine, run this on a node of the cluster: hivemind node rm \(node.name)")
         }
         if let gone = try db.row("SELECT * FROM removed_nodes WHERE id = ?", [node.id.raw]).map(RemovedNodeRow.init) {
             return Problem(
                 .conflict,
-                worded(
-                    "node `\(gone.name)` (id \(gone.id)) was removed from the cluster at "
-                        + "\(gone.removedAt)",
-                    was: "node \(gone.id) (`\(gone.name)`) was removed from the cluster at \(gone.removedAt)"),
-                hint: worded(
-                    "to rejoin as a new node, start the daemon with an empty data directory and join "
-                        + "again",
-                    was: "to come back as a new node, start the daemon with an empty data directory and join "
-                        + "again"))
+                "node `\(gone.name)` (id \(gone.id)) was removed from the cluster at "
+                    + "\(gone.removedAt)",
+                hint: "to rejoin as a new node, start the daemon with an empty data directory and join "
+                    + "again")
         }
         return nil
     }
@@ -251,10 +221,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "node `\(node.name)` is still a Raft member",
-                        was: "node `\(node.name)` is still a member of the log"),
-                    hint: worded("remove it from the Raft membership first", was: "remove the member first")))
+                    "node `\(node.name)` is still a Raft member",
+                    hint: "remove it from the Raft membership first"))
         }
         let reason = Reason(.nodeLost, "node `\(node.name)` was removed from the cluster")
         let tasks = try db.rows(
@@ -296,8 +264,8 @@ extension Applier {
 
     static func noNode(_ id: NodeID) -> Problem {
         Problem(
-            .notFound, worded("no node with id \(id)", was: "no node \(id)"),
-            hint: worded("run `hivemind node ls` to list the nodes", was: "`hivemind node ls` shows what there is"))
+            .notFound, "no node with id \(id)",
+            hint: "run `hivemind node ls` to list the nodes")
     }
 
     // MARK: - Tokens
@@ -310,10 +278,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded("limit of \(count) join tokens reached", was: "there are \(count) join tokens already"),
-                    hint: worded(
-                        "revoke a token: hivemind cluster token revoke ID",
-                        was: "revoke some: hivemind cluster token revoke ID")))
+                    "limit of \(count) join tokens reached",
+                    hint: "revoke a token: hivemind cluster token revoke ID"))
         }
         try db.run(
             "INSERT INTO join_tokens VALUES (?, ?, ?, ?, ?, ?, ?)",
@@ -329,18 +295,14 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no join token `\(change.id)`",
-                    hint: worded(
-                        "run `hivemind cluster token ls` to list the join tokens",
-                        was: "`hivemind cluster token ls` shows them")))
+                    hint: "run `hivemind cluster token ls` to list the join tokens"))
         }
         guard old.expiresAt > now, old.usesLeft != 0 else {
             return .refused(
                 Problem(
                     .conflict,
                     "join token \(old.id) \(old.usesLeft == 0 ? "is used up" : "expired at \(old.expiresAt)")",
-                    hint: worded(
-                        "create a new token: hivemind cluster token create",
-                        was: "make a new one: hivemind cluster token create")))
+                    hint: "create a new token: hivemind cluster token create"))
         }
         // A new id, too: an application that was checked against the old secret must find nothing when it is applied.
         try db.run("DELETE FROM join_tokens WHERE id = ?", [old.id])

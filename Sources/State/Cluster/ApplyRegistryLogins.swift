@@ -18,12 +18,8 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded(
-                            "limit of \(count) registry logins reached",
-                            was: "there are \(count) logins of registries already"),
-                        hint: worded(
-                            "delete a login: hivemind \(Spelling.registryLogout) REGISTRY",
-                            was: "take some away: hivemind image logout REGISTRY")))
+                        "limit of \(count) registry logins reached",
+                        hint: "delete a login: hivemind registry logout REGISTRY"))
             }
         }
         try db.run(

@@ -21,17 +21,15 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded("limit of \(count) API tokens reached", was: "there are \(count) API tokens already"),
-                    hint: worded(
-                        "revoke a token: hivemind auth token revoke ID",
-                        was: "revoke some: hivemind auth token revoke ID")))
+                    "limit of \(count) API tokens reached",
+                    hint: "revoke a token: hivemind auth token revoke ID"))
         }
         // Ids are random: whoever meets one that is there is to make another, not to replace it.
         guard try db.row("SELECT id FROM api_tokens WHERE id = ?", [token.id]) == nil else {
             return .refused(
                 Problem(
                     .conflict,
-                    worded("API token \(token.id) already exists", was: "there is an API token \(token.id) already"),
+                    "API token \(token.id) already exists",
                     hint: "try again"))
         }
         try db.run(

@@ -57,8 +57,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no config `\(change.config)`",
-                    hint: worded(
-                        "run `hivemind config ls` to list the configs", was: "`hivemind config ls` shows what there is")
+                    hint: "run `hivemind config ls` to list the configs"
                 ))
         }
         if let problem = try configIsDeleted(change.config) { return .refused(problem) }

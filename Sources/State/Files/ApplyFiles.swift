@@ -30,10 +30,8 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded(
-                            "limit of \(count ?? 0) secrets reached", was: "there are \(count ?? 0) secrets already"),
-                        hint: worded(
-                            "delete a secret: hivemind secret rm NAME", was: "take some away: hivemind secret rm NAME"))
+                        "limit of \(count ?? 0) secrets reached",
+                        hint: "delete a secret: hivemind secret rm NAME")
                 )
             }
         }
@@ -60,9 +58,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "secret `\(key)` is used by the route `\(route.address)`",
-                    hint: worded(
-                        "change the route first, or delete it: hivemind route rm \(route.address)",
-                        was: "change the route first, or take it away: hivemind route rm \(route.address)")))
+                    hint: "change the route first, or delete it: hivemind route rm \(route.address)"))
         }
         let backups = try StateView(db: db).volumeBackups().filter {
             try $0.volume.namespace == key.namespace && !isSuspended($0)
@@ -71,15 +67,10 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "secret `\(key)` holds the credentials for the backups of volume `\(row.volume)`",
-                        was: "secret `\(key)` opens the bucket for backups of volume `\(row.volume)`"),
+                    "secret `\(key)` holds the credentials for the backups of volume `\(row.volume)`",
                     hint:
-                        worded(
-                            "switch the backups to another secret first, or turn them off: hivemind volume "
-                                + "backup \(row.volume.name) \(Spelling.off)\(key.adviceFlag)",
-                            was: "name another one there first, or end them: hivemind volume backup "
-                                + "\(row.volume.name) --schedule off")
+                        "switch the backups to another secret first, or turn them off: hivemind volume "
+                        + "backup \(row.volume.name) --off\(key.namespaceFlag)"
                 ))
         }
         try eraseSecret(key)
@@ -177,11 +168,8 @@ extension Applier {
                         guard try exists(kind, key, version) else {
                             return Problem(
                                 .notFound,
-                                worded(
-                                    "version ID \(version) of \(kind.rawValue) `\(key)` does not exist or is no longer kept",
-                                    was: "\(kind.rawValue) `\(key)` has no version \(version) any more"),
-                                hint: worded(
-                                    "omit the version to use the latest", was: "leave the version out for the newest"))
+                                "version ID \(version) of \(kind.rawValue) `\(key)` does not exist or is no longer kept",
+                                hint: "omit the version to use the latest")
                         }
                         continue
                     }
@@ -215,11 +203,8 @@ extension Applier {
         let problem = Problem(
             .notFound, "no \(kind.rawValue) `\(key)`",
             hint:
-                worded(
-                    "run `hivemind \(kind.rawValue) ls` to list the \(kind.rawValue)s, or create it: "
-                        + "hivemind \(kind.rawValue) set \(key.name)",
-                    was: "`hivemind \(kind.rawValue) ls` shows what there is; hivemind \(kind.rawValue) set "
-                        + "\(key.name) writes it")
+                "run `hivemind \(kind.rawValue) ls` to list the \(kind.rawValue)s, or create it: "
+                + "hivemind \(kind.rawValue) set \(key.name)"
         )
         return try StateMachine.level(db) >= .level7 ? problem.about(.init(kind: kind.rawValue, key)) : problem
     }
@@ -230,11 +215,8 @@ extension Applier {
         let apps = Set(uses.map(\.app.name)).sorted().prefix(5).map { "`\($0)`" }.joined(separator: ", ")
         return Problem(
             .conflict, "\(kind.rawValue) `\(key)` is used by app \(apps)",
-            hint: worded(
-                "remove it from the app first: hivemind app update \(app) --\(kind.rawValue)-rm "
-                    + key.adviceArgument,
-                was: "take it away there first: hivemind app update \(app) --\(kind.rawValue)-rm "
-                    + "\(key.name)"))
+            hint: "remove it from the app first: hivemind app update \(app) --\(kind.rawValue)-rm "
+                + key.argument)
     }
 
     /// From a job that is to have it.

@@ -7,7 +7,7 @@ extension Applier {
     private func unknownCron(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no schedule `\(key)`",
-            hint: worded("run `hivemind cron ls` to list the schedules", was: "`hivemind cron ls` shows what there is"))
+            hint: "run `hivemind cron ls` to list the schedules")
     }
 
     func putCron(_ change: PutCron) throws -> Applied.Outcome {
@@ -21,9 +21,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded("limit of \(count) schedules reached", was: "there are \(count) schedules already"),
-                    hint: worded(
-                        "delete a schedule: hivemind cron rm NAME", was: "take some away: hivemind cron rm NAME")))
+                    "limit of \(count) schedules reached",
+                    hint: "delete a schedule: hivemind cron rm NAME"))
         }
         try db.run(
             """
@@ -103,10 +102,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "job `\(last)` of schedule `\(key)` has not finished, and the schedule does not "
-                            + "allow overlapping runs",
-                        was: "job `\(last)` of schedule `\(key)` is not over, and its runs do not overlap"),
+                    "job `\(last)` of schedule `\(key)` has not finished, and the schedule does not "
+                        + "allow overlapping runs",
                     hint: "hivemind job wait \(last), or hivemind job cancel \(last)"))
         }
         // As at its times, a run follows no other jobs.
@@ -117,7 +114,7 @@ extension Applier {
         if cron.overlap == .replace {
             try replace(
                 open, of: key,
-                because: worded("replaced by a manually started run", was: "somebody asked for the next one"))
+                because: "replaced by a manually started run")
         }
         try db.run(
             "UPDATE crons SET last_at = ?, last_job = ?, version = ? WHERE namespace = ? AND name = ?",
@@ -135,31 +132,23 @@ extension Applier {
         let open = try openRuns(of: key)
         var omission: String? = change.denial
         if change.isLate {
-            omission = worded(
-                "the run scheduled for \(change.at) missed its start deadline",
-                was: "\(change.at) had passed too long ago when the cluster could start it")
+            omission = "the run scheduled for \(change.at) missed its start deadline"
         }
         let waiting = try waitingJobCount()
         if try !allowsAnotherJob(in: key.namespace, waiting: waiting) {
-            omission = worded(
-                "the job queue was full at \(change.at) (\(waiting) jobs)",
-                was: "\(waiting) jobs waited already at \(change.at)")
+            omission = "the job queue was full at \(change.at) (\(waiting) jobs)"
         }
         if omission == nil { omission = try refusal(ofQueueingIn: key.namespace)?.detail }
         if omission == nil, let last = open.first {
             switch cron.overlap {
             case .skip:
-                omission = worded(
-                    "job `\(last.text("id"))` had not finished at \(change.at)",
-                    was: "job `\(last.text("id"))` was not over at \(change.at)")
+                omission = "job `\(last.text("id"))` had not finished at \(change.at)"
             case .wait where last.text("state") == JobState.queued.rawValue:
-                omission = worded(
-                    "job `\(last.text("id"))` was still queued at \(change.at)",
-                    was: "job `\(last.text("id"))` waited already at \(change.at)")
+                omission = "job `\(last.text("id"))` was still queued at \(change.at)"
             case .wait: break
             case .replace:
                 try replace(
-                    open, of: key, because: worded("replaced by the next scheduled run", was: "the next one was due"))
+                    open, of: key, because: "replaced by the next scheduled run")
             }
         }
         // How the last one ended is not how a time that was left out did.
@@ -183,7 +172,7 @@ extension Applier {
             _ = try endJob(
                 EndJob(
                     job: ObjectKey(namespace: key.namespace, name: job), state: .cancelled,
-                    reason: Reason(.stopped, worded("skipped: \(omission)", was: "left out: \(omission)"))))
+                    reason: Reason(.stopped, "skipped: \(omission)")))
         }
         return .done(.changed)
     }

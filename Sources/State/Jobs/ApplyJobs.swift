@@ -17,7 +17,7 @@ extension Applier {
     private func unknownJob(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no job `\(key)`",
-            hint: worded("run `hivemind job ls` to list the jobs", was: "`hivemind job ls` shows what there is"))
+            hint: "run `hivemind job ls` to list the jobs")
     }
 
     /// Why an app cannot be changed by itself, or nil.
@@ -25,9 +25,7 @@ extension Applier {
         guard let job = try jobRow(key) else { return nil }
         return Problem(
             .conflict,
-            worded(
-                "`\(key)` is a run of job `\(job.name)`, not an app",
-                was: "`\(key)` is a run of job `\(job.name)`, no app"),
+            "`\(key)` is a run of job `\(job.name)`, not an app",
             hint: "hivemind job cancel \(key.name), hivemind job retry \(key.name)")
     }
 
@@ -63,10 +61,8 @@ extension Applier {
         guard try allowsAnotherJob(in: change.namespace, waiting: waiting) else {
             return .refused(
                 Problem(
-                    .busy, worded("the job queue is full (\(waiting) jobs)", was: "\(waiting) jobs wait already"),
-                    hint: worded(
-                        "try again later; run `hivemind job ls` to list the queued jobs",
-                        was: "try again later; `hivemind job ls` shows them")))
+                    .busy, "the job queue is full (\(waiting) jobs)",
+                    hint: "try again later; run `hivemind job ls` to list the queued jobs"))
         }
         let key = ObjectKey(namespace: change.namespace, name: "\(change.name)-\(index)")
         var others = follows.map { [($0, false)] } ?? []
@@ -87,12 +83,8 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded(
-                            "job `\(id)` did not complete, so a job that depends on it would never start",
-                            was: "job `\(id)` did not complete: what follows it would never start"),
-                        hint: worded(
-                            "run `hivemind job retry \(id)` and depend on the new job",
-                            was: "hivemind job retry \(id), and let it follow that")))
+                        "job `\(id)` did not complete, so a job that depends on it would never start",
+                        hint: "run `hivemind job retry \(id)` and depend on the new job"))
             }
         }
         var spec = change.spec
@@ -241,9 +233,7 @@ extension Applier {
             if row.flag("needs_success"), state != .completed {
                 let reason = Reason(
                     .stopped,
-                    worded(
-                        "it depends on job `\(key.name)`, which did not complete",
-                        was: "job `\(key.name)`, which it was to follow, did not complete"))
+                    "it depends on job `\(key.name)`, which did not complete")
                 lost.append((EndJob(job: follower, state: .cancelled, reason: reason), name: job.name))
             } else {
                 try db.run(

@@ -16,12 +16,8 @@ public struct ComingJob: Hashable, Sendable {
     /// What to do before something can be taken from it.
     public var hint: String {
         isSchedule
-            ? worded(
-                "change that schedule first, or delete it: hivemind cron rm \(key.adviceArgument)",
-                was: "change that schedule first, or end it: hivemind cron rm \(key.name)")
-            : worded(
-                "wait for the job to finish, or cancel it: hivemind job cancel \(key.adviceArgument)",
-                was: "wait until it is over, or end it: hivemind job cancel \(key.name)")
+            ? "change that schedule first, or delete it: hivemind cron rm \(key.argument)"
+            : "wait for the job to finish, or cancel it: hivemind job cancel \(key.argument)"
     }
 }
 

@@ -16,9 +16,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "limit of \(known.count) log targets reached",
-                        was: "logs are sent to \(known.count) places already"), hint: "hivemind log-target rm NAME"))
+                    "limit of \(known.count) log targets reached", hint: "hivemind log-target rm NAME"))
         }
         try db.run(
             """
@@ -41,9 +39,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no log target \(Validation.shown(change.name))",
-                    hint: worded(
-                        "run `hivemind log-target ls` to list the log targets",
-                        was: "`hivemind log-target ls` shows where logs are sent")))
+                    hint: "run `hivemind log-target ls` to list the log targets"))
         }
         try deleteRecords(ownedBy: .logTarget(change.name))
         return .done(.changed)

@@ -167,7 +167,7 @@ private struct ApplyBatch {
         applier.begin(index: applied, now: logTime)
         let edit: ObjectEdit? = level >= .level7 ? command.edit : nil
         let conflict: Problem? = try edit.flatMap { try ObjectEditTable.refusal(of: $0, db) }
-        let outcome: Applied.Outcome = try conflict.map { .refused($0) } ?? wordedOutcome(of: command.change)
+        let outcome: Applied.Outcome = try conflict.map { .refused($0) } ?? self.outcome(of: command.change)
         if case .raiseLevel = command.change { level = try StateMachine.level(db) }
         if case .done(let effect) = outcome {
             if let edit, effect != .unchanged { try ObjectEditTable.record(edit, at: applied, db) }
@@ -191,15 +191,6 @@ private struct ApplyBatch {
         return try StateMachine.level(db) >= .level5
     }
 
-    /// Applies a change with the wording that all members of this feature level store.
-    private func wordedOutcome(of change: Change) throws -> Applied.Outcome {
-        guard level < .level7 else { return try outcome(of: change) }
-        return try Spelling.$isReleased.withValue(true) {
-            guard level < Wording.level else { return try outcome(of: change) }
-            return try Wording.$isReleased.withValue(true) { try outcome(of: change) }
-        }
-    }
-
     /// A command that fails half way leaves nothing; a refusal is a value, an error stops the node.
     private func outcome(of change: Change) throws -> Applied.Outcome {
         do {
@@ -216,11 +207,9 @@ private struct ApplyBatch {
             return .refused(
                 Problem(
                     .internal,
-                    worded(
-                        "the change violates a constraint of the cluster state: "
-                            + "\(error.message ?? "constraint failed")",
-                        was: "the change contradicts the state: \(error.message ?? "constraint failed")"),
-                    hint: worded("this is a bug; please report it", was: "this is a defect; please report it")))
+                    "the change violates a constraint of the cluster state: "
+                        + "\(error.message ?? "constraint failed")",
+                    hint: "this is a bug; please report it"))
         }
     }
 

@@ -40,31 +40,22 @@ public struct LevelGap: Sendable {
     public var problem: Problem {
         let old = behind.map { node in
             node.version.map { "`\(node.name)` runs \($0)" }
-                ?? worded("\(node.name) has not reported its version", was: "\(node.name) has not been heard of")
+                ?? "\(node.name) has not reported its version"
         }
-        let reasons = old + away.map { worded("`\($0)` is not responding", was: "`\($0)` does not answer") }
+        let reasons = old + away.map { "`\($0)` is not responding" }
         let hint =
             if !behind.isEmpty {
-                worded(
-                    "upgrade those nodes to \(wanted.release) or later; the feature level rises "
-                        + "automatically once all nodes are upgraded",
-                    was: "install \(wanted.release) or later there; the level rises by itself once all nodes "
-                        + "have it")
+                "upgrade those nodes to \(wanted.release) or later; the feature level rises "
+                    + "automatically once all nodes are upgraded"
             } else if let first = away.first {
-                worded(
-                    "start the unreachable node, or remove it: hivemind \(Spelling.nodeRemove) \(first)",
-                    was: "start what is away, or remove it: hivemind node remove \(first)")
+                "start the unreachable node, or remove it: hivemind node rm \(first)"
             } else {
-                worded(
-                    "try again in a few seconds: the feature level is about to rise",
-                    was: "it rises within a second or two: try again")
+                "try again in a few seconds: the feature level is about to rise"
             }
         return Problem(
             isClosing ? .busy : .conflict,
-            worded(
-                "this operation requires feature level \(wanted.rawValue), but the cluster is at "
-                    + "level \(present.rawValue)",
-                was: "this needs feature level \(wanted.rawValue), the cluster has \(present.rawValue)")
+            "this operation requires feature level \(wanted.rawValue), but the cluster is at "
+                + "level \(present.rawValue)"
                 + (reasons.isEmpty ? "" : ": \(reasons.joined(separator: ", "))"),
             hint: hint)
     }
@@ -73,11 +64,8 @@ public struct LevelGap: Sendable {
     public static func refusal(ofMachineWith version: String, _ present: FeatureLevel) -> Problem {
         Problem(
             .conflict,
-            worded(
-                "this machine runs version \(version), but the cluster is at feature level "
-                    + "\(present.rawValue), which requires \(present.release)",
-                was: "this machine runs \(version), the cluster has feature level \(present.rawValue), "
-                    + "which \(present.release) brought"),
+            "this machine runs version \(version), but the cluster is at feature level "
+                + "\(present.rawValue), which requires \(present.release)",
             hint: "install \(present.release) or later on this machine, then join again")
     }
 }

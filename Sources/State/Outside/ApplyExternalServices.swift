@@ -12,11 +12,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "cannot create external service `\(key)`: an app has that name",
-                        was: "`\(key)` is an app, whose name leads to it"),
-                    hint: worded(
-                        "choose another name for the external service", was: "choose another name for what is outside"))
+                    "cannot create external service `\(key)`: an app has that name",
+                    hint: "choose another name for the external service")
             )
         }
         if case .address(.v4(let address)) = change.place.host {
@@ -25,12 +22,8 @@ extension Applier {
                 return .refused(
                     Problem(
                         .invalidSpec,
-                        worded(
-                            "\(address) is a cluster address and may later be assigned to another app",
-                            was: "\(address) belongs to the cluster, which gives it to another app some day"),
-                        hint: worded(
-                            "use the app's name, or give the app another DNS name with --network-alias",
-                            was: "apps are found by their own names, and by further ones: --network-alias")))
+                        "\(address) is a cluster address and may later be assigned to another app",
+                        hint: "use the app's name, or give the app another DNS name with --network-alias"))
             }
         }
         let known = try StateView(db: db).externalService(key)
@@ -43,9 +36,7 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded(
-                            "limit of \(count) external services reached",
-                            was: "there are \(count) external services already"), hint: "hivemind service rm NAME"))
+                        "limit of \(count) external services reached", hint: "hivemind service rm NAME"))
             }
             try takeName(key)
         }
@@ -69,14 +60,10 @@ extension Applier {
                 Problem(
                     .notFound,
                     isApp
-                        ? worded(
-                            "`\(key)` is an app, not an external service",
-                            was: "`\(key)` is an app, no external service") : "no external service `\(key)`",
+                        ? "`\(key)` is an app, not an external service" : "no external service `\(key)`",
                     hint: isApp
-                        ? "hivemind \(Spelling.appRemove) \(key.adviceArgument)"
-                        : worded(
-                            "run `hivemind service ls` to list the services",
-                            was: "`hivemind service ls` shows what there is")))
+                        ? "hivemind app rm \(key.argument)"
+                        : "run `hivemind service ls` to list the services"))
         }
         touched.policies = true
         return .done(.changed)
@@ -87,13 +74,8 @@ extension Applier {
         guard let other = try StateView(db: db).externalService(key) else { return nil }
         return Problem(
             .conflict,
-            worded(
-                "the name `\(key)` belongs to an external service that points to \(other.place)",
-                was: "`\(key)` leads to \(other.place), outside of the cluster"),
-            hint: worded(
-                "choose another name for the app, or delete the external service: hivemind service "
-                    + "rm \(key.adviceArgument)",
-                was: "choose another name for the app, or take that one away: hivemind service rm "
-                    + "\(key.name)"))
+            "the name `\(key)` belongs to an external service that points to \(other.place)",
+            hint: "choose another name for the app, or delete the external service: hivemind service "
+                + "rm \(key.argument)")
     }
 }

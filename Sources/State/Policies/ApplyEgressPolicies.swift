@@ -28,12 +28,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "limit of \(policies.count) egress policies reached",
-                        was: "there are \(policies.count) such policies already"),
-                    hint: worded(
-                        "delete a policy, or list several destinations in one policy: --to db cache",
-                        was: "take some away, or name several in one: --to db cache")))
+                    "limit of \(policies.count) egress policies reached",
+                    hint: "delete a policy, or list several destinations in one policy: --to db cache"))
         }
         try db.run(
             "INSERT INTO egress_policies VALUES (?, ?, ?, ?, ?)",
@@ -70,11 +66,8 @@ extension Applier {
             where own.contains(range.network) && range.prefix >= own.prefix {
                 return Problem(
                     .invalidSpec,
-                    worded(
-                        "a policy cannot use \(range): these are container addresses, which change",
-                        was: "\(range) are addresses of containers, which change"),
-                    hint: worded(
-                        "specify the app, or namespace:NAME, instead", was: "name their app, or namespace:NAME"))
+                    "a policy cannot use \(range): these are container addresses, which change",
+                    hint: "specify the app, or namespace:NAME, instead")
             }
         }
         return nil
@@ -83,26 +76,17 @@ extension Applier {
     static func otherPolicy(_ key: ObjectKey) -> Problem {
         Problem(
             .conflict,
-            worded(
-                "policy `\(key)` already exists with different rules",
-                was: "there is a policy `\(key)` already, which says something else"),
-            hint: worded(
-                "choose another name (policies are additive), or delete the existing policy: "
-                    + "hivemind \(Spelling.networkPolicy) delete \(key.argument)",
-                was: "several add up: give this one another name, or take that one away: hivemind "
-                    + "security network-policy delete \(key.name)"))
+            "policy `\(key)` already exists with different rules",
+            hint: "choose another name (policies are additive), or delete the existing policy: "
+                + "hivemind network policy delete \(key.argument)")
     }
 
     /// Anybody may name a namespace that has nothing yet.
     static func tooManyClosed(_ count: Int, flag: String = "") -> Problem {
         Problem(
             .conflict,
-            worded(
-                "limit of \(count) default-deny namespaces reached", was: "\(count) namespaces deny by default already"),
-            hint: worded(
-                "reset the default of an unused namespace: hivemind \(Spelling.networkPolicy) default "
-                    + "allow\(flag) --namespace NAME",
-                was: "open those that are empty: hivemind security network-policy default allow\(flag) "
-                    + "--namespace NAME"))
+            "limit of \(count) default-deny namespaces reached",
+            hint: "reset the default of an unused namespace: hivemind network policy default "
+                + "allow\(flag) --namespace NAME")
     }
 }

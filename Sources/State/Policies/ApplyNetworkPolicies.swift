@@ -26,12 +26,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "limit of \(counted.count) network policies reached",
-                        was: "there are \(policies.count) network policies already"),
-                    hint: worded(
-                        "delete a policy, or list several callers in one policy: --from web api",
-                        was: "take some away, or name several callers in one: --from web api")))
+                    "limit of \(counted.count) network policies reached",
+                    hint: "delete a policy, or list several callers in one policy: --from web api"))
         }
         try insertNetworkPolicy(change.policy, change.spec)
         return .done(.created)
@@ -59,9 +55,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no network policy `\(change.policy)`",
-                    hint: worded(
-                        "run `hivemind \(Spelling.networkPolicy) ls` to list the policies",
-                        was: "`hivemind security network-policy ls` shows what there is")))
+                    hint: "run `hivemind network policy ls` to list the policies"))
         }
         try markPolicy(change.policy.namespace, change.policy.name, isTenants: false)
         touched.policies = true

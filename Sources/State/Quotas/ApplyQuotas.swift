@@ -18,10 +18,8 @@ extension Applier {
         guard known != nil || count < Self.quotasMax else {
             return .refused(
                 Problem(
-                    .conflict, worded("limit of \(count) quotas reached", was: "there are \(count) quotas already"),
-                    hint: worded(
-                        "delete a quota: hivemind quota rm NAMESPACE",
-                        was: "take some away: hivemind quota rm NAMESPACE"))
+                    .conflict, "limit of \(count) quotas reached",
+                    hint: "delete a quota: hivemind quota rm NAMESPACE")
             )
         }
         let limits = change.limits
@@ -50,8 +48,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "namespace `\(change.namespace)` has no quota",
-                    hint: worded(
-                        "run `hivemind quota ls` to list the quotas", was: "`hivemind quota ls` shows which have one")))
+                    hint: "run `hivemind quota ls` to list the quotas"))
         }
         try keepStorageLimits(NamespaceQuota(), of: change.namespace)
         touched.jobs = true

@@ -79,10 +79,8 @@ extension Applier {
             if service.update?.mode == .blueGreen, let obstacle = service.obstacleBeside {
                 return Problem(
                     .badRequest,
-                    worded(
-                        "service `\(service.name)` of app `\(key)` cannot use a blue-green rollout: "
-                            + "\(obstacle)",
-                        was: "service `\(service.name)` of app `\(key)` cannot come in blue-green: \(obstacle)"),
+                    "service `\(service.name)` of app `\(key)` cannot use a blue-green rollout: "
+                        + "\(obstacle)",
                     hint: "use --update-mode rolling")
             }
             let volumes = service.volumes(of: ReplicaVolumes.numbers(of: service.replicas))
@@ -118,10 +116,8 @@ extension Applier {
         if let port = lost.first {
             return Problem(
                 .portConflict,
-                worded("no free host port in the range 30000–32767", was: "no port of 30000–32767 is free"),
-                hint: worded(
-                    "specify a host port: --port HOST:\(port.containerPort)",
-                    was: "name a host port: --port HOST:\(port.containerPort)"))
+                "no free host port in the range 30000–32767",
+                hint: "specify a host port: --port HOST:\(port.containerPort)")
         }
         var renewed = Set(try services.filter { try !keepsTasks($0, present, key) }.map(\.name))
         if !isShare { renewed = try withFollowers(of: renewed, among: services, key, isWayBack: finished != nil) }

@@ -57,10 +57,8 @@ extension Applier {
         try noteShown(change.app)
         try happened(
             .app, change.app, "prepared",
-            detail: worded(
-                "release \(rollout.release): the --before-release command of service "
-                    + "`\(change.service)` succeeded",
-                was: "release \(rollout.release): the command of service \(change.service) ended well"))
+            detail: "release \(rollout.release): the --before-release command of service "
+                + "`\(change.service)` succeeded")
         return .done(.changed)
     }
 

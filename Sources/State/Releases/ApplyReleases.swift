@@ -103,9 +103,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no release \(change.release)",
-                    hint: worded(
-                        "run `hivemind app history \(key.name)` to list the available releases",
-                        was: "`hivemind app history \(key.name)` shows those that are kept")))
+                    hint: "run `hivemind app history \(key.name)` to list the available releases"))
         }
         if try keptRelease(of: key) == change.release,
             try StateView(db: db).replacedSecrets(of: key).outdated(in: release.inForce).isEmpty

@@ -42,15 +42,10 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "app `\(key)` has no rollout in progress: the rollout of release \(app.release) has "
-                            + "finished or was abandoned",
-                        was: "no release of app `\(key)` is coming in: \(app.release) is there, or was given up"),
-                    hint: worded(
-                        "run `hivemind app history \(key.name)` to list the releases, or `hivemind app "
-                            + "rollback` to roll back",
-                        was: "`hivemind app history \(key.name)` shows how each went; `hivemind app rollback` "
-                            + "goes back")))
+                    "app `\(key)` has no rollout in progress: the rollout of release \(app.release) has "
+                        + "finished or was abandoned",
+                    hint: "run `hivemind app history \(key.name)` to list the releases, or `hivemind app "
+                        + "rollback` to roll back"))
         }
         let known = try guide(of: rollout)
         var guide = known ?? RolloutGuideRow(app: key, rollout: rollout.id)
@@ -81,23 +76,15 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "release \(rollout.release) of app `\(key)` failed and is being rolled back",
-                        was: "release \(rollout.release) of app `\(key)` failed and is going back"),
-                    hint: worded(
-                        "wait for the rollback to finish, then deploy a fixed version",
-                        was: "wait until it has, then deploy what is mended")))
+                    "release \(rollout.release) of app `\(key)` failed and is being rolled back",
+                    hint: "wait for the rollback to finish, then deploy a fixed version"))
         }
         if rollout.previousRelease == nil, step == .pause || step == .abort {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "app `\(key)` has no earlier successful release to \(step.need)",
-                        was: "no release of app `\(key)` has worked before this one: there is none to \(step.need)"),
-                    hint: worded(
-                        "run `hivemind app stop \(key.name)` to stop the app and keep its configuration",
-                        was: "`hivemind app stop \(key.name)` ends it and keeps what it is")))
+                    "app `\(key)` has no earlier successful release to \(step.need)",
+                    hint: "run `hivemind app stop \(key.name)` to stop the app and keep its configuration"))
         }
         switch step {
         case .pause: return guide?.pausedAt == nil ? nil : .done(.unchanged)
@@ -119,12 +106,8 @@ extension Applier {
         case .abort:
             let reason = Reason(
                 .stopped,
-                worded(
-                    "release \(rollout.release) was aborted manually",
-                    was: "release \(rollout.release) was taken back by hand"),
-                hint: worded(
-                    "run `hivemind app history \(rollout.app.name)` to see the changes in each release",
-                    was: "`hivemind app history \(rollout.app.name)` shows what each release changed"))
+                "release \(rollout.release) was aborted manually",
+                hint: "run `hivemind app history \(rollout.app.name)` to see the changes in each release")
             _ = try endRollout(EndRollout(id: rollout.id, outcome: .failed(reason, task: nil)))
         case .resume, .promote:
             if guide.reason != nil { guide.retryAt = now }
@@ -205,16 +188,10 @@ extension Applier {
         guard try guide?.canary != nil || guide?.pausedAt != nil || hasYetToBegin(key) else { return nil }
         return Problem(
             .conflict,
-            worded(
-                "cannot restart app `\(key)`: a restart would roll out release \(rollout.release), "
-                    + "which is not on all replicas yet",
-                was: "release \(rollout.release) of app `\(key)` is not on all replicas: a restart would "
-                    + "bring it there"),
-            hint: worded(
-                "finish the rollout first: `hivemind \(Spelling.promote) \(key.name)` or `hivemind \(Spelling.abort) "
-                    + "\(key.name)`",
-                was: "decide about it first: `hivemind app promote \(key.name)` or `hivemind app abort "
-                    + "\(key.name)`"))
+            "cannot restart app `\(key)`: a restart would roll out release \(rollout.release), "
+                + "which is not on all replicas yet",
+            hint: "finish the rollout first: `hivemind rollout promote \(key.name)` or `hivemind rollout abort "
+                + "\(key.name)`")
     }
 
     /// Its commands have yet to end, or its tasks to get traffic.
@@ -232,9 +209,7 @@ extension Applier {
         guard try lastGoodRelease(spec.key, before: release + 1) != nil else {
             return Problem(
                 .conflict,
-                worded(
-                    "cannot start a canary: app `\(spec.key)` has no successful release yet",
-                    was: "no release of app `\(spec.key)` has worked yet that a canary could run beside"),
+                "cannot start a canary: app `\(spec.key)` has no successful release yet",
                 hint: "deploy it without a canary first")
         }
         let present = try serviceRows(spec.key).filter { !$0.removed }
@@ -246,61 +221,40 @@ extension Applier {
             if service.update?.mode == .blueGreen {
                 return Problem(
                     .badRequest,
-                    worded(
-                        "\(name) cannot have a canary: a blue-green rollout switches all traffic in one step",
-                        was: "\(name) comes in blue-green: all of its replicas get their traffic at once"),
-                    hint: worded(
-                        "deploy without a canary, or add --update-mode rolling",
-                        was: "leave the canary out, or add --update-mode rolling"))
+                    "\(name) cannot have a canary: a blue-green rollout switches all traffic in one step",
+                    hint: "deploy without a canary, or add --update-mode rolling")
             }
             if service.isGlobal || old.spec.isGlobal || !service.hasVolumes(of: old.spec) {
                 let why =
                     service.isGlobal || old.spec.isGlobal
-                    ? worded("is tied to a node", was: "belongs to a node")
-                    : worded("would use different volumes", was: "would have other volumes")
+                    ? "is tied to a node"
+                    : "would use different volumes"
                 return Problem(
                     .badRequest,
-                    worded(
-                        "\(name) cannot have a canary: each of its tasks \(why)",
-                        was: "\(name) can have no canary: each of its tasks \(why)"),
-                    hint: worded(
-                        "deploy without a canary; run `hivemind rollout pause \(spec.key.name)` to pause the "
-                            + "rollout partway",
-                        was: "leave the canary out; `hivemind rollout pause \(spec.key.name)` rests on the way"))
+                    "\(name) cannot have a canary: each of its tasks \(why)",
+                    hint: "deploy without a canary; run `hivemind rollout pause \(spec.key.name)` to pause the "
+                        + "rollout partway")
             }
             if service.replicas < 2 {
                 return Problem(
                     .badRequest,
-                    worded(
-                        "\(name) has \(service.replicas == 1 ? "one replica" : "no replicas"): a canary "
-                            + "needs at least two",
-                        was: "\(name) has \(service.replicas == 1 ? "one replica" : "no replica"): a canary would "
-                            + "be all of it"),
-                    hint: worded(
-                        "deploy without a canary, or scale up first: hivemind app scale \(spec.key.name) 2",
-                        was: "leave the canary out, or give it two replicas: hivemind app scale \(spec.key.name) 2")
+                    "\(name) has \(service.replicas == 1 ? "one replica" : "no replicas"): a canary "
+                        + "needs at least two",
+                    hint: "deploy without a canary, or scale up first: hivemind app scale \(spec.key.name) 2"
                 ).because(.tooFewReplicas)
             }
             if let (before, after) = Self.movedPort(old.spec, service) {
                 return Problem(
                     .badRequest,
-                    worded(
-                        "\(name) changes its port from \(before) to \(after): requests go to the same port "
-                            + "on all replicas, so a canary would receive none",
-                        was: "\(name) listens at port \(after) instead of \(before): requests go to all replicas "
-                            + "at one port, and a canary would not get its own"),
-                    hint: worded(
-                        "deploy without a canary, or keep port \(before)",
-                        was: "leave the canary out, or keep port \(before)"))
+                    "\(name) changes its port from \(before) to \(after): requests go to the same port "
+                        + "on all replicas, so a canary would receive none",
+                    hint: "deploy without a canary, or keep port \(before)")
             }
             if case .replicas(let count) = canary, count >= service.replicas {
                 return Problem(
                     .badRequest,
-                    worded(
-                        "a canary of \(count) would replace all \(service.replicas) replicas of \(name)",
-                        was: "a canary of \(count) is all \(service.replicas) replicas of \(name)"),
-                    hint: worded(
-                        "specify a smaller canary, or deploy without one", was: "name fewer, or leave the canary out"))
+                    "a canary of \(count) would replace all \(service.replicas) replicas of \(name)",
+                    hint: "specify a smaller canary, or deploy without one")
             }
         }
         return nil
@@ -326,17 +280,11 @@ extension Applier {
             guard let (before, after) = Self.movedPort(old.spec, service) else { continue }
             return Problem(
                 .conflict,
-                worded(
-                    "service `\(service.name)` of app `\(spec.key)` cannot change its port from "
-                        + "\(before) to \(after) while a canary is running: requests go to the same port on "
-                        + "all replicas",
-                    was: "service `\(service.name)` of app `\(spec.key)` listens at port \(after) instead of "
-                        + "\(before), and a canary is out: requests go to all replicas at one port"),
-                hint: worded(
-                    "promote or abort the canary first: `hivemind \(Spelling.promote) \(spec.key.name)` or "
-                        + "`hivemind \(Spelling.abort) \(spec.key.name)`",
-                    was: "decide about the canary first: `hivemind app promote \(spec.key.name)` or `hivemind "
-                        + "app abort \(spec.key.name)`"))
+                "service `\(service.name)` of app `\(spec.key)` cannot change its port from "
+                    + "\(before) to \(after) while a canary is running: requests go to the same port on "
+                    + "all replicas",
+                hint: "promote or abort the canary first: `hivemind rollout promote \(spec.key.name)` or "
+                    + "`hivemind rollout abort \(spec.key.name)`")
         }
         return nil
     }
@@ -364,6 +312,6 @@ extension RolloutRequest.Step {
     /// What it needs of the release before.
     fileprivate var need: String {
         self == .pause
-            ? worded("keep running during a pause", was: "run beside it") : worded("roll back to", was: "go back to")
+            ? "keep running during a pause" : "roll back to"
     }
 }

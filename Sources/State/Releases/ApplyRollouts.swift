@@ -175,11 +175,8 @@ extension Applier {
         }
         let (specs, lost) = try publishPorts(key, wanted.map(\.spec), before: current)
         notes += lost.map {
-            worded(
-                "port \($0.hostPort ?? 0)/\($0.protocol.rawValue) now belongs to another app and is "
-                    + "no longer published",
-                was: "port \($0.hostPort ?? 0)/\($0.protocol.rawValue) belongs to another app by now and "
-                    + "is no longer published")
+            "port \($0.hostPort ?? 0)/\($0.protocol.rawValue) now belongs to another app and is "
+                + "no longer published"
         }
         for (service, spec) in zip(wanted, specs) {
             let previous = current.first { $0.name == service.name }

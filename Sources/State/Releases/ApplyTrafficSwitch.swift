@@ -81,8 +81,7 @@ extension Applier {
         try noteShown(key)
         try happened(
             .app, key, "switched",
-            detail: worded(
-                "traffic switched to release \(rollout.release)", was: "release \(rollout.release) has the traffic"))
+            detail: "traffic switched to release \(rollout.release)")
         return .done(.changed)
     }
 
@@ -164,7 +163,7 @@ extension Applier {
         try updateVolumeUsers(key)
         touched.apps.insert(key)
         let words =
-            [worded("traffic switched back to release \(release)", was: "release \(release) has the traffic again")]
+            ["traffic switched back to release \(release)"]
             + notes
         try happened(.app, key, "switched_back", detail: words.joined(separator: "; "))
         return .done(.rollout(id: id, created: false))

@@ -18,8 +18,8 @@ extension Applier {
         Problem(
             .conflict,
             "app `\(key)` is a standalone container: only its name, networks, limits and restart policy can change",
-            hint: "use another app name, or delete the container first: hivemind \(Spelling.appRemove) "
-                + key.adviceArgument)
+            hint: "use another app name, or delete the container first: hivemind app rm "
+                + key.argument)
     }
 
     /// - Returns: nil if neither the change nor the existing app is a standalone container.

@@ -57,9 +57,9 @@ extension Applier {
             what = sealed != nil && old?.text("source") == row.source.rawValue ? "renewed" : "issued"
             detail =
                 row.source == .acme
-                ? worded("by the public certificate authority", was: "by the public authority")
-                : worded("by the cluster's certificate authority", was: "by the cluster's own authority")
-            if let end = row.endsAt { detail += worded(", valid until \(end)", was: ", until \(end)") }
+                ? "by the public certificate authority"
+                : "by the cluster's certificate authority"
+            if let end = row.endsAt { detail += ", valid until \(end)" }
         } else if let fault = row.fault, fault != old?.optionalText("fault") {
             what = "refused"
             detail = String(fault.prefix(500))

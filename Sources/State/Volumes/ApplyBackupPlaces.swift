@@ -92,7 +92,6 @@ extension Applier {
     static func noVolume(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no volume `\(key)`",
-            hint: worded(
-                "run `hivemind volume ls` to list the volumes", was: "`hivemind volume ls` shows what there is"))
+            hint: "run `hivemind volume ls` to list the volumes")
     }
 }

@@ -24,7 +24,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "volume `\(key)` has \(own.count) backup schedules, which is the limit",
-                    hint: "remove one: hivemind volume backup \(key.adviceArgument) \(Spelling.off) --to TARGET"))
+                    hint: "remove one: hivemind volume backup \(key.argument) --off --to TARGET"))
         }
         // One that is due, or is being made, is made all the same; but one that is asked for now takes its place.
         let isNow = change.nextAt.map { $0 <= now } ?? false
@@ -98,7 +98,7 @@ extension Applier {
     static func noBackups(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound,
-            worded("volume `\(key)` has no backup schedule", was: "no regular backups of volume `\(key)` are made"),
+            "volume `\(key)` has no backup schedule",
             hint: "hivemind volume backup \(key.name) --schedule \"0 3 * * *\" --to /mnt/backup")
     }
 
@@ -129,9 +129,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "the backup schedule of volume `\(key)` has changed in the meantime",
-                        was: "the schedule of the backups of volume `\(key)` has changed meanwhile")))
+                    "the backup schedule of volume `\(key)` has changed in the meantime"))
         }
         guard let end = change.end else {
             try update(row, "running_since = ?", [now.milliseconds])

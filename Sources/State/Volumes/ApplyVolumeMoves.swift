@@ -19,7 +19,7 @@ extension Applier {
                     Problem(
                         .conflict,
                         "volume `\(key)` is used by the standalone container `\(user)`, which cannot leave its node",
-                        hint: "delete the container first: hivemind \(Spelling.appRemove) \(user)\(key.adviceFlag)"))
+                        hint: "delete the container first: hivemind app rm \(user)\(key.namespaceFlag)"))
             }
             switch try home(of: key, view) {
             case .success(let home): homes.insert(home)
@@ -30,16 +30,14 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded("the volumes are not all on the same node", was: "these volumes are not on one node"),
+                    "the volumes are not all on the same node",
                     hint: "move them one by one"))
         }
         guard from != target.id else {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "volume `\(change.volumes.first ?? "")` is already on node `\(target.name)`",
-                        was: "volume `\(change.volumes.first ?? "")` is on node `\(target.name)` already"),
+                    "volume `\(change.volumes.first ?? "")` is already on node `\(target.name)`",
                     hint: "hivemind volume ls"))
         }
         let moving: [String?] = try view.volumeMoves().filter { !$0.phase.isOver }.map { $0.keys.first?.namespace }
@@ -48,10 +46,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .busy,
-                    worded(
-                        "limit of \(moving.count) concurrent volume moves reached",
-                        was: "\(ClusterLimit.volumeMoves.limit.unreserved) moves are under way"),
-                    hint: worded("wait for a move to finish", was: "wait until one of them is over")))
+                    "limit of \(moving.count) concurrent volume moves reached",
+                    hint: "wait for a move to finish"))
         }
         for key in keys {
             try db.run(
@@ -73,8 +69,7 @@ extension Applier {
             return .failure(
                 Problem(
                     .notFound, "no volume `\(key)`",
-                    hint: worded(
-                        "run `hivemind volume ls` to list the volumes", was: "`hivemind volume ls` shows what there is")
+                    hint: "run `hivemind volume ls` to list the volumes"
                 ))
         }
         guard volume.data?.fault == nil else {
@@ -87,12 +82,8 @@ extension Applier {
             return .failure(
                 Problem(
                     .conflict,
-                    worded(
-                        "volume `\(key)` is not on any node of the cluster",
-                        was: "volume `\(key)` is on no node of the cluster"),
-                    hint: worded(
-                        "start a task that uses the volume: it is created on that task's node",
-                        was: "the first task that uses it decides where it is")))
+                    "volume `\(key)` is not on any node of the cluster",
+                    hint: "start a task that uses the volume: it is created on that task's node"))
         }
         if let problem = try refusal(ofMoving: key) { return .failure(problem) }
         return .success(home)
@@ -106,13 +97,9 @@ extension Applier {
         return Problem(
             .conflict,
             move.phase == .cleaning
-                ? worded(
-                    "the old copy of volume `\(key)` on node `\(name)` has not been deleted yet",
-                    was: "the old copy of volume `\(key)` on node `\(name)` is not deleted yet")
+                ? "the old copy of volume `\(key)` on node `\(name)` has not been deleted yet"
                 : "volume `\(key)` is being moved",
-            hint: worded(
-                "run `hivemind volume move \(key.name)` to see the progress",
-                was: "hivemind volume move \(key.name) shows how far that is"))
+            hint: "run `hivemind volume move \(key.name)` to see the progress")
     }
 
     func stepVolumeMove(_ change: StepVolumeMove) throws -> Applied.Outcome {
@@ -197,9 +184,7 @@ extension Applier {
                 tasks: tasks,
                 reason: Reason(
                     .nodeDrained,
-                    worded(
-                        "moving to another node with its volumes: \(names)",
-                        was: "moves to another node with its data: \(names)"))))
+                    "moving to another node with its volumes: \(names)")))
     }
 
     private func put(_ move: VolumeMoveRow, on node: NodeID) throws {

@@ -60,7 +60,7 @@ extension Applier {
         note(.volume, new, .created)
         try happened(
             .volume, new, "renamed", app: users.first,
-            detail: worded("previous name: \(old.name)", was: "it was called \(old.name)"))
+            detail: "previous name: \(old.name)")
         touched.volumes.formUnion([old, new])
         touched.apps.formUnion(users.map { ObjectKey(namespace: old.namespace, name: $0) })
         return .done(.changed)
@@ -98,8 +98,8 @@ extension Applier {
         if let other = try view.volume(new) {
             return Problem(
                 .conflict,
-                worded("volume `\(new)` already exists", was: "there is a volume `\(new)` already")
-                    + (other.deleting ? worded(" and is being deleted", was: ", which is being deleted") : ""),
+                "volume `\(new)` already exists"
+                    + (other.deleting ? " and is being deleted" : ""),
                 hint: other.deleting ? "try again in a moment" : "choose another name")
         }
         if let problem = try refusal(ofTakingName: new) { return problem }
@@ -108,11 +108,8 @@ extension Applier {
         {
             return Problem(
                 .conflict,
-                worded(
-                    "cannot rename volume `\(old)`: it holds the files of model "
-                        + "`\(model.text("weights"))`",
-                    was: "volume `\(old)` has the files of model `\(model.text("weights"))`, which needs its "
-                        + "name"),
+                "cannot rename volume `\(old)`: it holds the files of model "
+                    + "`\(model.text("weights"))`",
                 hint: "copy it instead: hivemind volume clone \(old.name) \(new.name)")
         }
         if let job = try view.comingJobs(namespace: old.namespace, naming: old.name).first(where: {
@@ -126,9 +123,7 @@ extension Applier {
             }
             return Problem(
                 .volumeInUse, "volume `\(old)` is used by job `\(user)`",
-                hint: worded(
-                    "wait for the job to finish, or cancel it: hivemind job cancel \(user)\(old.adviceFlag)",
-                    was: "wait until it is over, or end it: hivemind job cancel \(user)"))
+                hint: "wait for the job to finish, or cancel it: hivemind job cancel \(user)\(old.namespaceFlag)")
         }
         return try refusal(ofNumbered: [old, new])
     }
@@ -145,11 +140,8 @@ extension Applier {
                 }
                 return Problem(
                     .conflict,
-                    worded(
-                        "`\(key.name)` is the name of a per-replica volume: service `\(row.text("service"))` "
-                            + "of app `\(row.text("app"))` mounts `\(name)`",
-                        was: "`\(key.name)` is what a replica of service `\(row.text("service"))` of app "
-                            + "`\(row.text("app"))` calls its own volume: it mounts `\(name)`"),
+                    "`\(key.name)` is the name of a per-replica volume: service `\(row.text("service"))` "
+                        + "of app `\(row.text("app"))` mounts `\(name)`",
                     hint: "copy it instead: hivemind volume clone")
             }
         }
@@ -171,13 +163,9 @@ extension Applier {
     private static func unfinished(_ row: FormerVolumeRow) -> Problem {
         Problem(
             .conflict,
-            worded(
-                "the node of volume `\(row.volume)` has not finished the previous rename",
-                was: "the node of volume `\(row.volume)` has not taken its new name in yet"),
-            hint: worded(
-                "finish that rename first: hivemind volume rename \(row.former.name) "
-                    + "\(row.volume.name)",
-                was: "finish that first: hivemind volume rename \(row.former.name) \(row.volume.name)"))
+            "the node of volume `\(row.volume)` has not finished the previous rename",
+            hint: "finish that rename first: hivemind volume rename \(row.former.name) "
+                + "\(row.volume.name)")
     }
 
     /// A former name would stand for a new, empty volume, which nobody means.
@@ -185,14 +173,9 @@ extension Applier {
         guard let former = try StateView(db: db).formerVolume(key) else { return nil }
         return Problem(
             .conflict,
-            worded(
-                "volume `\(key)` was renamed to `\(former.volume.name)`",
-                was: "volume `\(key)` is called `\(former.volume.name)` now"),
-            hint: worded(
-                "use --volume \(former.volume.name):PATH, or create an empty volume: hivemind volume "
-                    + "create \(key.name)",
-                was: "write --volume \(former.volume.name):PATH; for an empty one: hivemind volume create "
-                    + "\(key.name)"))
+            "volume `\(key)` was renamed to `\(former.volume.name)`",
+            hint: "use --volume \(former.volume.name):PATH, or create an empty volume: hivemind volume "
+                + "create \(key.name)")
     }
 
     // MARK: - Specs

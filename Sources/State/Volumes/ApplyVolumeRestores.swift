@@ -98,7 +98,7 @@ extension Applier {
         return Problem(
             .conflict, "volume `\(key)` was being moved when node `\(name)` went down",
             hint: "try again in a moment; if the node is permanently lost, remove it to end the move: hivemind "
-                + "\(Spelling.nodeRemove) \(name)")
+                + "node rm \(name)")
     }
 
     private func commit(_ change: RestoreVolume, origin: String = "") throws -> Problem? {
@@ -175,7 +175,7 @@ extension Applier {
         let name = try view.volume(key)?.node.flatMap(view.node)?.name ?? "NODE"
         return Problem(
             .conflict, "volume `\(key)` is an old copy on node `\(name)`, which has not reconnected yet",
-            hint: "start that node; if it is permanently lost: hivemind \(Spelling.nodeRemove) \(name)")
+            hint: "start that node; if it is permanently lost: hivemind node rm \(name)")
     }
 
     func forgetOldCopy(_ key: ObjectKey) throws {

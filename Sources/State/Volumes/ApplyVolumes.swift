@@ -38,8 +38,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no volume `\(key)`",
-                    hint: worded(
-                        "run `hivemind volume ls` to list the volumes", was: "`hivemind volume ls` shows what there is")
+                    hint: "run `hivemind volume ls` to list the volumes"
                 ))
         }
         if let problem = try refusal(ofTaking: key) { return .refused(problem) }
@@ -84,7 +83,8 @@ extension Applier {
         guard try StateView(db: db).volumeData(of: key)?.fault == .foreign else { return nil }
         return Problem(
             .conflict, "the directory of volume `\(key)` holds other data, which would be deleted with it",
-            hint: "first keep that data as an old copy: hivemind volume restore \(key.name) --empty\(key.adviceFlag)")
+            hint: "first keep that data as an old copy: hivemind volume restore \(key.name) --empty\(key.namespaceFlag)"
+        )
     }
 
     func removeVolume(_ change: VolumeChange) throws -> Applied.Outcome {

@@ -71,9 +71,7 @@ extension Applier {
         guard let namespace = try db.row(sql, [host])?.text("namespace") else { return nil }
         return Problem(
             .conflict, "cannot serve the web UI at `\(host)`: namespace `\(namespace)` has a route for that name",
-            hint: Advice.text(
-                "choose another name for the web UI",
-                was: "delete the route first: hivemind route rm \(host) --namespace \(namespace)"))
+            hint: "choose another name for the web UI")
     }
 }
 

@@ -22,9 +22,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no service \(Validation.shown(service))",
-                    hint: worded(
-                        "run `hivemind app info \(key.name)` to list its services",
-                        was: "`hivemind app info \(key.name)` shows what it has")))
+                    hint: "run `hivemind app info \(key.name)` to list its services"))
         }
         let known = try view.webRoute(address)
         if let problem = try view.refusal(ofDomain: address, in: change.namespace) { return .refused(problem) }
@@ -34,8 +32,8 @@ extension Applier {
             guard try allowsAnother(.routes, used: count, in: change.namespace, rows: "web_routes WHERE 1") else {
                 return .refused(
                     Problem(
-                        .conflict, worded("limit of \(count) routes reached", was: "there are \(count) routes already"),
-                        hint: worded("delete a route: hivemind route rm", was: "take some away: hivemind route rm")))
+                        .conflict, "limit of \(count) routes reached",
+                        hint: "delete a route: hivemind route rm"))
             }
             if address.match != nil, let problem = try refusalOfHeaders(in: change.namespace) {
                 return .refused(problem)
@@ -67,13 +65,9 @@ extension Applier {
         if try allowsAnother(.headerRoutes, used: count, in: namespace, rows: rows) { return nil }
         return Problem(
             .conflict,
-            worded(
-                "limit of \(count) routes with header conditions reached",
-                was: "there are \(count) routes already that look at headers"),
-            hint: worded(
-                "delete a route with `hivemind route rm`, or use separate domains or paths instead "
-                    + "of headers",
-                was: "take some away: hivemind route rm; or give what differs a domain or path of its own"))
+            "limit of \(count) routes with header conditions reached",
+            hint: "delete a route with `hivemind route rm`, or use separate domains or paths instead "
+                + "of headers")
     }
 
     /// Of a route that is there.
@@ -94,8 +88,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no route `\(change.address)`",
-                    hint: worded(
-                        "run `hivemind route ls` to list the routes", was: "`hivemind route ls` shows what there is")))
+                    hint: "run `hivemind route ls` to list the routes"))
         }
         try forgetCertificates()
         return .done(.changed)
@@ -230,11 +223,7 @@ extension StateView {
             .conflict,
             "domain `\(address.domain)` belongs to namespace `\(other.namespace)`"
                 + (isSame ? "" : ", which has `\(other.domain)`"),
-            hint: Advice.text(
-                "choose another domain for namespace `\(namespace)`",
-                was: worded(
-                    "delete its routes in that namespace first: hivemind route ls --namespace \(other.namespace)",
-                    was: "take its routes away there first: hivemind route ls --namespace \(other.namespace)"))
+            hint: "choose another domain for namespace `\(namespace)`"
         ).about(Problem.Subject(kind: "domain", name: address.domain), ownedBy: .namespace(other.namespace))
     }
 

@@ -17,7 +17,7 @@ extension Applier {
             if before == .running {
                 try happened(
                     .job, job, JobState.cancelled.rawValue,
-                    detail: worded("the installation was cancelled", was: "it was cancelled"))
+                    detail: "the installation was cancelled")
             }
             return value
         }

@@ -22,10 +22,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "limit of \(count) models reached",
-                        was: "there are \(ClusterLimit.models.limit.unreserved) models"),
-                    hint: worded("delete unused models: hivemind model prune", was: "remove some: hivemind model prune")
+                    "limit of \(count) models reached",
+                    hint: "delete unused models: hivemind model prune"
                 ))
         }
         guard (1...Self.placesMax).contains(change.places.count),
@@ -34,9 +32,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .badRequest,
-                    worded(
-                        "a model must have 1 to \(Self.placesMax) volumes",
-                        was: "a model has 1 to \(Self.placesMax) volumes")))
+                    "a model must have 1 to \(Self.placesMax) volumes"))
         }
         for place in change.places {
             guard try view.node(place.node) != nil else { return .refused(Self.noNode(place.node)) }
@@ -44,13 +40,9 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        worded(
-                            "volume `\(place.volume)` already exists",
-                            was: "there is a volume `\(place.volume)` already"),
-                        hint: worded(
-                            "choose another name with --name, or delete the volume: hivemind volume delete "
-                                + "\(place.volume)\(key.adviceFlag)",
-                            was: "choose another name with --name, or: hivemind volume delete \(place.volume)")))
+                        "volume `\(place.volume)` already exists",
+                        hint: "choose another name with --name, or delete the volume: hivemind volume delete "
+                            + "\(place.volume)\(key.namespaceFlag)"))
             }
         }
         let files = String(decoding: try JSON.encodeExact(change.files), as: UTF8.self)
@@ -81,14 +73,11 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "model `\(key)` already exists: \(known.source.model) at "
-                            + "\(known.source.commit.prefix(12)), with \(plural(known.files.count, "file"))",
-                        was: "model `\(key)` is there already: \(known.source.model) at "
-                            + "\(known.source.commit.prefix(12)), with \(known.files.count) files"),
+                    "model `\(key)` already exists: \(known.source.model) at "
+                        + "\(known.source.commit.prefix(12)), with \(plural(known.files.count, "file"))",
                     hint:
-                        "choose another name with --name, or remove it first: hivemind \(Spelling.modelUninstall) "
-                        + key.adviceArgument
+                        "choose another name with --name, or remove it first: hivemind model uninstall "
+                        + key.argument
                 ))
         }
         guard known.volumes.contains(where: { $0.phase == .failed }) else { return .done(.unchanged) }
@@ -97,10 +86,8 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict, "the node of volume `\(volume.key)` was removed, or the volume is being deleted",
-                        hint: worded(
-                            "delete the volume, then install the model again: hivemind volume delete "
-                                + volume.key.adviceArgument,
-                            was: "install the model again without it: hivemind volume delete \(volume.key.name)")))
+                        hint: "delete the volume, then install the model again: hivemind volume delete "
+                            + volume.key.argument))
             }
         }
         try db.run(
@@ -156,9 +143,7 @@ extension Applier {
             // What they wait for does not come.
             let other = Reason(
                 .volumeFailed,
-                worded(
-                    "cannot write the model files to volume `\(volume.key)`",
-                    was: "volume `\(volume.key)` did not get the files"), hint: reason.hint)
+                "cannot write the model files to volume `\(volume.key)`", hint: reason.hint)
             for waiting in all where waiting.phase == .waiting { try set(waiting.key, .failed, other) }
         default: return .done(.unchanged)
         }
@@ -204,17 +189,14 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no model `\(key)`",
-                    hint: worded(
-                        "run `hivemind model ls` to list the models", was: "`hivemind model ls` shows what there is")))
+                    hint: "run `hivemind model ls` to list the models"))
         }
         if unfinished, volumes.allSatisfy({ $0.phase == .ready }) {
             return .refused(
                 Problem(
                     .conflict,
-                    worded(
-                        "nothing to cancel: model `\(key)` is fully installed",
-                        was: "model `\(key)` is all there: there is nothing to cancel"),
-                    hint: "to remove it: hivemind \(Spelling.modelUninstall) \(key.adviceArgument)"))
+                    "nothing to cancel: model `\(key)` is fully installed",
+                    hint: "to remove it: hivemind model uninstall \(key.argument)"))
         }
         // All of them or none.
         for volume in volumes where volume.node != nil {
@@ -253,10 +235,8 @@ extension Applier {
             let key = ObjectKey(namespace: volume.key.namespace, name: volume.weights)
             let reason = Reason(
                 .nodeLost, "the node of volume `\(volume.key)` was removed from the cluster",
-                hint: worded(
-                    "delete the volume, then install the model again: hivemind volume delete "
-                        + volume.key.adviceArgument,
-                    was: "delete it, and install the model again: hivemind volume delete \(volume.key.name)"))
+                hint: "delete the volume, then install the model again: hivemind volume delete "
+                    + volume.key.argument)
             try notingInstallation(of: key) {
                 try set(volume.key, .failed, reason)
                 try settleWeights(key)

@@ -42,4 +42,10 @@ extension StringProtocol {
 
     /// One word of a POSIX shell or of an HAProxy configuration, which quote in the same way.
     public var singleQuoted: String { "'\(replacingBytes("'", with: #"'\''"#))'" }
+
+    /// The text as one word of a shell command, with quotes only if it needs them.
+    public var shellWord: String {
+        let isPlain: Bool = allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=@%+,".contains($0)) }
+        return isPlain && !isEmpty ? String(self) : singleQuoted
+    }
 }

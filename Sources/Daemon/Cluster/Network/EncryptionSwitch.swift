@@ -54,7 +54,7 @@ package struct EncryptionSwitch: Controller {
                     node.name,
                     Reason(
                         .networkFailed, "it does not respond: \(failureText(error))",
-                        hint: "start the node, or remove it: hivemind \(Spelling.nodeRemove) \(node.name)")
+                        hint: "start the node, or remove it: hivemind node rm \(node.name)")
                 )
             }
         }
