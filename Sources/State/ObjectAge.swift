@@ -6,7 +6,6 @@ public import Model
 extension StateView {
     /// When the app got its current name; nil if it was never renamed.
     public func renameTime(of app: ObjectKey) throws -> Timestamp? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             "SELECT max(since) AS since FROM former_names WHERE namespace = ? AND app = ?", [app.namespace, app.name]
         )?.optionalTime("since")
@@ -23,7 +22,6 @@ extension StateView {
     /// - Parameter index: the log index of that moment, if it is known.
     /// - Returns: nil if it has changed since, and the history that could tell is no longer kept.
     public func wasCreated(_ kind: FileKind, _ key: ObjectKey, after time: Timestamp, index: UInt64?) throws -> Bool? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         let name: StatementArguments = [key.namespace, key.name]
         var writes = try db.rows(
             "SELECT version, created_at FROM \(kind.rawValue)_versions WHERE namespace = ? AND name = ?", name)

@@ -279,10 +279,4 @@ import Testing
         }
         try expectEqual(newest(), [nil, nil])
     }
-
-    @Test func `files in a deploy need feature level 6`() throws {
-        let change = Change.putApp(Self.deploy("c", "k"))
-        expectEqual(change.level, .level6)
-        try expectEqual(F().refusal(change)?.detail.contains("feature level 6"), true)
-    }
 }

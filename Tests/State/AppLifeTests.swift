@@ -185,11 +185,4 @@ import Testing
         try fixture.apply(.removeApp(AppChange(app: key)))
         #expect(try await !fixture.dump().contains { $0.hasPrefix("release_notes") || $0.hasPrefix("stopped_apps") })
     }
-
-    @Test func `below feature level 5 an app cannot be stopped, and its releases can be read`() throws {
-        let fixture = try F()
-        try fixture.apply(F.put("web", [F.service("web")]))
-        #expect(try fixture.refusal(.stopApp(AppChange(app: key))) != nil)
-        try expectEqual(releases(fixture).map(\.services), [[F.service("web")]])
-    }
 }

@@ -17,14 +17,10 @@ import Testing
         try await expectEqual(fixture.dump().contains { $0.contains("\"b\"") }, false)
     }
 
-    @Test func `a port conflict has its owner as a field from feature level 6 on`() throws {
+    @Test func `a port conflict has its owner as a field`() throws {
         let fixture = try F()
         try fixture.apply(F.put("a", [F.service("a", ports: [F.port(8080)])]))
         let second = F.put("b", [F.service("b", ports: [F.port(8080)])])
-        let released = try #require(try fixture.refusal(second))
-        expectEqual(released.subject, nil)
-        expectEqual(released.owner, nil)
-        try fixture.rise()
         let problem = try #require(try fixture.refusal(second))
         expectEqual(problem.subject, Problem.Subject(kind: "port", name: "8080/tcp"))
         expectEqual(problem.owner, Problem.Subject(kind: "app", ObjectKey(name: "a")))

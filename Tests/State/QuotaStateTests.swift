@@ -31,9 +31,8 @@ import Testing
 
     private func use(_ fixture: F) throws -> NamespaceUse { try fixture.state.read { try $0.use(of: "default") } }
 
-    @Test func `a quota is set, set anew and taken away, and no older level knows it`() throws {
+    @Test func `a quota is set, set anew and taken away`() throws {
         let fixture = try F()
-        #expect(try fixture.refusal(Self.quota(NamespaceQuota(tasks: 1))) != nil)
         try fixture.rise()
         try expectEqual(fixture.apply(Self.quota(NamespaceQuota(tasks: 1))).outcome, .done(.created))
         try expectEqual(fixture.apply(Self.quota(NamespaceQuota(tasks: 1))).outcome, .done(.unchanged))

@@ -138,13 +138,6 @@ import Testing
         try expectEqual(fixture.tasks("web").last?.isQuiet, false)
     }
 
-    @Test func `both need the newest feature level`() {
-        let command = ServiceSpec(name: "a", image: "a", beforeRelease: ReleaseCommand(command: ["b"]))
-        expectEqual(command.level, .level5)
-        expectEqual(Change.switchTraffic(SwitchTraffic(app: key, rollout: "a")).level, .level5)
-        expectEqual(Change.passReleaseCommand(PassReleaseCommand(app: key, service: "a", task: "a")).level, .level5)
-    }
-
     @Test(arguments: [
         (ReleaseCommand(command: []), "is empty"), (ReleaseCommand(command: ["a"], timeoutMilliseconds: 5), "1 s"),
     ])

@@ -64,14 +64,12 @@ import Testing
         try expectEqual(numbers(fixture), ["e": 1, "g": 2, "h": 3, "i": 3])
     }
 
-    @Test func `tasks of before the level get their numbers with it, and lose them with their rows`() async throws {
+    @Test func `the tasks of each generation get numbers from 1, and lose them with their rows`() async throws {
         let fixture = try F()
         try fixture.apply(F.put("x", [F.service("x", replicas: 2)]))
         for (offset, id) in ["a", "b"].enumerated() { try fixture.assign("x", "x", id: id, offset: offset + 2) }
         try fixture.apply(F.put("x", [F.service("x", image: "web:2", replicas: 2)]))
         try fixture.assign("x", "x", id: "c", offset: 4)
-        try expectEqual(numbers(fixture), [:])
-        try fixture.rise()
         try expectEqual(numbers(fixture), ["a": 1, "b": 2, "c": 1])
         try await expectEqual(fixture.state.read { try $0.task("b") }?.replica, 2)
         try fixture.record("a", TaskStatus(state: .stopped))
@@ -143,19 +141,16 @@ import Testing
         #expect(try assign(fixture, "c", replica: 2, on: "node3"))
     }
 
-    @Test func `a command that names a replica is not for programs of before`() throws {
+    @Test func `a command has a replica only if it names one`() throws {
         func change(_ replica: Int?) -> Change {
             let task = NewTask(
                 id: "t", app: key, service: "x", generation: 1, node: "n", address: IPv4Address(value: 9),
                 replica: replica)
             return .assignTasks(AssignTasks(tasks: [task]))
         }
-        expectEqual(change(nil).level, .first)
-        expectEqual(change(2).level, .level5)
         let command = Command(at: Timestamp(milliseconds: 1), change: change(2))
         try expectEqual(Command(decoding: command.encoded()), command)
         let plain = try Command(at: Timestamp(milliseconds: 1), change: change(nil)).encoded()
         #expect(!String(decoding: plain, as: UTF8.self).contains("replica"))
-        expectEqual(F.put("x", [Self.database]).level, .level5)
     }
 }

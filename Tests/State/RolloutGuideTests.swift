@@ -140,20 +140,20 @@ import Testing
         #expect(try guide(fixture)?.rest == .paused && guide(fixture)?.rollout == rollout.id)
     }
 
-    @Test func `below its feature level there is nothing of it`() throws {
-        let fixture = try F()
-        try fixture.apply(F.put("web", [F.service("web")]))
-        #expect(try fixture.refusal(take(.pause)) != nil)
-        expectEqual(take(.pause).level, .level5)
-        try expectEqual(put("web:2", canary: "1").level, .level5)
-        expectEqual(ServiceSpec(name: "a", image: "a", update: UpdateRules(parallelism: 2)).level, .level5)
-    }
-
-    @Test func `a canary also needs the feature level of its services`() throws {
-        var service = F.service("web")
-        service.imageOwner = "team"
-        let deploy = PutApp(spec: AppSpec(key: key, services: [service]), canary: try CanaryShare("1"))
-        expectEqual(Change.putApp(deploy).level, .level6)
+    @Test(arguments: [(1, [String](), true), (5, [], false), (1, ["data"], false)])
+    func `a canary of one replica offers to scale only where that is safe`(
+        replicas: Int, volumes: [String], isOffered: Bool
+    ) throws {
+        let (fixture, key) = (try F(), ObjectKey(namespace: "staging", name: "web"))
+        let old = F.service("web", replicas: replicas, volumes: volumes)
+        try fixture.apply(.putApp(PutApp(spec: AppSpec(key: key, services: [old]))))
+        let id = try #require(try fixture.state.read { try $0.rollout(app: key) }?.id)
+        try fixture.apply(.endRollout(EndRollout(id: id, outcome: .succeeded)))
+        let new = AppSpec(key: key, services: [F.service("web", image: "web:2", volumes: volumes)])
+        let problem = try fixture.refusal(.putApp(PutApp(spec: new, canary: try CanaryShare("1"))))
+        expectEqual(problem?.cause, .tooFewReplicas)
+        expectEqual(
+            problem?.actions?.map(\.command), isOffered ? ["hivemind app scale web 2 --namespace staging"] : nil)
     }
 
     @Test(arguments: [

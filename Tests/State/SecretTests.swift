@@ -51,24 +51,13 @@ import Testing
         try expectEqual(fixture.refusal(Self.delete)?.code, .notFound)
     }
 
-    @Test func `below feature level 5 there are none, and none is taken`() throws {
-        let fixture = try F()
-        for change in [Self.put("a"), Self.delete, F.put("web", [Self.service([Self.file])])] {
-            expectEqual(change.level, .level5)
-            try expectEqual(fixture.refusal(change)?.detail.contains("feature level 5"), true)
-        }
-        try expectEqual(secret(fixture), nil)
-        try fixture.apply(.putConfig(PutConfig(config: Self.key, data: "a", condition: .none)))
-        try fixture.apply(.deleteConfig(DeleteConfig(config: Self.key, condition: .none)))
-    }
-
     @Test func `a deploy names the secret that is missing, and changes nothing`() throws {
         let fixture = try F()
         try fixture.rise()
         let problem = try fixture.refusal(F.put("web", [Self.service([Self.file])]))
         expectEqual(problem?.code, .notFound)
         expectEqual(problem?.detail, "no secret `db`")
-        expectEqual(problem?.hint?.contains("hivemind secret set db"), true)
+        expectEqual(problem?.actions?.map(\.command), ["hivemind secret set db"])
         #expect(try fixture.services("web").isEmpty)
         let config = try fixture.refusal(F.put("web", [Self.service([], [FileSpec(name: "c", target: "/c")])]))
         expectEqual(config?.detail, "no config `c`")

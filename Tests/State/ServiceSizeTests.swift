@@ -7,11 +7,10 @@ import Testing
 struct ServiceSizeTests {
     private let web: ObjectKey = ObjectKey(name: "web")
 
-    @Test func `a rule needs feature level 6, and goes with its app`() throws {
+    @Test func `a rule goes with its app`() throws {
         let fixture: StateFixture = try StateFixture()
         let set: Change = .changeServiceSize(ChangeServiceSize(app: web, service: "web", step: .setRule(rule: "{}")))
         try fixture.apply(.putApp(PutApp(spec: AppSpec(key: web, services: [ServiceSpec(name: "web", image: "w:1")]))))
-        #expect(try set.level == .level6 && fixture.refusal(set) != nil)
         try fixture.rise()
         try fixture.apply(set)
         try expectEqual(fixture.state.read { try $0.serviceSizes() }.map(\.rule), ["{}"])

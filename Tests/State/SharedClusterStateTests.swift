@@ -4,17 +4,14 @@ import Model
 import Store
 import Testing
 
-/// Quotas and egress rules at feature level 6.
+/// Quotas and egress rules.
 @Suite struct SharedClusterStateTests {
     typealias F = StateFixture
     private static let megabyte = String(repeating: "x", count: 1 << 20)
 
-    private func fixture(_ limits: NamespaceQuota? = nil, level: FeatureLevel = .newest) throws -> F {
+    private func fixture(_ limits: NamespaceQuota? = nil) throws -> F {
         let fixture = try F()
-        var node = F.node("node1", subnet: "10.210.0.0/24")
-        node.version = BuildInfo.version
-        try fixture.apply(.putNode(node))
-        try fixture.apply(.raiseLevel(RaiseLevel(level: level)))
+        try fixture.rise()
         if let limits {
             try expectEqual(fixture.refusal(.putQuota(PutQuota(namespace: "default", limits: limits))), nil)
         }
@@ -53,14 +50,13 @@ import Testing
 
     // MARK: Limits of the cluster
 
-    @Test(arguments: [FeatureLevel.level6, .level7])
-    func `five full namespaces leave secrets for a sixth from level 7`(level: FeatureLevel) throws {
-        let fixture = try fixture(level: level)
+    @Test func `five full namespaces leave secrets for a sixth`() throws {
+        let fixture = try fixture()
         func secret(_ number: Int, in namespace: String) -> Change {
             .putSecret(PutSecret(secret: ObjectKey(namespace: namespace, name: "s\(number)"), sealedData: "AA=="))
         }
         try fixture.apply((0..<1_000).map { secret($0, in: "team\($0 % 5)") })
-        expectEqual((try fixture.refusal(secret(0, in: "sixth")) == nil), (level == .level7))
+        try expectEqual(fixture.refusal(secret(0, in: "sixth")), nil)
         try expectEqual(fixture.refusal(secret(0, in: "team0")), nil, "an update adds no secret")
     }
 
@@ -82,16 +78,15 @@ import Testing
 
     // MARK: Tasks
 
-    @Test(arguments: [FeatureLevel.level5, .level6])
-    func `a small canary frees nothing from level 6 on`(level: FeatureLevel) throws {
-        let fixture = try fixture(NamespaceQuota(memoryBytes: 256 << 20), level: level)
+    @Test func `a small canary frees nothing`() throws {
+        let fixture = try fixture(NamespaceQuota(memoryBytes: 256 << 20))
         try fixture.apply(try put("a", replicas: 3, mebibytes: 80))
         try fixture.endRollout("a", .succeeded)
         try expectEqual(fixture.refusal(try put("a", replicas: 3, mebibytes: 1, canary: "1")), nil)
         let refusal = try fixture.refusal(try put("b", replicas: 3, mebibytes: 80))
-        expectEqual((refusal?.detail.contains("previous release of app `a`") == true), (level == .level6))
+        expectEqual(refusal?.detail.contains("previous release of app `a`"), true)
         try fixture.apply(step("a", .abort))
-        try expectEqual(use(fixture).memoryBytes, (level == .level6 ? 240 : 480) << 20)
+        try expectEqual(use(fixture).memoryBytes, 240 << 20)
     }
 
     @Test func `a smaller release frees quota when it has succeeded, not when it is paused or stopped`() throws {
@@ -210,21 +205,11 @@ import Testing
         }
     }
 
-    @Test func `level 5 neither knows nor applies limits on stored objects`() throws {
-        let fixture = try fixture(NamespaceQuota(tasks: 1), level: .level5)
-        var limits = NamespaceQuota()
-        limits.configs = 1
-        let change = Change.putQuota(PutQuota(namespace: "default", limits: limits))
-        #expect(try change.level == .level6 && fixture.refusal(change) != nil)
-        try expectEqual(fixture.state.read { try $0.storageLimits(of: "default") }, nil)
-    }
-
     @Test func `a namespace keeps its tenant while the tenant's apps are there`() throws {
-        let fixture = try fixture(level: .level5)
+        let fixture = try fixture()
         for namespace in ["default", "empty"] { try fixture.apply(token(namespace, .operator, namespace, fixture)) }
         try fixture.apply(F.put("web", [F.service("web")]))
         try expectEqual(fixture.state.read { try $0.tenantNamespaces() }, ["default", "empty"])
-        try fixture.rise()
         for id in ["default", "empty"] { try fixture.apply(.removeAPIToken(APITokenChange(id: id))) }
         try expectEqual(fixture.state.read { try $0.tenantNamespaces() }, ["default"])
     }

@@ -21,7 +21,7 @@ import Testing
         try expectEqual(deploy("web", in: "shop"), nil)
     }
 
-    /// Released versions give `AddressPool.next` all rows. Members of a mixed cluster must choose the same addresses.
+    /// Members of a mixed cluster must choose the same addresses.
     @Test(arguments: UInt64(1)...3)
     func `services get the addresses that a search of the whole pool gives`(seed: UInt64) throws {
         let fixture = try StateFixture(withNode: false), range = try #require(IPv4Subnet("10.51.0.0/24"))

@@ -43,8 +43,6 @@ import Testing
     }
 
     @Test func `one volume is fetched, the others are copied from it`() throws {
-        let early = try F()
-        #expect(try early.refusal(Self.put("v")) != nil, "the level has none")
         let fixture = try Self.fixture()
         try expectEqual(fixture.apply(Self.put("v-1", "v-2", "v-10", token: "AA==")).outcome, .done(.created))
         try expectEqual(Self.phases(fixture), [.fetching, .waiting, .waiting])

@@ -3,7 +3,7 @@ internal import GRDB
 public import Model
 
 /// Something a person should look at. Pure decisions say what there is; the state remembers since when, and who was told.
-public struct Alert: Hashable, Codable, Sendable {
+public struct Alert: Hashable, Codable, Sendable, Advising {
     /// `rule/subject`
     public var id: String
     public var rule: String
@@ -13,6 +13,8 @@ public struct Alert: Hashable, Codable, Sendable {
     public var name: String
     public var message: String
     public var hint: String?
+    /// The commands in `hint`, as data. They are stored from feature level 9 on.
+    public var actions: [FixAction]?
 
     public init(
         rule: String, kind: String, namespace: String = "", name: String, message: String, hint: String? = nil
@@ -24,6 +26,11 @@ public struct Alert: Hashable, Codable, Sendable {
         self.name = name
         self.message = message
         self.hint = hint
+    }
+
+    public init(rule: String, kind: String, namespace: String = "", name: String, message: String, advice: Hint?) {
+        self.init(rule: rule, kind: kind, namespace: namespace, name: name, message: message)
+        self.advice = advice
     }
 }
 
@@ -44,6 +51,7 @@ public struct AlertRow: Hashable, Sendable {
             message: row.text("message"), hint: row.optionalText("hint"))
         // A rule may choose an ID of its own, and ends its alert by that ID.
         alert.id = row.text("id")
+        alert.actions = row.actions("actions")
         since = row.time("since")
         endedAt = row.optionalTime("ended_at")
         ackedBy = row.optionalText("acked_by")
@@ -211,17 +219,14 @@ enum AlertTables {
     ]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// Those that last first, then the newest.
     public func alerts() throws -> [AlertRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows("SELECT * FROM alerts ORDER BY ended_at IS NOT NULL, since DESC, id").map(AlertRow.init)
     }
 
     /// Who has heard how much of the alerts that some have yet to hear of.
     public func toldAlerts() throws -> [ToldAlert] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT n.* FROM alerts a JOIN notify_alerts n ON n.alert = a.id
@@ -236,12 +241,10 @@ extension StateView {
 
     /// Rules that people have switched off.
     public func alertRulesOff() throws -> Set<String> {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return Set(try db.rows("SELECT rule FROM alert_rules_off").map { $0.text("rule") })
     }
 
     public func notifyTargets() throws -> [NotifyTargetRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "SELECT t.*, j.alerts FROM notify_targets t LEFT JOIN notify_jobs j ON j.target = t.name ORDER BY t.name"
         ).map(NotifyTargetRow.init)

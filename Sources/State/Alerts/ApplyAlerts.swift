@@ -2,14 +2,12 @@
 internal import GRDB
 internal import Model
 
-// Alerts, and who is told of them. Kept from feature level 5 on.
+// Alerts, and who is told of them.
 extension Applier {
     static let endedAlertsKept = 200
     static let notifyTargetsMax = 50
 
     func changeAlerts(_ change: ChangeAlerts) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let off = try StateView(db: db).alertRulesOff()
         for alert in change.present where !off.contains(alert.rule) {
             // What was over and comes again begins anew, but stays silent for as long as somebody said. What lasts keeps its time
@@ -21,13 +19,15 @@ extension Applier {
                 """, [now.milliseconds, alert.id])
             try db.run(
                 """
-                INSERT INTO alerts VALUES (?, ?, ?, ?, ?, ?, ?, ?, NULL, NULL, NULL, 0, 0)
+                INSERT INTO alerts (id, rule, kind, namespace, name, message, hint, since, told, end_told)
+                VALUES (?, ?, ?, ?, ?, ?, ?, ?, 0, 0)
                 ON CONFLICT (id) DO UPDATE SET message = excluded.message, hint = excluded.hint
                 """,
                 [
                     alert.id, alert.rule, alert.kind, alert.namespace, alert.name, alert.message, alert.hint,
                     now.milliseconds,
                 ])
+            try store(alert.actions, in: "alerts", where: "id = ?", [alert.id])
         }
         for id in change.told {
             try db.run("UPDATE alerts SET end_told = ended_at IS NOT NULL, told = 1 WHERE id = ?", [id])
@@ -45,29 +45,16 @@ extension Applier {
         for id in change.over {
             try db.run("UPDATE alerts SET ended_at = ? WHERE id = ? AND ended_at IS NULL", [now.milliseconds, id])
         }
-        if level >= .level7 {
-            let history = SharedHistory(
-                rows: "alerts WHERE ended_at IS NOT NULL", order: ("ended_at", "id"), kept: Self.endedAlertsKept)
-            try history.trim(db) { row, _ in
-                try db.run("DELETE FROM alerts WHERE id = ?", [row.text("id")])
-                try db.run("DELETE FROM notify_alerts WHERE alert = ?", [row.text("id")])
-            }
-            return .done(.changed)
-        }
-        try db.run(
-            """
-            DELETE FROM alerts WHERE id IN (
-                SELECT id FROM alerts WHERE ended_at IS NOT NULL ORDER BY ended_at DESC, id LIMIT -1 OFFSET ?)
-            """, [Self.endedAlertsKept])
-        if db.changesCount > 0 {
-            try db.run("DELETE FROM notify_alerts WHERE alert NOT IN (SELECT id FROM alerts)", [])
+        let history = SharedHistory(
+            rows: "alerts WHERE ended_at IS NOT NULL", order: ("ended_at", "id"), kept: Self.endedAlertsKept)
+        try history.trim(db) { row, _ in
+            try db.run("DELETE FROM alerts WHERE id = ?", [row.text("id")])
+            try db.run("DELETE FROM notify_alerts WHERE alert = ?", [row.text("id")])
         }
         return .done(.changed)
     }
 
     func answerAlert(_ change: AnswerAlert) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         try db.run(
             "UPDATE alerts SET acked_by = ?, silenced_until = coalesce(?, silenced_until) WHERE id = ?",
             [change.actor, change.silencedUntil?.milliseconds, change.id])
@@ -82,8 +69,6 @@ extension Applier {
 
     /// What a rule that is switched off has said ends without a word: nobody has mended anything.
     func switchAlertRule(_ change: SwitchAlertRule) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         guard !change.isOn else {
             try db.run("DELETE FROM alert_rules_off WHERE rule = ?", [change.rule])
             return .done(.changed)
@@ -97,8 +82,6 @@ extension Applier {
     }
 
     func putNotifyTarget(_ target: NotifyTargetRow) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let known = try StateView(db: db).notifyTargets()
         let isNew = !known.contains { $0.name == target.name }
         guard !isNew || known.count < Self.notifyTargetsMax else {
@@ -126,8 +109,6 @@ extension Applier {
     }
 
     func removeNotifyTarget(_ change: NotifyTargetChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         try db.run("DELETE FROM notify_targets WHERE name = ?", [change.name])
         guard db.changesCount > 0 else {
             return .refused(

@@ -40,11 +40,9 @@ public struct ToldJobs: Hashable, Codable, Sendable {
     }
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// Who is told of ends of jobs, and of which one last.
     public func jobListeners() throws -> [(target: NotifyTargetRow, place: JobEndPlace)] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         var places: [String: JobEndPlace] = [:]
         for row in try db.rows("SELECT target, log_index, sub FROM notify_jobs") {
             places[row.text("target")] = JobEndPlace(index: row.index("log_index"), sub: row.integer("sub"))
@@ -59,7 +57,6 @@ extension StateView {
 
     /// In the order they ended. The timeline knows them also when they were deleted at once.
     public func jobEnds(after place: JobEndPlace, limit: Int) throws -> [JobEnd] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         let rows = try db.rows(
             """
             SELECT * FROM timeline WHERE (log_index, sub) > (?, ?) AND kind = 'job' AND actor IS NULL

@@ -46,7 +46,6 @@ extension StateView {
                 app: app, services: services[app.key] ?? [], tasks: tasks[app.key] ?? [],
                 rollout: lastRollouts[app.key])
         }
-        guard try StateMachine.level(db) >= .level5 else { return all }
         let places = Dictionary(all.indices.map { (all[$0].app.key, $0) }, uniquingKeysWith: { $1 })
         // Few apps have any of these.
         for table in ["stopped_apps", "stopped_services", "release_commands", "quiet_generations"] {

@@ -80,7 +80,7 @@ public struct TaskRow: Hashable, Sendable {
     public var version: UInt64
     /// It goes to another node as soon as another task has taken its place.
     public var isMoving = false
-    /// Which one of its service it is, from 1; nil below feature level 5.
+    /// Which one of its service it is, from 1.
     public var replica: Int?
     /// Its processes are to be frozen, as people want it.
     public var isPaused = false
@@ -123,7 +123,6 @@ public struct VolumeRow: Hashable, Sendable {
     public var createdAt: Timestamp
     /// Apps, sorted.
     public var users: [String]
-    /// Nil below feature level 7.
     public var data: VolumeDataRow?
 }
 
@@ -250,18 +249,16 @@ extension TaskRow {
     ///   - devices: whether any task has some: else looking for them, task by task, is for nothing.
     ///   - quiet: whether any runs beside another release.
     static func select(at level: FeatureLevel, devices: Bool = true, quiet: Bool = true) -> String {
-        guard level >= .level5 else { return "\(columns), NULL, 0, NULL, 0, NULL FROM tasks t" }
-        return """
-            \(columns), r.replica, p.task IS NOT NULL AND t.goal = 'run', \(devices ? ownDevices : "NULL"),
-                \(quiet ? "q.service IS NOT NULL" : "0"),
-                l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at
-                \(level >= .level7 ? ", t.reason_cause, t.reason_subject" : "")
-                \(level >= .level9 ? ", f.origin, f.generation" : "") FROM tasks t
-                \(level >= .level9 ? "LEFT JOIN task_files f ON f.task = t.id" : "")
-                LEFT JOIN task_reloads l ON l.task = t.id
-                LEFT JOIN task_replicas r ON r.task = t.id LEFT JOIN paused_tasks p ON p.task = t.id
-                \(quiet ? quietOnes : "")
-            """
+        """
+        \(columns), r.replica, p.task IS NOT NULL AND t.goal = 'run', \(devices ? ownDevices : "NULL"),
+            \(quiet ? "q.service IS NOT NULL" : "0"),
+            l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at, t.reason_cause, t.reason_subject
+            \(level >= .level9 ? ", f.origin, f.generation, t.reason_actions" : "") FROM tasks t
+            \(level >= .level9 ? "LEFT JOIN task_files f ON f.task = t.id" : "")
+            LEFT JOIN task_reloads l ON l.task = t.id
+            LEFT JOIN task_replicas r ON r.task = t.id LEFT JOIN paused_tasks p ON p.task = t.id
+            \(quiet ? quietOnes : "")
+        """
     }
 
     /// The columns that the table has at every feature level.
@@ -296,9 +293,10 @@ extension TaskRow {
             isPaused: (row[26] as Int) != 0,
             devices: (row[27] as String?)?.split(separator: " ").map(String.init).sorted() ?? [],
             isQuiet: (row[28] as Int) != 0, reload: TaskReload(row: row), sharedSpec: spec)
-        if status.reason != nil, row.count > 35 {
+        if status.reason != nil {
             status.reason?.cause = (row[34] as String?).map(Problem.Cause.init(rawValue:))
             status.reason?.subject = row[35]
+            status.reason?.actions = row.actions("reason_actions")
         }
         if row.count > 37, let origin: String = row[36] {
             files = KeptFiles(origin: TaskID(origin), generation: row[37])
@@ -313,7 +311,7 @@ struct TaskHead {
     var service: String
     var generation: Int
     var goal: TaskGoal
-    /// Its reason has no cause: only `TaskRow` reads that.
+    /// Its reason has no cause and no actions: only `TaskRow` reads them.
     var status: TaskStatus
 
     static let select = """

@@ -2,11 +2,10 @@
 internal import GRDB
 internal import Model
 
-// Apps that are stopped and started again. Kept from feature level 5 on; below it none is stopped.
+// Apps that are stopped and started again.
 extension Applier {
     /// - Returns: whether it was stopped, or a service of it.
     func forgetStop(of key: ObjectKey) throws -> Bool {
-        guard try StateMachine.level(db) >= .level5 else { return false }
         try db.run("DELETE FROM stopped_apps WHERE namespace = ? AND app = ?", [key.namespace, key.name])
         let wasStopped = db.changesCount > 0
         return try forgetStoppedServices(of: key) || wasStopped
@@ -14,8 +13,6 @@ extension Applier {
 
     /// The definition stays, with addresses, ports and volumes; what places tasks sees that none are wanted.
     func stopApp(_ change: AppChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         if let outcome = try changeRun(.stop, change, of: app) { return outcome }
@@ -39,8 +36,6 @@ extension Applier {
     /// A release that has worked simply runs again. One that nobody knows to work is rolled out again, so that it is given up
     /// for the one before when it does not.
     func startApp(_ change: AppChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         if let outcome = try changeRun(.start, change, of: app) { return outcome }

@@ -18,7 +18,7 @@ extension Applier {
     func unknownApp(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no app `\(key)`",
-            hint: "run `hivemind app ls` to list the apps")
+            hint: "run `hivemind app ls\(key.namespaceFlag)` to list the apps")
     }
 
     func check(_ condition: Precondition, version: UInt64?, what: String) -> Problem? {

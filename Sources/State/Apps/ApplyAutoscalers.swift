@@ -3,11 +3,9 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-// Services whose replicas follow what they use. Kept from feature level 5 on.
+// Services whose replicas follow what they use.
 extension Applier {
     func putAutoscaler(_ change: PutAutoscaler) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         guard let rule = change.rule else {
@@ -28,7 +26,7 @@ extension Applier {
                         + "one task on every node",
                     hint: "deploy it with --mode replicated"))
         }
-        if level >= .level7 { try forgetUnusableRules(of: key) }
+        try forgetUnusableRules(of: key)
         // It is of the command before.
         try forgetFault(of: key, change.service)
         try db.run(
@@ -43,17 +41,20 @@ extension Applier {
     }
 
     func recordScalingFault(_ change: RecordScalingFault) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let present = try StateView(db: db).autoscalers(of: change.app).first { $0.service == change.service }
         // It may have ended meanwhile.
-        guard let present, present.fault != change.reason?.withoutCause else { return .done(.unchanged) }
+        guard let present, present.fault?.plain != change.reason?.plain else { return .done(.unchanged) }
         let (app, service) = (change.app, change.service)
         try forgetFault(of: app, service)
         if let reason = change.reason {
+            let place: StatementArguments = [app.namespace, app.name, service]
             try db.run(
-                "INSERT INTO autoscaler_faults VALUES (?, ?, ?, ?, ?, ?)",
-                [app.namespace, app.name, service, reason.code.rawValue, reason.message, reason.hint])
+                """
+                INSERT INTO autoscaler_faults (namespace, app, service, reason_code, reason_message, reason_hint)
+                VALUES (?, ?, ?, ?, ?, ?)
+                """, place + [reason.code.rawValue, reason.message, reason.hint])
+            try store(
+                reason.actions, in: "autoscaler_faults", where: "namespace = ? AND app = ? AND service = ?", place)
         }
         return .done(.changed)
     }
@@ -94,7 +95,6 @@ extension Applier {
     }
 
     func forgetAutoscalers(of app: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         for table in ["autoscalers", "autoscaler_faults"] {
             try db.run("DELETE FROM \(table) WHERE namespace = ? AND app = ?", [app.namespace, app.name])
         }

@@ -33,22 +33,19 @@ extension Applier {
     func removeApp(_ change: AppChange) throws -> Applied.Outcome {
         guard let app = try appRow(change.app), app.deleting else { return .done(.unchanged) }
         let key = change.app
-        if try StateMachine.level(db) >= .level8 {
-            try loseTasksOnDownNodes(of: key)
-            // A standalone container takes its app with it.
-            guard try appRow(key) != nil else { return .done(.changed) }
-        }
+        try loseTasksOnDownNodes(of: key)
+        // A standalone container takes its app with it.
+        guard try appRow(key) != nil else { return .done(.changed) }
         let alive = try db.row(
             """
             SELECT count(*) AS n FROM tasks
             WHERE namespace = ? AND app = ? AND state NOT IN ('stopped', 'failed')
             """, [key.namespace, key.name])?.integer("n")
         guard alive == 0 else { return .done(.unchanged) }
-        let keepsHealth = try StateMachine.level(db) >= .level5
         for row in try db.rows(
             "SELECT id FROM tasks WHERE namespace = ? AND app = ? ORDER BY id", [key.namespace, key.name])
         {
-            if keepsHealth { try forgetLife(of: TaskID(row.text("id"))) }
+            try forgetLife(of: TaskID(row.text("id")))
             touched.tasks.insert(TaskID(row.text("id")))
             note(.task, key.namespace, row.text("id"), .deleted)
         }

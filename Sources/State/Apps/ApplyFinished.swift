@@ -13,7 +13,6 @@ extension Applier {
 
     /// Tasks that ended by themselves in an earlier release are the service's again, with their time and output.
     func takeFinished(of service: String, _ generation: Int, _ key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         for id in try finishedTasks(of: service, generation, key) {
             try db.run("UPDATE tasks SET goal = 'run', version = ? WHERE id = ? AND goal = 'stop'", [version, id.raw])
             guard db.changesCount > 0 else { continue }

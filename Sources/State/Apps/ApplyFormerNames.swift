@@ -2,7 +2,6 @@
 internal import GRDB
 internal import Model
 
-// Kept from feature level 5 on.
 extension Applier {
     /// - Parameter key: the app as it is called now.
     func noteFormerName(_ name: String, of key: ObjectKey) throws {
@@ -22,7 +21,6 @@ extension Applier {
 
     /// An app that is called so now: the name leads to no other any more.
     func takeName(_ key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         let others = try db.rows(
             "SELECT app FROM former_names WHERE namespace = ? AND name = ? AND resolves = 1 ORDER BY app",
             [key.namespace, key.name])
@@ -34,13 +32,11 @@ extension Applier {
 
     /// A release of the app is in, under its name of now.
     func endAliases(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run(
             "UPDATE former_names SET resolves = 0 WHERE namespace = ? AND app = ?", [key.namespace, key.name])
     }
 
     func forgetFormerNames(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM former_names WHERE namespace = ? AND app = ?", [key.namespace, key.name])
     }
 
@@ -54,7 +50,6 @@ extension Applier {
 
     /// Volumes that images ask for are named after their app. One that gets the former name of another must not get its data.
     func refusal(ofInheriting spec: AppSpec) throws -> Problem? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         let key = spec.key
         let heirs = try db.rows(
             "SELECT app FROM former_names WHERE namespace = ? AND name = ? AND app <> ? ORDER BY app",
@@ -71,7 +66,6 @@ extension Applier {
                     "volume `\(name)` holds the data of app `\(heir)`, which was renamed from "
                         + "`\(key.name)`",
                     hint: "specify another volume for this app: --volume NAME:\(mount.target)")
-                guard try StateMachine.level(db) >= .level7 else { return problem }
                 return problem.about(
                     .init(kind: "volume", name: name, namespace: key.namespace),
                     ownedBy: .init(kind: "app", name: heir, namespace: key.namespace))

@@ -2,7 +2,7 @@
 internal import GRDB
 public import Model
 
-/// Since when a task answers, or does not, and what went wrong with it. Kept from feature level 5 on.
+/// Since when a task answers, or does not, and what went wrong with it.
 extension Applier {
     static let incidentsKept = 5
 
@@ -67,7 +67,6 @@ public struct TaskHealthRow: Hashable, Sendable {
 extension StateView {
     /// Newest first, of one task or of all.
     public func incidents(of task: TaskID? = nil) throws -> [TaskID: [TaskIncident]] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows =
             if let task {
                 try db.rows("SELECT * FROM task_incidents WHERE task = ? ORDER BY at DESC", [task.raw])
@@ -85,7 +84,6 @@ extension StateView {
 
     /// Of one app's tasks, or of all. Those of nodes that have not said anything of it are not there.
     public func health(app key: ObjectKey? = nil) throws -> [TaskID: TaskHealthRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows =
             if let key {
                 try db.rows(

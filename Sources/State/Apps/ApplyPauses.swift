@@ -24,13 +24,11 @@ enum PauseTable {
     static let tables = [("paused_tasks", "task")]
 }
 
-// Kept from feature level 5 on; a row goes with its task.
+// A row goes with its task.
 extension Applier {
     /// A task that is paused gets no traffic from this entry on, whenever its node freezes it. Those that are to end, or do not
     /// run, are passed over.
     func pauseTasks(_ change: PauseTasks) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         var outcome = Applied.Outcome.done(.unchanged)
         for id in change.tasks {
             guard let task = try taskHead(id), task.goal == .run, try isPaused(id) != change.paused else { continue }

@@ -8,14 +8,13 @@ extension Applier {
 
     func portConflict(_ key: ObjectKey, _ spec: AppSpec) throws -> Problem? {
         var seen: [HostPort: [PortSpec]] = [:]
-        let separatesAddresses: Bool = try StateMachine.level(db) >= .level7
         for service in spec.services {
             for port in service.ports {
                 guard let number = port.hostPort else { continue }
                 let name = HostPort(number, protocol: port.protocol)
                 // Services with the same port of their nodes are kept apart by placement.
                 for other in seen[name] ?? [] where other.mode == .ingress || port.mode == .ingress {
-                    if separatesAddresses, !port.overlaps(other) { continue }
+                    if !port.overlaps(other) { continue }
                     return Problem(.invalidSpec, "port \(name) is published twice in app `\(key)`")
                 }
                 seen[name, default: []].append(port)
@@ -65,14 +64,13 @@ extension Applier {
         }
         var services = services
         var isPublished = services.map { $0.ports.map { _ in false } }
-        let separatesAddresses: Bool = try StateMachine.level(db) >= .level7
         var named: [HostPort: [PortSpec]] = [:]
         for (index, service) in services.enumerated() {
             for (portIndex, port) in service.ports.enumerated() {
                 guard let hostPort = port.hostPort else { continue }
                 let name: HostPort = HostPort(hostPort, protocol: port.protocol)
                 // One row reserves the port for the app on all addresses.
-                let isReserved: Bool = separatesAddresses && named[name]?.contains(where: port.overlaps) == false
+                let isReserved: Bool = named[name]?.contains(where: port.overlaps) == false
                 guard try isReserved || publish(hostPort, port, service.name) else { continue }
                 isPublished[index][portIndex] = true
                 named[name, default: []].append(port)

@@ -2,8 +2,8 @@
 internal import GRDB
 internal import Model
 
-// Deletes the specs and services that an app no longer needs. A removed task triggers this, and from feature level 7 on
-// so does a new release, because an app may have no tasks and a rollout may never end.
+// Deletes the specs and services that an app no longer needs. A removed task triggers this, and so does a new
+// release, because an app may have no tasks and a rollout may never end.
 extension Applier {
     /// Runs after a task of `service` was removed.
     func forgetUnused(_ app: ObjectKey, service: String) throws {
@@ -39,7 +39,7 @@ extension Applier {
     /// - Parameter before: the services before the current deploy.
     func forgetSupersededServices(of app: ObjectKey, before: [ServiceRow]) throws {
         var names = Set(before.filter(\.removed).map(\.name))
-        guard !names.isEmpty, try StateMachine.level(db) >= .level7 else { return }
+        guard !names.isEmpty else { return }
         if let good = try currentRollout(app)?.previousRelease {
             names.subtract(try releaseServices(app, good).map(\.name))
         }
@@ -58,9 +58,8 @@ extension Applier {
     }
 
     private func deleteServices(_ names: [String], of app: ObjectKey) throws {
-        var tables = ["specs", "published_ports", "host_ports"]
         // If the service returns, its generations count from 1 again.
-        if try StateMachine.level(db) >= .level5 { tables += ["release_commands", "quiet_generations"] }
+        let tables = ["specs", "published_ports", "host_ports", "release_commands", "quiet_generations"]
         for name in names {
             let key: StatementArguments = [app.namespace, app.name, name]
             try db.run("DELETE FROM services WHERE namespace = ? AND app = ? AND name = ?", key)

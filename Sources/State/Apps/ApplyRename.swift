@@ -14,19 +14,18 @@ public struct RenameApp: Hashable, Codable, Sendable {
     }
 }
 
-// From feature level 5 on.
 extension Applier {
     /// Those whose column `app` is the name of one. A test goes over the schema for others.
     private static let tablesOfApps = [
         "services", "specs", "releases", "rollouts", "published_ports", "host_ports", "tasks", "volume_users",
         "stopped_apps", "release_notes", "release_authors", "timeline", "web_routes", "autoscalers",
         "autoscaler_faults", "stopped_services", "rollout_guides", "former_names", "release_commands",
-        "quiet_generations",
+        "quiet_generations", "app_files", "service_sizes", "audit_records", "declared_routes",
     ]
     /// Those of them that name a service in a column `service`.
     private static let tablesOfServices = [
         "specs", "published_ports", "host_ports", "tasks", "autoscalers", "autoscaler_faults", "stopped_services",
-        "release_commands", "quiet_generations",
+        "release_commands", "quiet_generations", "service_sizes",
     ]
 
     /// What an app is called, and perhaps its service.
@@ -40,8 +39,6 @@ extension Applier {
     }
 
     func renameApp(_ change: RenameApp) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         if change.name == key.name { return .done(.unchanged) }
@@ -63,7 +60,7 @@ extension Applier {
         if names.hasService { try renameServices(names) }
         try renameRoutes(names)
         try renameProjects(of: key, to: names.new)
-        if let policy = try renamePolicies(names).first, level >= .level7 {
+        if let policy = try renamePolicies(names).first {
             return .refused(
                 Problem(
                     .conflict,
@@ -105,8 +102,9 @@ extension Applier {
                 "app `\(new)` already exists"
                     + (other.deleting ? " and is being deleted" : ""),
                 hint: other.deleting
-                    ? "try again when `hivemind app ls` no longer shows it"
-                    : "choose another name, or rename that app first: hivemind app rename \(new.name) NAME")
+                    ? "try again when `hivemind app ls\(new.namespaceFlag)` no longer shows it"
+                    : "choose another name, or rename that app first: "
+                        + "hivemind app rename \(new.name) NAME\(new.namespaceFlag)")
         }
         if let problem = try refusal(ofNaming: new) { return problem }
         if let rollout = try currentRollout(old), rollout.state == .running {
@@ -114,10 +112,9 @@ extension Applier {
             return Problem(
                 .conflict,
                 "cannot rename app `\(old)` during the rollout of release \(rollout.release)",
-                hint: rests
-                    ? "finish the rollout first: `hivemind rollout promote \(old.name)` or `hivemind rollout abort "
-                        + "\(old.name)`"
-                    : "try again after the rollout; run `hivemind app info \(old.name)` to see its progress")
+                advice: rests
+                    ? "finish the rollout first: \(Self.promoteOrAbort(old))"
+                    : "try again after the rollout; run `hivemind app info \(old.argument)` to see its progress")
         }
         // Both would have one name.
         guard names.hasService, try hasService(new.name, of: old) else { return nil }
@@ -143,14 +140,8 @@ extension Applier {
 
     private func renameRows(_ names: Names) throws {
         let place: StatementArguments = [names.new.name, names.old.namespace, names.old.name]
-        for table in Self.tablesOfApps + (try StateMachine.level(db) >= .level6 ? ["app_files", "service_sizes"] : []) {
+        for table in Self.tablesOfApps {
             try db.run("UPDATE \(table) SET app = ? WHERE namespace = ? AND app = ?", place)
-        }
-        if try StateMachine.level(db) >= .level6 {
-            try db.run("UPDATE audit_records SET app = ? WHERE namespace = ? AND app = ?", place)
-        }
-        if try StateMachine.level(db) >= .level7 {
-            try db.run("UPDATE declared_routes SET app = ? WHERE namespace = ? AND app = ?", place)
         }
         if try StateMachine.level(db) >= .level9 {
             try db.run(
@@ -158,6 +149,10 @@ extension Applier {
                 UPDATE OR REPLACE host_path_homes SET app = ?1, service = iif(?4 AND service = ?3, ?1, service)
                 WHERE namespace = ?2 AND app = ?3
                 """, place + [names.hasService])
+        }
+        // Their commands name the app, and another one may take its old name.
+        for table in StoredActions.reasonTables where Self.tablesOfApps.contains(table) {
+            try store(nil, in: table, where: "namespace = ? AND app = ?", [names.new.namespace, names.new.name])
         }
         try db.run("UPDATE apps SET name = ? WHERE namespace = ? AND name = ?", place)
         try db.run(
@@ -179,7 +174,7 @@ extension Applier {
         // What runs before its releases is named after it.
         for name in [{ $0 }, ReleaseCommand.taskName(of:)] as [(String) -> String] {
             let (old, new) = (name(names.old.name), name(app.name))
-            for table in Self.tablesOfServices + (try StateMachine.level(db) >= .level6 ? ["service_sizes"] : []) {
+            for table in Self.tablesOfServices {
                 try db.run(
                     "UPDATE \(table) SET service = ? WHERE namespace = ? AND app = ? AND service = ?",
                     [new, app.namespace, app.name, old])
@@ -298,7 +293,6 @@ extension Applier {
             UPDATE alerts SET id = rule || '/' || namespace || '/' || ?1, name = ?1
             WHERE kind = 'app' AND namespace = ?2 AND name = ?3
             """, [names.new.name, names.old.namespace, names.old.name])
-        guard try StateMachine.level(db) >= .level7 else { return }
         try db.run("DELETE FROM notify_alerts WHERE alert NOT IN (SELECT id FROM alerts)")
     }
 }

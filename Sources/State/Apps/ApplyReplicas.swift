@@ -3,7 +3,7 @@ internal import GRDB
 internal import Model
 internal import Raft
 
-/// Which one of its service each task is. Kept from feature level 5 on.
+/// Which one of its service each task is.
 extension Applier {
     func recordReplica(_ number: Int, of task: TaskID) throws {
         try db.run("INSERT INTO task_replicas VALUES (?, ?)", [task.raw, number])

@@ -29,11 +29,8 @@ enum StoppedServices {
     static let tables = [("stopped_services", "namespace, app, service")]
 }
 
-// Kept from feature level 5 on.
 extension Applier {
     func changeService(_ change: ChangeService) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         if let problem = try refusal(ofChanging: key) { return .refused(problem) }
@@ -87,7 +84,6 @@ extension Applier {
     /// - Returns: whether it was stopped.
     @discardableResult
     func forgetStoppedService(_ service: String, of key: ObjectKey) throws -> Bool {
-        guard try StateMachine.level(db) >= .level5 else { return false }
         try db.run(
             "DELETE FROM stopped_services WHERE namespace = ? AND app = ? AND service = ?",
             [key.namespace, key.name, service])
@@ -96,7 +92,6 @@ extension Applier {
 
     /// - Returns: whether there were any.
     func forgetStoppedServices(of key: ObjectKey) throws -> Bool {
-        guard try StateMachine.level(db) >= .level5 else { return false }
         try db.run("DELETE FROM stopped_services WHERE namespace = ? AND app = ?", [key.namespace, key.name])
         return db.changesCount > 0
     }
@@ -108,7 +103,6 @@ extension StateView {
 
     /// When they were stopped, by name.
     public func serviceStopTimes(of key: ObjectKey) throws -> [String: Timestamp] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows = try db.rows(
             "SELECT service, since FROM stopped_services WHERE namespace = ? AND app = ?", [key.namespace, key.name])
         var times: [String: Timestamp] = [:]

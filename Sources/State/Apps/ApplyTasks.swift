@@ -12,7 +12,6 @@ extension Applier {
         // Most tasks of one command are of one service: what is the same for all of them is read once.
         var apps: [ObjectKey: (row: AppRow, services: [ServiceRow])?] = [:]
         var nodes: [NodeID: Bool] = [:]
-        let keepsNumbers = try StateMachine.level(db) >= .level5
         var numbers: [ObjectKey: [String: ReplicaNumbers]] = [:]
         var holders: [ObjectKey: [TaskRow]] = [:]
         let moved = try StateView(db: db).movedVolumes()
@@ -35,25 +34,22 @@ extension Applier {
             else { continue }
             let predecessor: TaskRow? = takePredecessor(of: task, in: service, from: &holders[task.app, default: []])
             if !service.spec.isGlobal { task.replica = task.replica ?? predecessor?.replica }
-            var mounts = service.spec.mounts
-            if keepsNumbers {
-                if numbers[task.app]?[task.service] == nil {
-                    let present = services.first { $0.name == task.service && !$0.removed }
-                    numbers[task.app, default: [:]][task.service] = try replicaNumbers(of: present ?? service)
-                }
-                let own = task.replica.map { service.spec.volumes(of: [$0]) } ?? []
-                guard try canMount(own, in: task.app.namespace, on: task.node),
-                    let replica = service.spec.hasNodeVolumes
-                        ? task.replica : numbers[task.app]?[task.service]?.take(for: task)
-                else { continue }
-                try recordReplica(replica, of: task.id)
-                if service.spec.hasReplicaVolumes { mounts = service.spec.replica(replica).mounts }
-                // The first task of a replica brings its volume with it.
-                for name in own {
-                    let volume = ObjectKey(namespace: task.app.namespace, name: name)
-                    _ = try putVolume(PutVolume(volume: volume, node: task.node))
-                    if service.spec.hasNodeVolumes { try use(name, by: task.app) }
-                }
+            if numbers[task.app]?[task.service] == nil {
+                let present = services.first { $0.name == task.service && !$0.removed }
+                numbers[task.app, default: [:]][task.service] = try replicaNumbers(of: present ?? service)
+            }
+            let own = task.replica.map { service.spec.volumes(of: [$0]) } ?? []
+            guard try canMount(own, in: task.app.namespace, on: task.node),
+                let replica = service.spec.hasNodeVolumes
+                    ? task.replica : numbers[task.app]?[task.service]?.take(for: task)
+            else { continue }
+            try recordReplica(replica, of: task.id)
+            let mounts = service.spec.hasReplicaVolumes ? service.spec.replica(replica).mounts : service.spec.mounts
+            // The first task of a replica brings its volume with it.
+            for name in own {
+                let volume = ObjectKey(namespace: task.app.namespace, name: name)
+                _ = try putVolume(PutVolume(volume: volume, node: task.node))
+                if service.spec.hasNodeVolumes { try use(name, by: task.app) }
             }
             try take(task.address, kind: "task", owner: "task/\(task.id)")
             if let devices = task.devices { try record(devices, of: task.id) }
@@ -176,12 +172,11 @@ extension Applier {
 
     func recordTasks(_ change: RecordTasks) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
-        let keepsHealth = level >= .level5
         var endedApps: Set<ObjectKey> = []
         for report in change.reports {
             guard let task = try taskHead(report.task), try !isOfEarlierRun(report) else { continue }
             if let exit = report.exit { try recordExit(exit, in: task.app.namespace) }
-            if keepsHealth, let incident = report.incident, try recordIncident(incident, of: report.task) {
+            if let incident = report.incident, try recordIncident(incident, of: report.task) {
                 try happened(
                     .task, ObjectKey(namespace: task.app.namespace, name: report.task.raw),
                     incident.reason.code.rawValue,
@@ -193,20 +188,17 @@ extension Applier {
             if task.goal == .stop { status.ready = false }
             // Its node may have written this before it heard why it ends: whose its devices are is told from that.
             let keepsReason =
-                keepsHealth && task.goal == .stop && task.status.reason?.code == .deviceLent
+                task.goal == .stop && task.status.reason?.code == .deviceLent
                 && status.reason?.code != .deviceLent
             if keepsReason { status.reason = task.status.reason }
             // Its node may have written this before it heard of the pause.
-            if status.ready, keepsHealth, try isPaused(report.task) { status.ready = false }
-            if keepsHealth {
-                try recordHealth(
-                    task.goal == .stop ? nil : report.health, of: task.id,
-                    isNew: status.container != task.status.container)
-            }
-            if keepsHealth, let asked = report.reloaded { try recordReload(asked, of: task) }
-            // From level 7 on, members may have stored different text, so a report with a reason always counts as a change.
-            if level < .level7 || status.reason == nil, status.isRecorded(as: task.status) { continue }
-            if keepsHealth, let at = report.exitedAt { try recordExit(at, inJob: task.app) }
+            if status.ready, try isPaused(report.task) { status.ready = false }
+            try recordHealth(
+                task.goal == .stop ? nil : report.health, of: task.id, isNew: status.container != task.status.container)
+            if let asked = report.reloaded { try recordReload(asked, of: task) }
+            // Members may have stored different text, so a report with a reason always counts as a change.
+            if status.reason == nil, status == task.status { continue }
+            if let at = report.exitedAt { try recordExit(at, inJob: task.app) }
             let ended = status.state.isTerminal
             try db.run(
                 """
@@ -231,11 +223,10 @@ extension Applier {
             }
             if ended {
                 try releaseAddress(owner: "task/\(report.task)")
-                // At level 4 once a task, as 0.1.0 does: rows know the versions of their changes.
-                if keepsHealth { endedApps.insert(task.app) } else { try updateVolumeUsers(task.app) }
+                endedApps.insert(task.app)
             }
-            let isPulling = level >= .level8 && task.goal == .run && status.reason?.cause == .pulling
-            if task.status.state < status.state || keepsHealth && status.ready && !task.status.ready || isPulling {
+            let isPulling = task.goal == .run && status.reason?.cause == .pulling
+            if task.status.state < status.state || status.ready && !task.status.ready || isPulling {
                 try db.run(
                     "UPDATE rollouts SET progress_at = ? WHERE namespace = ? AND app = ? AND state = 'running'",
                     [now.milliseconds, task.app.namespace, task.app.name])
@@ -253,11 +244,10 @@ extension Applier {
     }
 
     func removeTasks(_ change: RemoveTasks) throws -> Applied.Outcome {
-        let keepsHealth = try StateMachine.level(db) >= .level5
         for id in change.tasks {
             guard let task = try taskHead(id), task.status.state.isTerminal else { continue }
             try db.run("DELETE FROM tasks WHERE id = ?", [id.raw])
-            if keepsHealth { try forgetLife(of: id) }
+            try forgetLife(of: id)
             note(.task, task.app.namespace, id.raw, .deleted)
             touched.tasks.insert(id)
             touched.apps.insert(task.app)

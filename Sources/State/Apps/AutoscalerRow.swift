@@ -77,15 +77,12 @@ enum AutoscalerTable {
     static let tables = [("autoscalers", "namespace, app, service")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// - Parameter app: nil for all.
     public func autoscalers(of app: ObjectKey? = nil) throws -> [AutoscalerRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
-            SELECT a.*, f.reason_code, f.reason_message, f.reason_hint FROM autoscalers a
-            LEFT JOIN autoscaler_faults f ON f.namespace = a.namespace AND f.app = a.app AND f.service = a.service
+            SELECT * FROM autoscalers a LEFT JOIN autoscaler_faults USING (namespace, app, service)
             WHERE \(equalsUnlessNull("a.namespace")) AND a.app = coalesce(?, a.app)
             ORDER BY a.namespace, a.app, a.service
             """, [app?.namespace, app?.name]

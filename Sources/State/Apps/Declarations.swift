@@ -35,8 +35,7 @@ extension StateView {
     /// The services of the releases that a running or failed rollout is between, or whose tasks are kept for a quick rollback.
     /// They may still run, and can return without a deploy.
     public func unsettledServices(namespace: String?) throws -> [(app: ObjectKey, service: ServiceSpec)] {
-        let kept = "EXISTS (SELECT 1 FROM quiet_generations q WHERE q.namespace = a.namespace AND q.app = a.name)"
-        let isKept = try StateMachine.level(db) >= .level5 ? kept : "0"
+        let isKept = "EXISTS (SELECT 1 FROM quiet_generations q WHERE q.namespace = a.namespace AND q.app = a.name)"
         return try db.rows(
             """
             SELECT a.namespace, a.name, e.services FROM apps a CROSS JOIN rollouts r CROSS JOIN releases e
@@ -77,7 +76,6 @@ extension StateView {
     }
 
     private func declaredRows(in table: String, by key: String, _ namespace: String?) throws -> [Row] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
         return try db.rows(
             """
             SELECT * FROM \(table) WHERE \(equalsUnlessNull("namespace")) AND instr(spec, ?) > 0

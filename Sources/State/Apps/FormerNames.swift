@@ -23,11 +23,9 @@ enum FormerNameTable {
     static let countMax = 10
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// Sorted.
     public func formerNames(of key: ObjectKey) throws -> [String] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "SELECT name FROM former_names WHERE namespace = ? AND app = ? ORDER BY name", [key.namespace, key.name]
         ).map { $0.text("name") }
@@ -36,7 +34,6 @@ extension StateView {
     /// Those that still lead to their apps, sorted.
     /// - Parameter key: nil for all apps.
     public func aliases(of key: ObjectKey? = nil) throws -> [ObjectKey: [String]] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         // Read for every app that changes: of one, only its own rows are looked at.
         let rows = try db.rows(
             """

@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-/// The causes of the reasons of tasks, incidents and rollouts. They are stored from feature level 7 on.
+/// The causes of the reasons of tasks, incidents and rollouts.
 enum TaskCauseColumns {
     static let statements = """
         ALTER TABLE tasks ADD COLUMN reason_cause TEXT;
@@ -18,25 +18,29 @@ enum TaskCauseColumns {
 extension Applier {
     /// Completes a reason that was just written to a task's row.
     func recordCause(of reason: Reason?, inTask task: TaskID) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         try db.run(
             "UPDATE tasks SET reason_cause = ?, reason_subject = ? WHERE id = ?",
             [reason?.cause?.rawValue, reason?.subject, task.raw])
+        try store(reason?.actions, in: "tasks", where: "id = ?", [task.raw])
     }
 
     func recordCause(of incident: TaskIncident, inTask task: TaskID) throws {
-        guard let cause = incident.reason.cause, try StateMachine.level(db) >= .level7 else { return }
+        let place: StatementArguments = [task.raw, incident.at.milliseconds]
+        try store(incident.reason.actions, in: "task_incidents", where: "task = ? AND at = ?", place)
+        guard let cause = incident.reason.cause else { return }
         try db.run(
             "UPDATE task_incidents SET reason_cause = ?, reason_subject = ? WHERE task = ? AND at = ?",
-            [cause.rawValue, incident.reason.subject, task.raw, incident.at.milliseconds])
+            [cause.rawValue, incident.reason.subject] + place)
     }
 }
 
 extension TaskStatus {
-    /// Whether a task's row already has this status. A reason that was stored below feature level 7 has no cause.
+    /// Whether a task's row already has this status. It may not keep actions yet, and old rows have no cause.
     public func isRecorded(as stored: TaskStatus) -> Bool {
-        var plain = self
-        plain.reason = reason?.withoutCause
-        return self == stored || plain == stored
+        var status: TaskStatus = self
+        status.reason?.actions = stored.reason?.actions
+        if status == stored { return true }
+        status.reason = reason?.plain
+        return status == stored
     }
 }

@@ -66,16 +66,9 @@ enum AppFileTables {
 }
 
 extension StateView {
-    /// The secrets and configs that a rollback of the app restores: those that its deploys wrote. None below feature level 6.
+    /// The secrets and configs that a rollback of the app restores: those that its deploys wrote.
     public func ownFiles(of app: ObjectKey) throws -> Set<FileKey> {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
-        // Version 0.2.0 recorded no owners, but it named the files of a Compose project after the app.
-        var named: [FileKey] = []
-        try forEachRelease(of: app) { release in
-            named += release.services.filter { $0.labels["com.docker.compose.project"] != nil }
-                .flatMap(\.fileKeys).filter { $0.isNamed(after: app) }
-        }
-        return Set(try recordedFiles(of: app) + named)
+        Set(try recordedFiles(of: app) + unrecordedFiles(of: app))
     }
 
     func recordedFiles(of app: ObjectKey) throws -> [FileKey] {
@@ -98,7 +91,6 @@ extension StateView {
     }
 
     public func newestSecret(_ key: ObjectKey) throws -> SecretVersionRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             "SELECT * FROM secret_versions WHERE namespace = ? AND name = ? ORDER BY version DESC LIMIT 1",
             [key.namespace, key.name]

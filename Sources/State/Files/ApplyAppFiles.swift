@@ -40,7 +40,7 @@ struct FileNeeds {
     }
 }
 
-// Secrets and configs that are part of an app's releases. From feature level 6 on.
+// Secrets and configs that are part of an app's releases.
 extension Applier {
     static let stagedBytesMax = 128 << 20
     static let stagedMilliseconds: Int64 = 3_600_000
@@ -49,8 +49,6 @@ extension Applier {
     func putAppWithFiles(_ change: PutApp) throws -> Applied.Outcome {
         try markSensitive(change.filesOfRuns, in: change.spec.key.namespace)
         guard let files = change.files else { return try putApp(change) }
-        let level = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         let app = change.spec.key
         var written: Set<FileKey> = []
         for file in files {
@@ -184,16 +182,14 @@ extension Applier {
 
     /// Whether the rollback of some app restores it.
     func isOwned(_ file: FileKey, in namespace: String) throws -> Bool {
-        guard try StateMachine.level(db) >= .level6 else { return false }
         return try db.row(
             "SELECT 1 FROM app_files WHERE namespace = ? AND kind = ? AND name = ? LIMIT 1",
             [namespace, file.kind.rawValue, file.name]) != nil
     }
 
-    /// Versions that the kept releases of a namespace name, also the releases that failed. None below feature level 6.
+    /// Versions that the kept releases of a namespace name, also the releases that failed.
     /// - Parameter names: only releases whose text has one of them are decoded.
     func releasedVersions(of names: [String], in namespace: String) throws -> [FileKey: Set<UInt64>] {
-        guard try StateMachine.level(db) >= .level6 else { return [:] }
         // JSON may escape a slash.
         let words = try encodeText(names.map { String($0.split(separator: "/").last ?? "") })
         let rows = try db.rows(
@@ -265,7 +261,6 @@ extension Applier {
     }
 
     func forgetUnusedFiles(of app: ObjectKey, last: Set<FileKey>? = nil, needs: inout FileNeeds) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         let own = try StateView(db: db).recordedFiles(of: app)
         guard !own.isEmpty else { return }
         try refresh(&needs, in: app.namespace)
@@ -296,8 +291,6 @@ extension Applier {
     // MARK: - Uploads
 
     func stageFile(_ change: StageFile) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         let file = change.file
         try Self.forgetExpiredUploads(db, now: now)
         try db.run(
@@ -322,7 +315,6 @@ extension Applier {
     }
 
     static func forgetExpiredUploads(_ db: Database, now: Timestamp) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run("DELETE FROM staged_files WHERE created_at < ?", [now.milliseconds - Self.stagedMilliseconds])
     }
 }

@@ -57,7 +57,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no config `\(change.config)`",
-                    hint: "run `hivemind config ls` to list the configs"
+                    hint: "run `hivemind config ls\(change.config.namespaceFlag)` to list the configs"
                 ))
         }
         if let problem = try configIsDeleted(change.config) { return .refused(problem) }

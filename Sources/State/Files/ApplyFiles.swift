@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-// Secrets, and configs that containers have as files. Kept from feature level 5 on.
+// Secrets, and configs that containers have as files.
 extension Applier {
     /// Of each, beside those that are used: for going back to an earlier release.
     static let fileVersionsKept = 10
@@ -12,8 +12,6 @@ extension Applier {
     // MARK: - Secrets
 
     func putSecret(_ change: PutSecret) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let outcome = try insertSecret(change)
         if case .done = outcome { try giveNewest(.secret, change.secret) }
         return outcome
@@ -31,7 +29,7 @@ extension Applier {
                     Problem(
                         .conflict,
                         "limit of \(count ?? 0) secrets reached",
-                        hint: "delete a secret: hivemind secret rm NAME")
+                        hint: "delete a secret: hivemind secret rm NAME\(key.namespaceFlag)")
                 )
             }
         }
@@ -48,30 +46,28 @@ extension Applier {
     }
 
     func deleteSecret(_ change: SecretChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.secret
-        guard try newestVersion(.secret, key) != nil else { return .refused(try unknownFile(.secret, key)) }
+        guard try newestVersion(.secret, key) != nil else { return .refused(unknownFile(.secret, key)) }
         if let problem = try refusal(ofDeleting: .secret, key) { return .refused(problem) }
         let routes = try StateView(db: db).webRoutes(namespace: key.namespace)
         if let route = routes.first(where: { $0.spec.secretNames.contains(key.name) || $0.keptAccess?.users == key }) {
             return .refused(
                 Problem(
                     .conflict, "secret `\(key)` is used by the route `\(route.address)`",
-                    hint: "change the route first, or delete it: hivemind route rm \(route.address)"))
+                    hint: "change the route first, or delete it: hivemind route rm \(route.address)\(key.namespaceFlag)"
+                ))
         }
         let backups = try StateView(db: db).volumeBackups().filter {
-            try $0.volume.namespace == key.namespace && !isSuspended($0)
+            $0.volume.namespace == key.namespace && !$0.isSuspended
         }
         if let row = backups.first(where: { $0.rule.bucket?.credentials == key.name }) {
+            let turnOff: FixAction = FixAction(
+                .volumeBackup, row.volume, options: [("off", "")], label: "Turn off the backups of \(row.volume.name)")
             return .refused(
                 Problem(
                     .conflict,
                     "secret `\(key)` holds the credentials for the backups of volume `\(row.volume)`",
-                    hint:
-                        "switch the backups to another secret first, or turn them off: hivemind volume "
-                        + "backup \(row.volume.name) --off\(key.namespaceFlag)"
-                ))
+                    advice: "switch the backups to another secret first, or turn them off: \(turnOff)"))
         }
         try eraseSecret(key)
         return .done(.changed)
@@ -93,7 +89,7 @@ extension Applier {
             secrets += [route.spec.certificate, route.spec.users, route.keptAccess?.users?.name]
         }
         for row in try view.volumeBackups() where row.volume.namespace == namespace {
-            if try !isSuspended(row) { secrets.append(row.rule.bucket?.credentials) }
+            if !row.isSuspended { secrets.append(row.rule.bucket?.credentials) }
         }
         var files: Set<FileKey> = []
         for case let name? in secrets { files.insert(FileKey(.secret, name)) }
@@ -104,7 +100,6 @@ extension Applier {
     }
 
     private func forgetSource(of secret: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try deleteRecord(SecretSourceView.records.id(secret))
     }
 
@@ -126,10 +121,6 @@ extension Applier {
     }
 
     private func hasVersions(ofConfig key: ObjectKey) throws -> Bool {
-        let meta = try HotStatement(db, "SELECT schema_version FROM meta WHERE id = 1")
-        guard let level = try meta.firstRow(integers: 1)?.first, level >= FeatureLevel.level5.rawValue else {
-            return false
-        }
         var statement = try HotStatement(
             db, "SELECT 1 FROM config_versions WHERE namespace = ? AND name = ? LIMIT 1")
         statement.bind(key.namespace)
@@ -153,8 +144,6 @@ extension Applier {
     /// - Returns: why the spec cannot be, naming what is missing.
     func chooseVersions(_ spec: inout AppSpec) throws -> Problem? {
         guard spec.services.contains(where: { $0.secrets != nil || $0.configs != nil }) else { return nil }
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return LevelGap(.level5, since: level, []).problem }
         var chosen: [FileKey: UInt64] = [:]
         var checked: [FileKey: Set<UInt64>] = [:]
         for index in spec.services.indices {
@@ -174,7 +163,7 @@ extension Applier {
                         continue
                     }
                     if chosen[id] == nil {
-                        guard let newest = try newestVersion(kind, key) else { return try unknownFile(kind, key) }
+                        guard let newest = try newestVersion(kind, key) else { return unknownFile(kind, key) }
                         if kind == .config { try keepConfig(key) }
                         chosen[id] = newest
                     }
@@ -199,31 +188,31 @@ extension Applier {
             [key.namespace, key.name, Int64(bitPattern: version)]) != nil
     }
 
-    private func unknownFile(_ kind: FileKind, _ key: ObjectKey) throws -> Problem {
-        let problem = Problem(
+    private func unknownFile(_ kind: FileKind, _ key: ObjectKey) -> Problem {
+        let list: String = "hivemind \(kind.rawValue) ls\(key.namespaceFlag)"
+        let create: Hint =
+            kind == .secret ? "\(FixAction(.secretSet, key))" : "hivemind config set \(key.argument)"
+        return Problem(
             .notFound, "no \(kind.rawValue) `\(key)`",
-            hint:
-                "run `hivemind \(kind.rawValue) ls` to list the \(kind.rawValue)s, or create it: "
-                + "hivemind \(kind.rawValue) set \(key.name)"
-        )
-        return try StateMachine.level(db) >= .level7 ? problem.about(.init(kind: kind.rawValue, key)) : problem
+            advice: "run `\(list)` to list the \(kind.rawValue)s, or create it: \(create)"
+        ).about(.init(kind: kind.rawValue, key))
     }
 
     private func refusal(ofDeleting kind: FileKind, _ key: ObjectKey) throws -> Problem? {
         let uses = try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }
-        guard let app = uses.first?.app.name else { return try refusal(ofTaking: kind, key) }
+        guard let app = uses.first?.app else { return try refusal(ofTaking: kind, key) }
         let apps = Set(uses.map(\.app.name)).sorted().prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+        let remove: FixAction = FixAction(.appUpdate, app, options: [("\(kind.rawValue)-rm", key.name)])
         return Problem(
             .conflict, "\(kind.rawValue) `\(key)` is used by app \(apps)",
-            hint: "remove it from the app first: hivemind app update \(app) --\(kind.rawValue)-rm "
-                + key.argument)
+            advice: "remove it from the app first: \(remove)")
     }
 
     /// From a job that is to have it.
     private func refusal(ofTaking kind: FileKind, _ key: ObjectKey) throws -> Problem? {
         try StateView(db: db).comingJobs(namespace: key.namespace, naming: key.name).first { job in
             job.spec[kind].contains { $0.name == key.name }
-        }.map { Problem(.conflict, "\(kind.rawValue) `\(key)` is used by \($0.text)", hint: $0.hint) }
+        }.map { Problem(.conflict, "\(kind.rawValue) `\(key)` is used by \($0.text)", advice: $0.advice) }
     }
 
     private func giveNewest(_ kind: FileKind, _ key: ObjectKey) throws {
@@ -255,7 +244,7 @@ extension Applier {
         for app in apps {
             guard let row = try appRow(app), !row.deleting else { continue }
             // A job keeps the versions that it started with: its rollout would never end.
-            if try StateMachine.level(db) >= .level6, try jobRow(app) != nil { continue }
+            if try jobRow(app) != nil { continue }
             let specs = newest(files, in: try serviceRows(app).filter { !$0.removed }.map(\.spec))
             guard !specs.isEmpty else { continue }
             for spec in specs {

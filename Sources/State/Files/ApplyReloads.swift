@@ -59,13 +59,11 @@ enum ReloadTable {
     static let tables = [("task_reloads", "task")]
 }
 
-// Kept from feature level 5 on; a row goes with its task.
+// A row goes with its task.
 extension Applier {
     /// From this entry on a task is of that generation: its next container is made from it, and its node may have its secrets.
     /// Those that end, or whose service has changed since, are passed over.
     func reloadTasks(_ change: ReloadTasks) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         var outcome = Applied.Outcome.done(.unchanged)
         for id in change.tasks {
             guard let task = try StateView(db: db).task(id), task.goal == .run, task.status.state < .stopping,

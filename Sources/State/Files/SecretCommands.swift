@@ -7,7 +7,7 @@ public struct PutSecret: Hashable, Codable, Sendable {
     /// Its bytes in Base64, sealed with the cluster's key.
     public var sealedData: String
     /// Writes or checks the record of the external store that the value came from. Nil deletes that record, so a value
-    /// that a user sets is never overwritten by a refresh. Needs level 6.
+    /// that a user sets is never overwritten by a refresh.
     public var source: ChangeRecords?
 
     public init(secret: ObjectKey, sealedData: String) {
@@ -24,5 +24,5 @@ public struct SecretChange: Hashable, Codable, Sendable {
 extension SecretSourceView {
     /// By secret. The sealed part has the whole link with its credentials.
     public static let records: RecordType<ObjectKey, SecretSourceView> = RecordType(
-        "secret_source", coding: .snakeCase, level: .level6, owner: { .secret($0) })
+        "secret_source", coding: .snakeCase, owner: { .secret($0) })
 }

@@ -20,10 +20,9 @@ extension SecretVersionRow {
 }
 
 extension StateView {
-    /// By name, without what is sealed. None below feature level 5.
+    /// By name, without what is sealed.
     /// - Parameter name: nil for all.
     public func secrets(namespace: String?, name: String? = nil) throws -> [SecretView] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         let uses = try FileUse.all(.secret, namespace: namespace, db)
         let rows = try db.rows(
             """
@@ -51,7 +50,6 @@ extension StateView {
     private static func apps(_ uses: [FileUse]) -> [String] { Set(uses.map(\.app.name)).sorted() }
 
     public func secret(_ key: ObjectKey, version: UInt64) throws -> SecretVersionRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             "SELECT * FROM secret_versions WHERE namespace = ? AND name = ? AND version = ?",
             [key.namespace, key.name, Int64(bitPattern: version)]
@@ -60,7 +58,6 @@ extension StateView {
 
     /// What a config said in a version that containers were given.
     public func config(_ key: ObjectKey, version: UInt64) throws -> String? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             "SELECT data FROM config_versions WHERE namespace = ? AND name = ? AND version = ?",
             [key.namespace, key.name, Int64(bitPattern: version)])?.text("data")

@@ -2,17 +2,15 @@
 internal import GRDB
 internal import Model
 
-// Schedules, each of whose times makes one job at most. Kept from feature level 5 on.
+// Schedules, each of whose times makes one job at most.
 extension Applier {
     private func unknownCron(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no schedule `\(key)`",
-            hint: "run `hivemind cron ls` to list the schedules")
+            hint: "run `hivemind cron ls\(key.namespaceFlag)` to list the schedules")
     }
 
     func putCron(_ change: PutCron) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.cron
         if let problem = try refusal(ofEver: change.spec, in: key.namespace) { return .refused(problem) }
         let isNew = try StateView(db: db).cron(key) == nil
@@ -22,7 +20,7 @@ extension Applier {
                 Problem(
                     .conflict,
                     "limit of \(count) schedules reached",
-                    hint: "delete a schedule: hivemind cron rm NAME"))
+                    hint: "delete a schedule: hivemind cron rm NAME\(key.namespaceFlag)"))
         }
         try db.run(
             """
@@ -66,7 +64,7 @@ extension Applier {
 
     /// Declared schedules and their runs are deleted with their app, because they hold its volumes and secrets.
     func forgetDeclaredCrons(of app: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level6, try jobRow(app) == nil else { return }
+        guard try jobRow(app) == nil else { return }
         let view: StateView = StateView(db: db)
         for cron in try view.declaredCrons(namespace: app.namespace) where cron.spec.declaringService?.app == app.name {
             _ = try deleteCron(CronChange(cron: cron.key))
@@ -99,12 +97,13 @@ extension Applier {
         let key = cron.key, open = try openRuns(of: cron.key)
         let last = open.first?.text("id")
         if let last, cron.overlap == .skip {
+            let job: ObjectKey = ObjectKey(namespace: key.namespace, name: last)
             return .refused(
                 Problem(
                     .conflict,
                     "job `\(last)` of schedule `\(key)` has not finished, and the schedule does not "
                         + "allow overlapping runs",
-                    hint: "hivemind job wait \(last), or hivemind job cancel \(last)"))
+                    advice: "hivemind job wait \(job.argument), or \(FixAction(.jobCancel, job))"))
         }
         // As at its times, a run follows no other jobs.
         var run = change

@@ -3,7 +3,7 @@ internal import GRDB
 internal import Model
 internal import Raft
 
-// Jobs, from the queue to their end. Kept from feature level 5 on.
+// Jobs, from the queue to their end.
 extension Applier {
     /// Ended ones, of one name and of all.
     static let jobsKeptByName = 20
@@ -17,7 +17,7 @@ extension Applier {
     private func unknownJob(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no job `\(key)`",
-            hint: "run `hivemind job ls` to list the jobs")
+            hint: "run `hivemind job ls\(key.namespaceFlag)` to list the jobs")
     }
 
     /// Why an app cannot be changed by itself, or nil.
@@ -26,14 +26,12 @@ extension Applier {
         return Problem(
             .conflict,
             "`\(key)` is a run of job `\(job.name)`, not an app",
-            hint: "hivemind job cancel \(key.name), hivemind job retry \(key.name)")
+            advice: "\(FixAction(.jobCancel, key)), \(FixAction(.jobRetry, key))")
     }
 
     // MARK: - The queue
 
     func putJob(_ change: PutJob) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         if let problem = try refusal(ofEver: change.spec, in: change.namespace) { return .refused(problem) }
         if let name = change.cron,
             let cron = try StateView(db: db).cron(ObjectKey(namespace: change.namespace, name: name))
@@ -62,7 +60,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .busy, "the job queue is full (\(waiting) jobs)",
-                    hint: "try again later; run `hivemind job ls` to list the queued jobs"))
+                    hint: "try again later; run `hivemind job ls\(ObjectKey.flag(namespace: change.namespace))` "
+                        + "to list the queued jobs"))
         }
         let key = ObjectKey(namespace: change.namespace, name: "\(change.name)-\(index)")
         var others = follows.map { [($0, false)] } ?? []
@@ -84,7 +83,7 @@ extension Applier {
                     Problem(
                         .conflict,
                         "job `\(id)` did not complete, so a job that depends on it would never start",
-                        hint: "run `hivemind job retry \(id)` and depend on the new job"))
+                        advice: "run `\(FixAction(.jobRetry, row.key))` and depend on the new job"))
             }
         }
         var spec = change.spec
@@ -94,7 +93,9 @@ extension Applier {
         }
         try db.run(
             """
-            INSERT INTO jobs VALUES (?, ?, ?, 'queued', ?, ?, ?, ?, ?, NULL, NULL, NULL, NULL, ?, NULL, NULL, ?, ?)
+            INSERT INTO jobs (namespace, id, name, state, spec, priority, waits_for, cron, scheduled_at, created_at,
+                sequence, version)
+            VALUES (?, ?, ?, 'queued', ?, ?, ?, ?, ?, ?, ?, ?)
             """,
             [
                 key.namespace, key.name, change.name, try encodeText(spec), spec.priority, others.count,
@@ -107,7 +108,7 @@ extension Applier {
 
     /// Its turn has come: it becomes an app of its own, whose tasks the leader places.
     func startJob(_ change: JobChange) throws -> Applied.Outcome {
-        guard try StateMachine.level(db) >= .level5, let job = try jobRow(change.job), job.state == .queued,
+        guard let job = try jobRow(change.job), job.state == .queued,
             job.waitsFor == 0
         else { return .done(.unchanged) }
         let key = change.job
@@ -131,13 +132,13 @@ extension Applier {
         guard let refusal else { return .done(.changed) }
         events = before
         return try endJob(
-            EndJob(job: key, state: .failed, reason: Reason(.startFailed, refusal.detail, hint: refusal.hint)))
+            EndJob(job: key, state: .failed, reason: Reason(.startFailed, refusal.detail, advice: refusal.advice)))
     }
 
     // MARK: - The end
 
     func endJob(_ change: EndJob) throws -> Applied.Outcome {
-        guard try StateMachine.level(db) >= .level5, let job = try jobRow(change.job) else {
+        guard let job = try jobRow(change.job) else {
             return .refused(unknownJob(change.job))
         }
         guard !job.state.isEnded || Planted.isActive(.endOverwritten), change.state.isEnded else {
@@ -146,19 +147,18 @@ extension Applier {
         // One after the other: jobs may follow one another in a long row.
         var ending = [(change, name: job.name)]
         var names: Set<String> = []
-        // Earlier levels end a job once for each path that leads to it.
-        let endsOnce = try StateMachine.level(db) >= .level7
+        // Several paths may lead to a job, and it ends only once.
         var lost: Set<String> = []
         while let (next, name) = ending.popLast() {
             try end(next)
             let followers = try settleFollowers(of: next.job, next.state, except: lost)
-            if endsOnce { lost.formUnion(followers.map { $0.0.job.name }) }
+            lost.formUnion(followers.map { $0.0.job.name })
             ending += followers
             names.insert(name)
         }
         // They are all of one namespace.
         for name in names.sorted() { try forgetOldJobs(job.key.namespace, name) }
-        if endsOnce { try trimJobHistory() }
+        try trimJobHistory()
         return .done(.changed)
     }
 
@@ -192,6 +192,7 @@ extension Applier {
                 change.state.rawValue, change.exitCode, change.reason?.code.rawValue, change.reason?.message,
                 change.reason?.hint, endedAt.milliseconds, version, key.namespace, key.name,
             ])
+        try store(change.reason?.actions, in: "jobs", where: "namespace = ? AND id = ?", [key.namespace, key.name])
         try handOnTurn(of: key)
         try db.run("DELETE FROM job_waits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
         note(.job, key, .updated)
@@ -246,14 +247,14 @@ extension Applier {
     }
 
     func removeJob(_ change: JobChange) throws -> Applied.Outcome {
-        guard try StateMachine.level(db) >= .level5, let job = try jobRow(change.job) else {
+        guard let job = try jobRow(change.job) else {
             return .refused(unknownJob(change.job))
         }
         guard job.state.isEnded else {
             return .refused(
                 Problem(
                     .conflict, "job `\(change.job)` is \(job.state.rawValue)",
-                    hint: "hivemind job cancel \(change.job.name)"))
+                    advice: "\(FixAction(.jobCancel, change.job))"))
         }
         try remove(job.key)
         return .done(.changed)
@@ -267,7 +268,6 @@ extension Applier {
 
     /// Its app is gone.
     func forgetJob(_ key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM jobs WHERE namespace = ? AND id = ?", [key.namespace, key.name])
         guard db.changesCount > 0 else { return }
         note(.job, key, .deleted)
@@ -284,8 +284,7 @@ extension Applier {
     }
 
     private func forgetOldJobs(_ namespace: String, _ name: String) throws {
-        let isShared: Bool = try StateMachine.level(db) >= .level7
-        let mostByName = isShared ? try jobsKept(named: name, in: namespace) : Self.newJobsKeptByName
+        let mostByName = try jobsKept(named: name, in: namespace)
         // By their ends, as one that took long is the news. Each part reads an index and no job: thousands wait beside them.
         let old = try db.rows(
             """
@@ -296,15 +295,9 @@ extension Applier {
             UNION SELECT namespace, id FROM (
                 SELECT namespace, id FROM jobs WHERE namespace = ?1 AND name = ?2 AND ended_at IS NOT NULL
                 ORDER BY ended_at DESC, sequence DESC LIMIT -1 OFFSET ?5)
-            UNION SELECT namespace, id FROM (
-                SELECT namespace, id FROM jobs WHERE ended_at IS NOT NULL
-                ORDER BY ended_at DESC, sequence DESC LIMIT ?7 OFFSET ?6)
             ORDER BY namespace, id
             """,
-            [
-                namespace, name, Self.jobsKeptByName, (now + -Self.newJobsMilliseconds).milliseconds,
-                mostByName, Self.jobsKept, isShared ? 0 : -1,
-            ])
+            [namespace, name, Self.jobsKeptByName, (now + -Self.newJobsMilliseconds).milliseconds, mostByName])
         for row in old { try remove(ObjectKey(namespace: row.text("namespace"), name: row.text("id"))) }
     }
 

@@ -14,10 +14,10 @@ public struct ComingJob: Hashable, Sendable {
     public var text: String { "\(isSchedule ? "schedule" : "job") `\(key.name)`" }
 
     /// What to do before something can be taken from it.
-    public var hint: String {
+    public var advice: Hint {
         isSchedule
             ? "change that schedule first, or delete it: hivemind cron rm \(key.argument)"
-            : "wait for the job to finish, or cancel it: hivemind job cancel \(key.argument)"
+            : "wait for the job to finish, or cancel it: \(FixAction(.jobCancel, key))"
     }
 }
 
@@ -31,7 +31,6 @@ extension StateView {
 
     /// - Parameter words: only those that have one of both in the text of their spec; nil for all.
     func comingJobs(namespace: String? = nil, having words: (String, String)?) throws -> [ComingJob] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT 1 AS is_schedule, namespace, name, 0 AS sequence, spec FROM crons

@@ -93,7 +93,7 @@ public struct FireCron: Hashable, Codable, Sendable {
     public var next: Timestamp?
     /// `at` passed too long ago.
     public var isLate: Bool
-    /// Why the schedule's grant does not allow the run. Needs feature level 7.
+    /// Why the schedule's grant does not allow the run.
     public var denial: String?
 
     public init(cron: ObjectKey, due: Timestamp, at: Timestamp, next: Timestamp?, isLate: Bool) {

@@ -12,7 +12,6 @@ public struct JobCopy: Hashable, Sendable {
     public var progressFile: String?
 }
 
-// Jobs are kept from feature level 5 on.
 extension StateView {
     /// What jobs did by these events: `running` where one started, else how it ended. All others have no entry, nor have ends that
     /// the timeline does not keep any more.
@@ -47,7 +46,6 @@ extension StateView {
 
     /// Also those that have ended while others of their job go on.
     public func runningJobCopies() throws -> [JobCopy] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT j.namespace, j.id, t.id AS task, t.node,

@@ -123,7 +123,6 @@ public struct DueCron: Hashable, Sendable {
     }
 }
 
-// Kept from feature level 5 on; below it there are none.
 extension StateView {
     /// Newest first.
     /// - Parameters:
@@ -132,7 +131,6 @@ extension StateView {
     public func jobs(
         namespace: String? = nil, name: String? = nil, state: JobState? = nil, limit: Int = 20_000
     ) throws -> [JobRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         if let namespace, let name, state == nil {
             return try jobs(namespace: namespace, name: name, limit: limit)
         }
@@ -160,14 +158,12 @@ extension StateView {
     }
 
     public func job(_ key: ObjectKey) throws -> JobRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT * FROM jobs WHERE namespace = ? AND id = ?", [key.namespace, key.name])
             .map(JobRow.init)
     }
 
     /// The one that a request made, while its id is remembered.
     public func job(madeBy request: String) throws -> (job: JobRow, index: UInt64)? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             """
             SELECT j.*, r.applied_index AS made_at FROM requests r JOIN jobs j ON j.sequence = r.applied_index
@@ -178,26 +174,22 @@ extension StateView {
 
     /// Ids of all that have not been forgotten: their apps are not listed with the others.
     public func jobKeys(namespace: String? = nil) throws -> Set<ObjectKey> {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return Set(
             try db.rows("SELECT namespace, id FROM jobs WHERE \(equalsUnlessNull("namespace"))", [namespace])
                 .map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("id")) })
     }
 
     public func namespaces(runningJobsAtLeast count: Int) throws -> Set<String> {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         let sql = "SELECT namespace FROM jobs WHERE state = 'running' GROUP BY namespace HAVING count(*) >= ?"
         return Set(try db.rows(sql, [count]).map { $0.text("namespace") })
     }
 
     public func runningJobCount() throws -> Int {
-        guard try StateMachine.level(db) >= .level5 else { return 0 }
         return try db.row("SELECT count(*) AS n FROM jobs WHERE state = 'running'")?.integer("n") ?? 0
     }
 
     /// Those of `keys` that run, by priority and age.
     public func runningJobs(among keys: Set<ObjectKey>) throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         var found: [(key: ObjectKey, priority: Int, sequence: Int)] = []
         for key in keys {
             let row = try db.row(
@@ -210,7 +202,6 @@ extension StateView {
 
     /// Running ones none of whose copies has a task, the highest priorities first.
     public func jobsWithoutTask() throws -> [(job: ObjectKey, priority: Int)] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT namespace, id, priority FROM jobs WHERE state = 'running' AND waits_for = 0 AND NOT EXISTS (
@@ -223,7 +214,6 @@ extension StateView {
     /// Those that wait for nothing but their turn, in its order. Of a schedule none is among them while an earlier run is ending.
     /// - Parameter closed: namespaces of which none start now.
     public func nextJobs(limit: Int, without closed: Set<String> = []) throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT namespace, id FROM jobs j WHERE state = 'queued' AND waits_for = 0
@@ -237,7 +227,6 @@ extension StateView {
     /// A part of all that wait for their turn, in its order.
     /// - Parameter passed: so many in front are left out.
     public func queuedJobs(after passed: Int, limit: Int) throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT namespace, id FROM jobs WHERE state = 'queued' AND waits_for = 0
@@ -248,7 +237,6 @@ extension StateView {
 
     /// The run of a schedule that has ended while its processes have yet to: the next one waits for them.
     public func endingRun(of schedule: ObjectKey) throws -> String? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             Self.endingRuns(namespace: "?", cron: "?") + " ORDER BY o.sequence LIMIT 1",
             [schedule.namespace, schedule.name])?.text("id")
@@ -267,7 +255,6 @@ extension StateView {
 
     /// How many start before one that waits for its turn.
     public func jobsAhead(of key: ObjectKey) throws -> Int {
-        guard try StateMachine.level(db) >= .level5 else { return 0 }
         return try db.row(
             """
             SELECT count(*) AS n FROM jobs o JOIN jobs j ON j.namespace = ? AND j.id = ?
@@ -278,7 +265,6 @@ extension StateView {
     /// The first of those, in their order.
     /// - Returns: with their priorities.
     public func jobs(before key: ObjectKey, limit: Int) throws -> [(job: ObjectKey, priority: Int)] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT o.namespace, o.id, o.priority FROM jobs o JOIN jobs j ON j.namespace = ? AND j.id = ?
@@ -290,14 +276,12 @@ extension StateView {
 
     /// Jobs that have yet to end before this one may start.
     public func jobsFollowed(by key: ObjectKey) throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "SELECT other FROM job_waits WHERE namespace = ? AND job = ? ORDER BY other", [key.namespace, key.name]
         ).map { ObjectKey(namespace: key.namespace, name: $0.text("other")) }
     }
 
     public func crons(namespace: String? = nil) throws -> [CronRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "SELECT * FROM crons WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name", [namespace]
         ).map(CronRow.init)
@@ -305,7 +289,6 @@ extension StateView {
 
     /// Each schedule, with the ID of its last job if that failed. It decodes no spec.
     public func cronResults() throws -> [(key: ObjectKey, failedJob: String?)] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT c.namespace, c.name, j.id FROM crons c
@@ -316,14 +299,12 @@ extension StateView {
     }
 
     public func cron(_ key: ObjectKey) throws -> CronRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT * FROM crons WHERE namespace = ? AND name = ?", [key.namespace, key.name])
             .map(CronRow.init)
     }
 
     /// Of each schedule whose last job is not over while its times pass, that job, and how many times were left out for it.
     public func heldCrons() throws -> [ObjectKey: (job: String, since: Timestamp, omissions: Int)] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         // Jobs of times that were left out are forgotten with thousands of others: that there were any says the schedule itself.
         let rows = try db.rows(
             """
@@ -347,7 +328,6 @@ extension StateView {
 
     /// The schedules that come due first, soonest first.
     public func nextCrons(limit: Int) throws -> [DueCron] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             """
             SELECT namespace, name, schedule, zone_rule, window_ms, next_at FROM crons

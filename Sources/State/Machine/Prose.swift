@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A column with text for people. From feature level 7 on, the digest skips that text, so that any version may reword it.
+/// A column with text for people. The digest skips that text, so that any version may reword it.
 ///
 /// The state machine may copy such text, but must not branch on text that it words itself, or count its bytes.
 enum Prose: Hashable, Sendable {
@@ -18,7 +18,7 @@ enum Prose: Hashable, Sendable {
         "volume_moves": reason, "weights_volumes": reason, "autoscaler_faults": reason,
         "timeline": ["detail": .text],
         "audit_records": ["detail": .text],
-        "alerts": ["message": .text, "hint": .text],
+        "alerts": ["message": .text, "hint": .text, "actions": .text],
         "web_certificates": ["fault": .presence],
         "service_sizes": ["obstacle": .presence],
         "volume_backups": ["reason": .json(code(in: "reason", at: "$.code"))],
@@ -30,15 +30,18 @@ enum Prose: Hashable, Sendable {
         ],
     ]
 
-    private static let reason: [String: Prose] = ["reason_message": .text, "reason_hint": .text]
+    private static let reason: [String: Prose] = [
+        "reason_message": .text, "reason_hint": .text, "reason_actions": .text,
+    ]
 
     private static func code(in column: String, at path: String) -> String {
         "coalesce(iif(json_valid(\(column)), json_extract(\(column), '\(path)'), NULL), \(column))"
     }
 
-    /// The JSON in `column` without the text of the reason in its field `field`.
+    /// The JSON in `column` without the text and the actions of the reason in its field `field`.
     private static func dropping(_ field: String, in column: String) -> String {
-        "iif(json_valid(\(column)), json_remove(\(column), '$.\(field).message', '$.\(field).hint'), \(column))"
+        let paths: String = ["message", "hint", "actions"].map { "'$.\(field).\($0)'" }.joined(separator: ", ")
+        return "iif(json_valid(\(column)), json_remove(\(column), \(paths)), \(column))"
     }
 
     /// The result columns of a `SELECT` that reads a table without its prose.

@@ -2,15 +2,12 @@
 internal import GRDB
 internal import Model
 
-// How much namespaces may have. Kept from feature level 5 on. Judged where a change is applied, one after the other: of two that
+// How much namespaces may have. Judged where a change is applied, one after the other: of two that
 // fit each by itself, the second sees the first.
 extension Applier {
     static let quotasMax = 10_000
 
     func putQuota(_ change: PutQuota) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        let needed = change.limits.level
-        guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         let view = StateView(db: db)
         let known = try view.quota(of: change.namespace)
         if known?.limits == change.limits { return .done(.unchanged) }
@@ -41,8 +38,6 @@ extension Applier {
     }
 
     func removeQuota(_ change: QuotaChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         try db.run("DELETE FROM quotas WHERE namespace = ?", [change.namespace])
         guard db.changesCount > 0 else {
             return .refused(
@@ -56,7 +51,6 @@ extension Applier {
     }
 
     private func keepStorageLimits(_ limits: NamespaceQuota, of namespace: String) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run("DELETE FROM quota_limits WHERE namespace = ?", [namespace])
         for kind in StoredKind.allCases {
             guard let limit = limits[kind] else { continue }
@@ -125,13 +119,7 @@ extension Applier {
         if case .restoreVolume(let restore) = change, let problem = try refusal(ofCreating: restore) {
             return .refused(problem)
         }
-        let isCounted =
-            switch impact.growth {
-            case .direct: true
-            case .overlap: try StateMachine.level(db) >= .level6
-            case nil: false
-            }
-        guard isCounted, let namespace = impact.namespace, let quota = try view.quota(of: namespace) else {
+        guard impact.grows, let namespace = impact.namespace, let quota = try view.quota(of: namespace) else {
             return try apply(change)
         }
         let before = try view.use(of: namespace)

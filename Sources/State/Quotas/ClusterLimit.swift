@@ -8,7 +8,6 @@ enum ClusterLimit: CaseIterable {
     case crons, egressPolicies, externalServices, headerRoutes, models, networkPolicies, queuedJobs, routes, secrets
     case volumeMoves
 
-    /// Below feature level 7 there is no reserve, and `unreserved` is the limit.
     var limit: SharedLimit {
         switch self {
         case .crons: SharedLimit(unreserved: 5_000, total: 20_000)
@@ -28,14 +27,12 @@ extension Applier {
     ///   - own: counts those of the namespace. It runs only when the reserve is needed.
     func allowsAnother(_ kind: ClusterLimit, used: Int, own: () throws -> Int) throws -> Bool {
         if used < kind.limit.unreserved { return true }
-        return try StateMachine.level(db) >= .level7 && kind.limit.allows(own: try own(), used: used)
+        return kind.limit.allows(own: try own(), used: used)
     }
 
-    /// From level 7, a namespace with a quota or a tenant cannot use up the last quarter of the virtual addresses.
+    /// A namespace with a quota or a tenant cannot use up the last quarter of the virtual addresses.
     func allowsAnotherVirtualAddress(in namespace: String) throws -> Bool {
-        guard try StateMachine.level(db) >= .level7, try StateView(db: db).hasStorageLimits(namespace) else {
-            return true
-        }
+        guard try StateView(db: db).hasStorageLimits(namespace) else { return true }
         let total: Int = AddressPool.virtualOffsets(of: try StateMachine.meta(db).ranges.virtual).count
         let sql = """
             SELECT count(*) AS used, coalesce(sum(instr(owner, ?) = 1), 0) AS own FROM addresses

@@ -16,7 +16,6 @@ public struct QuotaRow: Hashable, Sendable {
             volumes: row.optionalInteger("volumes"))
         version = row.index("version")
         createdAt = row.time("created_at")
-        guard try StateMachine.level(db) >= .level6 else { return }
         for limit in try db.rows("SELECT kind, maximum FROM quota_limits WHERE namespace = ?", [namespace]) {
             guard let kind = StoredKind(rawValue: limit.text("kind")) else {
                 throw CorruptRow("quota_limits", namespace)
@@ -72,22 +71,18 @@ enum QuotaLimitTable {
     static let tables = [("quota_limits", "namespace, kind")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// By namespace.
     public func quotas() throws -> [QuotaRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows("SELECT * FROM quotas ORDER BY namespace").map { try QuotaRow(row: $0, db) }
     }
 
     public func quota(of namespace: String) throws -> QuotaRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT * FROM quotas WHERE namespace = ?", [namespace]).map { try QuotaRow(row: $0, db) }
     }
 
     /// What a quota of this namespace counts, whether there is one or not. A global service counts for every node of the cluster.
     public func use(of namespace: String) throws -> NamespaceUse {
-        guard try StateMachine.level(db) >= .level5 else { return NamespaceUse() }
         let nodes = try db.row("SELECT count(*) AS n FROM nodes")?.integer("n") ?? 0
         // Specs are many and large: they are only decoded where each replica has volumes of its own, and for pods.
         let rows = try db.rows(
@@ -133,7 +128,6 @@ extension StateView {
                 SELECT count(*) AS n FROM apps a WHERE namespace = ? AND deleting = 0
                     AND NOT EXISTS (SELECT 1 FROM jobs j WHERE j.namespace = a.namespace AND j.id = a.name)
                 """, [namespace])?.integer("n") ?? 0
-        guard try StateMachine.level(db) >= .level6 else { return use }
         return try addingRunningTasks(to: use, in: namespace, nodes: nodes)
     }
 }

@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-// From feature level 6 on a quota counts tasks until they have ended, and the release that a rollback would bring back.
+// A quota counts tasks until they have ended, and the release that a rollback would bring back.
 extension StateView {
     private struct ServiceKey: Hashable, Comparable {
         var app: String
@@ -16,7 +16,7 @@ extension StateView {
         t.state NOT IN ('stopped', 'failed') AND t.node NOT IN (SELECT id FROM nodes WHERE liveness = 'down')
         """
 
-    /// - Parameter wanted: the namespace's use as feature level 5 counts it.
+    /// - Parameter wanted: the use that the namespace's present specs ask for.
     func addingRunningTasks(to wanted: NamespaceUse, in namespace: String, nodes: Int) throws -> NamespaceUse {
         var services: [ServiceKey: NamespaceUse.Service] = [:]
         for service in wanted.services { services[ServiceKey(app: service.app, name: service.name)] = service }

@@ -4,8 +4,7 @@ internal import Model
 
 /// A history that drops its oldest rows, so that a busy namespace does not displace the rows of the others.
 ///
-/// It keeps the newest `kept` rows, and also the newest `kept / 10` of each namespace, up to `kept * 10` in all. Use it
-/// only from feature level 7.
+/// It keeps the newest `kept` rows, and also the newest `kept / 10` of each namespace, up to `kept * 10` in all.
 struct SharedHistory {
     /// A table with the column `namespace`, and a condition.
     var rows: String

@@ -3,8 +3,7 @@ internal import GRDB
 public import Model
 
 extension StateView {
-    /// The limits on a namespace's stored objects. Nil when there are none: below feature level 6, and for a namespace that has
-    /// neither a quota nor a tenant.
+    /// The limits on a namespace's stored objects. Nil for a namespace that has neither a quota nor a tenant.
     public func storageLimits(of namespace: String) throws -> NamespaceQuota? {
         guard try hasStorageLimits(namespace) else { return nil }
         return try quota(of: namespace)?.limits ?? NamespaceQuota()
@@ -12,7 +11,6 @@ extension StateView {
 
     /// Runs for every write of a config.
     func hasStorageLimits(_ namespace: String) throws -> Bool {
-        guard try StateMachine.level(db) >= .level6 else { return false }
         var statement = try HotStatement(
             db,
             """
@@ -23,10 +21,9 @@ extension StateView {
         return try statement.firstRow(integers: 1) != nil
     }
 
-    /// How much a namespace stores of each kind. Empty below feature level 6.
+    /// How much a namespace stores of each kind.
     public func stored(_ kinds: [StoredKind] = StoredKind.allCases, in namespace: String) throws -> [StoredKind: Int64]
     {
-        guard try StateMachine.level(db) >= .level6 else { return [:] }
         var amounts: [StoredKind: Int64] = [:]
         for kind in kinds {
             let sql = "SELECT " + kind.queries.map { "(\($0))" }.joined(separator: " + ") + " AS n"

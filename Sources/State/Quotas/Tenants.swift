@@ -22,11 +22,9 @@ enum TenantTable {
 }
 
 extension StateView {
-    /// Sorted. Below feature level 6 only the tokens that exist count.
+    /// Sorted.
     public func tenantNamespaces() throws -> [String] {
-        let sql =
-            try StateMachine.level(db) >= .level6 ? "SELECT namespace FROM tenant_namespaces" : TenantTable.ofTokens
-        return try db.rows(sql + " ORDER BY namespace").map { $0.text("namespace") }
+        return try db.rows("SELECT namespace FROM tenant_namespaces ORDER BY namespace").map { $0.text("namespace") }
     }
 }
 
@@ -36,7 +34,6 @@ extension Applier {
     func updateTenants() throws {
         // DNS treats the names of tenants differently.
         touched.policies = true
-        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run(
             """
             DELETE FROM tenant_namespaces WHERE namespace NOT IN (

@@ -9,17 +9,18 @@ enum HidingViews {
     private static let isPlain: String =
         "EXISTS (SELECT 1 FROM main.configs c WHERE (c.namespace, c.name) = (t.namespace, t.name) AND sensitive IS NULL)"
 
-    /// The column of each table, and the expression that replaces it.
-    private static let columns: [String: (name: String, shown: String)] = [
-        "specs": ("spec", "hide(spec)"), "jobs": ("spec", "hide(spec)"), "crons": ("spec", "hide(spec)"),
-        "releases": ("services", "hide(services)"), "release_notes": ("given_up", "hide(given_up)"),
+    /// By table and column, the expression that replaces the column.
+    private static let columns: [String: [String: String]] = [
+        "specs": ["spec": "hide(spec)"], "jobs": ["spec": "hide(spec)"], "crons": ["spec": "hide(spec)"],
+        "releases": ["services": "hide(services)"], "release_notes": ["given_up": "hide(given_up)"],
         // This rule is stored with other keys than those of the API, so `hide` would not recognise it.
-        "autoscalers": ("rule", "json_replace(rule, '$.command', json_array(\(hidden)))"),
-        "volume_backups": ("rule", "hide(rule)"),
-        "further_volume_backups": ("rule", "hide(rule)"), "alerts": ("hint", "hide_advice(hint)"),
-        "configs": ("data", "iif(sensitive, \(hidden), data)"),
-        "config_versions": ("data", "iif(\(isPlain), data, \(hidden))"),
-        "staged_files": ("data", hidden), "import_parts": ("data", hidden),
+        "autoscalers": ["rule": "json_replace(rule, '$.command', json_array(\(hidden)))"],
+        "volume_backups": ["rule": "hide(rule)"], "further_volume_backups": ["rule": "hide(rule)"],
+        // The actions repeat the commands of the hint.
+        "alerts": ["hint": "hide_advice(hint)", "actions": "iif(hide_advice(hint) = hint, actions, NULL)"],
+        "configs": ["data": "iif(sensitive, \(hidden), data)"],
+        "config_versions": ["data": "iif(\(isPlain), data, \(hidden))"],
+        "staged_files": ["data": hidden], "import_parts": ["data": hidden],
     ]
 
     /// - Throws: `forbidden` for a query that would get around the views.
@@ -35,10 +36,9 @@ enum HidingViews {
         }
         add("hide_advice", to: db) { HiddenValues.hide(inAdvice: $0) }
         let hasMarks: Bool = try StateMachine.level(db) >= .level9
-        for (table, column) in columns where hasMarks || !column.shown.contains("sensitive") {
+        for (table, shown) in columns where hasMarks || !table.hasPrefix("config") {
             let names: [String] = try db.rows("SELECT name FROM pragma_table_info(?)", [table]).map { $0.text("name") }
-            guard !names.isEmpty else { continue }
-            let list: [String] = names.map { $0 == column.name ? "\(column.shown) AS \($0)" : $0 }
+            let list: [String] = names.map { name in shown[name].map { "\($0) AS \(name)" } ?? name }
             try db.execute(
                 sql: "CREATE TEMP VIEW \(table) AS SELECT \(list.joined(separator: ", ")) FROM main.\(table) t")
         }

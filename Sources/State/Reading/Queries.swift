@@ -10,7 +10,6 @@ public struct StateView {
 
     public func settings() throws -> ClusterSettings {
         var settings = ClusterSettings()
-        guard try StateMachine.level(db) >= .level5 else { return settings }
         if let port = try db.row("SELECT value FROM settings WHERE name = 'overlay_port'")?.text("value") {
             guard let number = UInt16(port) else { throw CorruptRow("settings", "overlay_port") }
             settings.overlayPort = number
@@ -81,11 +80,11 @@ public struct StateView {
 
     /// Oldest first; expired ones too, for as long as they are kept.
     public func apiTokens() throws -> [APITokenRow] {
-        try db.rows("\(try APITokenRow.select(db)) ORDER BY t.created_at, t.id").map(APITokenRow.init)
+        try db.rows("\(APITokenRow.select) ORDER BY t.created_at, t.id").map(APITokenRow.init)
     }
 
     public func apiToken(_ id: String) throws -> APITokenRow? {
-        try db.row("\(try APITokenRow.select(db)) WHERE t.id = ?", [id]).map(APITokenRow.init)
+        try db.row("\(APITokenRow.select) WHERE t.id = ?", [id]).map(APITokenRow.init)
     }
 
     public func apps(namespace: String? = nil) throws -> [AppRow] {
@@ -135,21 +134,12 @@ public struct StateView {
 
     /// - Parameter ofJobs: false leaves out those that are copies of jobs.
     public func tasks(namespace: String? = nil, ofJobs: Bool = true) throws -> [TaskRow] {
-        let level = try StateMachine.level(db)
-        var (devices, quiet) = (false, false)
         // Of ten thousand tasks, most often none.
-        if level >= .level5,
-            let found = try db.row(
-                """
-                SELECT EXISTS (SELECT 1 FROM task_devices) AS devices, EXISTS (SELECT 1 FROM quiet_generations) AS quiet
-                """)
-        {
-            (devices, quiet) = (found.flag("devices"), found.flag("quiet"))
-        }
-        let select = TaskRow.select(at: level, devices: devices, quiet: quiet)
+        let devices: Bool = try db.row("SELECT 1 FROM task_devices LIMIT 1") != nil
+        let quiet: Bool = try db.row("SELECT 1 FROM quiet_generations LIMIT 1") != nil
+        let select = TaskRow.select(at: try StateMachine.level(db), devices: devices, quiet: quiet)
         let some =
-            ofJobs || level < .level5
-            ? "" : "AND NOT EXISTS (SELECT 1 FROM jobs j WHERE j.namespace = t.namespace AND j.id = t.app)"
+            ofJobs ? "" : "AND NOT EXISTS (SELECT 1 FROM jobs j WHERE j.namespace = t.namespace AND j.id = t.app)"
         return try taskRows(
             "\(select) WHERE \(equalsUnlessNull("t.namespace")) \(some) ORDER BY t.namespace, t.app, t.sequence",
             [namespace])

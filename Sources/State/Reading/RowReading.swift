@@ -15,9 +15,10 @@ extension Row {
 
     var reason: Reason? {
         guard let code = optionalText("reason_code") else { return nil }
+        let advice: Hint? = optionalText("reason_hint").map { Hint(text: $0, actions: actions("reason_actions")) }
         return Reason(
-            Reason.Code(rawValue: code) ?? .internal, optionalText("reason_message") ?? "",
-            hint: optionalText("reason_hint"), cause: optionalText("reason_cause").map(Problem.Cause.init(rawValue:)),
+            Reason.Code(rawValue: code) ?? .internal, optionalText("reason_message") ?? "", advice: advice,
+            cause: optionalText("reason_cause").map(Problem.Cause.init(rawValue:)),
             subject: optionalText("reason_subject"))
     }
 }

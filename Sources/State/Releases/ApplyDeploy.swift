@@ -29,9 +29,7 @@ extension Applier {
         let present = Present(
             services: try serviceRows(key), rollout: try currentRollout(key),
             broken: try servicesWithFailedTasks(key).union(change.recreate ?? []), recreated: change.recreate ?? [])
-        if try StateMachine.level(db) >= .level7 {
-            change.spec = change.spec.keepingRoutes(of: present.services.filter { !$0.removed }.map(\.spec))
-        }
+        change.spec = change.spec.keepingRoutes(of: present.services.filter { !$0.removed }.map(\.spec))
         // Who deploys an app wants it to run.
         let wasStopped = try forgetStop(of: key)
         if existing != nil, !wasStopped, !present.lastFailed, present.broken.isEmpty,
@@ -57,7 +55,8 @@ extension Applier {
         let key = change.spec.key
         if let existing, existing.deleting {
             return Problem(
-                .conflict, "app `\(key)` is being deleted", hint: "wait until `hivemind app ls` no longer shows it")
+                .conflict, "app `\(key)` is being deleted",
+                hint: "wait until `hivemind app ls\(key.namespaceFlag)` no longer shows it")
         }
         if existing != nil, let problem = try refusal(ofChanging: key) { return problem }
         // Nobody calls the run of a job by its name.
@@ -153,8 +152,7 @@ extension Applier {
         func targets(_ spec: ServiceSpec) -> Set<HostPort> {
             Set(spec.ports.map { HostPort($0.containerPort, protocol: $0.protocol) })
         }
-        guard service.health?.isActive != true, !targets(previous.spec).isSubset(of: targets(service)),
-            try StateMachine.level(db) >= .level7
+        guard service.health?.isActive != true, !targets(previous.spec).isSubset(of: targets(service))
         else { return false }
         return try !db.rows(
             """
@@ -210,9 +208,8 @@ extension Applier {
     }
 
     /// All of its tasks answer, have ended as they were to, or have run without ending since they began: to begin such a one
-    /// again could leave half of the database that it makes. Below feature level 5 nothing counts as that.
+    /// again could leave half of the database that it makes.
     private func isOnItsWay(_ service: ServiceRow, _ key: ObjectKey) throws -> Bool {
-        guard try StateMachine.level(db) >= .level5 else { return false }
         let tasks = try db.rows(
             """
             SELECT ready, state, generation, restarts FROM tasks

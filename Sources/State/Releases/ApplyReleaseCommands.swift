@@ -16,7 +16,7 @@ public struct PassReleaseCommand: Hashable, Codable, Sendable {
     }
 }
 
-// Commands that run before a release. Kept from feature level 5 on.
+// Commands that run before a release.
 extension Applier {
     /// Says which commands a release has to run: those of services that it gives new tasks, and those that never ended well.
     /// - Parameters:
@@ -36,12 +36,11 @@ extension Applier {
     }
 
     func forgetReleaseCommands(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM release_commands WHERE namespace = ? AND app = ?", [key.namespace, key.name])
     }
 
     func passReleaseCommand(_ change: PassReleaseCommand) throws -> Applied.Outcome {
-        guard try StateMachine.level(db) >= .level5, let rollout = try currentRollout(change.app),
+        guard let rollout = try currentRollout(change.app),
             rollout.state == .running, let task = try taskHead(change.task), task.app == change.app,
             task.service == ReleaseCommand.taskName(of: change.service), task.goal == .run,
             task.status.state == .stopped,

@@ -58,13 +58,13 @@ extension Applier {
             """,
             [key.namespace, key.name, release, try encodeText(services), now.milliseconds])
         // However many came after it.
-        let good = try StateMachine.level(db) >= .level5 ? lastGoodRelease(key, before: release) : nil
+        let good = try lastGoodRelease(key, before: release)
         try db.run(
             "DELETE FROM releases WHERE namespace = ? AND app = ? AND release <= ? AND release IS NOT ?",
             [key.namespace, key.name, release - Self.releasesKept, good])
         try forgetReleaseNotes(key)
         try dropUnusedFiles(of: key)
-        if release > Self.releasesKept, try StateMachine.level(db) >= .level7 { try forgetOldGenerations(of: key) }
+        if release > Self.releasesKept { try forgetOldGenerations(of: key) }
     }
 
     /// The last one known to have worked, to go back to. One that was rolled back holds what it went back to.
@@ -89,21 +89,19 @@ extension Applier {
     }
 }
 
-// Going to an earlier release on purpose, and what is noted of releases for people. Kept from feature level 5 on.
+// Going to an earlier release on purpose, and what is noted of releases for people.
 extension Applier {
     /// As deploying what that release was: same images, and refused where its ports or volumes are not to be had. The number
     /// of replicas is what the app needs now, not what it needed then: that stays, and so do secrets and configs that the app
     /// does not own.
     func rollBackApp(_ change: RollBackApp) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         guard let release = try StateView(db: db).releases(of: key, number: change.release).first else {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no release \(change.release)",
-                    hint: "run `hivemind app history \(key.name)` to list the available releases"))
+                    hint: "run `hivemind app history \(key.argument)` to list the available releases"))
         }
         if try keptRelease(of: key) == change.release,
             try StateView(db: db).replacedSecrets(of: key).outdated(in: release.inForce).isEmpty
@@ -114,7 +112,7 @@ extension Applier {
         let services = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map { service in
             var spec = try newerDatabase(than: service, in: release, of: key)?.spec ?? service
             // Without a list, the service would keep its present routes.
-            if level >= .level7 { spec.routes = spec.routes ?? [] }
+            spec.routes = spec.routes ?? []
             if !spec.isGlobal,
                 let replicas = present.first(where: { $0.name == spec.name && !$0.spec.isGlobal })?.replicas
             {
@@ -138,7 +136,6 @@ extension Applier {
     /// What a release was before its app went back: from then on its row says what runs in its place.
     func noteGivenUp(_ rollout: RolloutRow) throws {
         try forgetProject(of: rollout.app, release: rollout.release)
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run(
             """
             INSERT INTO release_notes SELECT namespace, app, release, NULL, services FROM releases
@@ -149,7 +146,6 @@ extension Applier {
 
     /// Those of releases that are no longer kept.
     func forgetReleaseNotes(_ key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try forgetOldProjects(of: key)
         for table in ["release_notes", "release_authors"] {
             try db.run(

@@ -24,11 +24,8 @@ public struct GuideRollout: Hashable, Codable, Sendable {
     }
 }
 
-// Kept from feature level 5 on.
 extension Applier {
     func guideRollout(_ change: GuideRollout) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         if let problem = try refusal(ofChanging: key) { return .refused(problem) }
@@ -44,8 +41,8 @@ extension Applier {
                     .conflict,
                     "app `\(key)` has no rollout in progress: the rollout of release \(app.release) has "
                         + "finished or was abandoned",
-                    hint: "run `hivemind app history \(key.name)` to list the releases, or `hivemind app "
-                        + "rollback` to roll back"))
+                    hint: "run `hivemind app history \(key.argument)` to list the releases, or `hivemind app "
+                        + "rollback\(key.namespaceFlag)` to roll back"))
         }
         let known = try guide(of: rollout)
         var guide = known ?? RolloutGuideRow(app: key, rollout: rollout.id)
@@ -84,7 +81,7 @@ extension Applier {
                 Problem(
                     .conflict,
                     "app `\(key)` has no earlier successful release to \(step.need)",
-                    hint: "run `hivemind app stop \(key.name)` to stop the app and keep its configuration"))
+                    hint: "run `hivemind app stop \(key.argument)` to stop the app and keep its configuration"))
         }
         switch step {
         case .pause: return guide?.pausedAt == nil ? nil : .done(.unchanged)
@@ -107,7 +104,7 @@ extension Applier {
             let reason = Reason(
                 .stopped,
                 "release \(rollout.release) was aborted manually",
-                hint: "run `hivemind app history \(rollout.app.name)` to see the changes in each release")
+                hint: "run `hivemind app history \(rollout.app.argument)` to see the changes in each release")
             _ = try endRollout(EndRollout(id: rollout.id, outcome: .failed(reason, task: nil)))
         case .resume, .promote:
             if guide.reason != nil { guide.retryAt = now }
@@ -128,12 +125,18 @@ extension Applier {
     private func put(_ guide: RolloutGuideRow) throws {
         let key = guide.app
         try db.run(
-            "INSERT OR REPLACE INTO rollout_guides VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            """
+            INSERT OR REPLACE INTO rollout_guides (namespace, app, rollout, canary, stood_at, paused_at, reason_code,
+                reason_message, reason_hint, retry_at)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+            """,
             [
                 key.namespace, key.name, guide.rollout, guide.canary?.description, guide.stoodAt?.milliseconds,
                 guide.pausedAt?.milliseconds, guide.reason?.code.rawValue, guide.reason?.message, guide.reason?.hint,
                 guide.retryAt?.milliseconds,
             ])
+        try store(
+            guide.reason?.actions, in: "rollout_guides", where: "namespace = ? AND app = ?", [key.namespace, key.name])
         // What is shown of the app changes, its version does not.
         if let app = try appRow(key) { note(.app, key.namespace, key.name, .updated, version: app.version) }
         touched.apps.insert(key)
@@ -145,7 +148,6 @@ extension Applier {
     }
 
     func forgetGuide(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM rollout_guides WHERE namespace = ? AND app = ?", [key.namespace, key.name])
     }
 
@@ -190,8 +192,11 @@ extension Applier {
             .conflict,
             "cannot restart app `\(key)`: a restart would roll out release \(rollout.release), "
                 + "which is not on all replicas yet",
-            hint: "finish the rollout first: `hivemind rollout promote \(key.name)` or `hivemind rollout abort "
-                + "\(key.name)`")
+            advice: "finish the rollout first: \(Self.promoteOrAbort(key))")
+    }
+
+    static func promoteOrAbort(_ app: ObjectKey) -> Hint {
+        "`hivemind rollout promote \(app.argument)` or `\(FixAction(.rolloutAbort, app))`"
     }
 
     /// Its commands have yet to end, or its tasks to get traffic.
@@ -232,7 +237,7 @@ extension Applier {
                 return Problem(
                     .badRequest,
                     "\(name) cannot have a canary: each of its tasks \(why)",
-                    hint: "deploy without a canary; run `hivemind rollout pause \(spec.key.name)` to pause the "
+                    hint: "deploy without a canary; run `hivemind rollout pause \(spec.key.argument)` to pause the "
                         + "rollout partway")
             }
             if service.replicas < 2 {
@@ -240,7 +245,7 @@ extension Applier {
                     .badRequest,
                     "\(name) has \(service.replicas == 1 ? "one replica" : "no replicas"): a canary "
                         + "needs at least two",
-                    hint: "deploy without a canary, or scale up first: hivemind app scale \(spec.key.name) 2"
+                    advice: Self.adviceOnReplicas(of: old, isAlone: present.count == 1)
                 ).because(.tooFewReplicas)
             }
             if let (before, after) = Self.movedPort(old.spec, service) {
@@ -260,6 +265,16 @@ extension Applier {
         return nil
     }
 
+    /// Offers no command that would take replicas away, or start a second writer on the service's data.
+    private static func adviceOnReplicas(of service: ServiceRow, isAlone: Bool) -> Hint {
+        guard service.replicas < 2, !service.spec.mounts.contains(where: \.writesToNode) else {
+            return "deploy without a canary, or with at least two replicas"
+        }
+        let scale: FixAction = FixAction(
+            .appScale, service.app, "2", options: isAlone ? [] : [("service", service.name)])
+        return "deploy without a canary, or scale up first: \(scale)"
+    }
+
     /// Why this cannot take the place of a canary that is out, as one itself.
     func refusal(ofMending spec: AppSpec) throws -> Problem? {
         guard try inheritedCanary(from: try currentRollout(spec.key)) != nil else { return nil }
@@ -268,14 +283,13 @@ extension Applier {
             guard let old = present.first(where: { $0.name == service.name }) else { continue }
             // The orchestrator cannot hold such a change at the canary, so it would reach every replica.
             if service.isGlobal || old.spec.isGlobal || !service.hasVolumes(of: old.spec),
-                old.spec.taskFields != service.taskFields, try StateMachine.level(db) >= .level7
+                old.spec.taskFields != service.taskFields
             {
                 return Problem(
                     .conflict,
                     "cannot change service `\(service.name)` of app `\(spec.key)` while a canary is running: "
                         + "a change to a global service or to the volumes of replicas reaches all replicas",
-                    hint: "promote or abort the canary first: `hivemind rollout promote \(spec.key.name)` or "
-                        + "`hivemind rollout abort \(spec.key.name)`")
+                    advice: "promote or abort the canary first: \(Self.promoteOrAbort(spec.key))")
             }
             guard let (before, after) = Self.movedPort(old.spec, service) else { continue }
             return Problem(
@@ -283,8 +297,7 @@ extension Applier {
                 "service `\(service.name)` of app `\(spec.key)` cannot change its port from "
                     + "\(before) to \(after) while a canary is running: requests go to the same port on "
                     + "all replicas",
-                hint: "promote or abort the canary first: `hivemind rollout promote \(spec.key.name)` or "
-                    + "`hivemind rollout abort \(spec.key.name)`")
+                advice: "promote or abort the canary first: \(Self.promoteOrAbort(spec.key))")
         }
         return nil
     }

@@ -52,17 +52,14 @@ extension Applier {
                 SELECT id FROM rollouts WHERE namespace = ? AND app = ? ORDER BY sequence DESC LIMIT ?)
                 AND (release IS NOT ? OR state NOT IN ('succeeded', 'rolled_back'))
             """,
-            [
-                key.namespace, key.name, key.namespace, key.name, Self.rolloutsKept,
-                try StateMachine.level(db) >= .level5 ? good : nil,
-            ])
+            [key.namespace, key.name, key.namespace, key.name, Self.rolloutsKept, good])
         return id
     }
 
     /// A first release that took longer to get well than it was given, and has been well for a while, has worked after
-    /// all: the next one has something to go back to, and does not end as a mixture of both. From feature level 5 on.
+    /// all: the next one has something to go back to, and does not end as a mixture of both.
     private func acceptLate(_ rollout: RolloutRow) throws {
-        guard try StateMachine.level(db) >= .level5, rollout.state == .failed,
+        guard rollout.state == .failed,
             try lastGoodRelease(rollout.app, before: rollout.release + 1) == nil
         else { return }
         let services = try releaseServices(rollout.app, rollout.release)
@@ -70,10 +67,9 @@ extension Applier {
         try db.run(
             """
             UPDATE rollouts SET state = ?, reason_code = NULL, reason_message = NULL, reason_hint = NULL,
-                failed_task = NULL WHERE id = ?
+                reason_cause = NULL, reason_subject = NULL, failed_task = NULL WHERE id = ?
             """, [RolloutView.State.succeeded.rawValue, rollout.id])
-        guard try StateMachine.level(db) >= .level7 else { return }
-        try db.run("UPDATE rollouts SET reason_cause = NULL, reason_subject = NULL WHERE id = ?", [rollout.id])
+        try store(nil, in: "rollouts", where: "id = ?", [rollout.id])
     }
 
     /// As many of its tasks as it wants answer, and what begins again and again has not run for so long.
@@ -126,18 +122,15 @@ extension Applier {
             reason.message = ([reason.message] + notes).joined(separator: "; ")
             try db.run(
                 """
-                UPDATE rollouts SET reason_code = ?, reason_message = ?, reason_hint = ?, failed_task = ?,
-                    rolling_back = ?, progress_at = ? WHERE id = ?
+                UPDATE rollouts SET reason_code = ?, reason_message = ?, reason_hint = ?, reason_cause = ?,
+                    reason_subject = ?, failed_task = ?, rolling_back = ?, progress_at = ? WHERE id = ?
                 """,
                 [
-                    reason.code.rawValue, reason.message, reason.hint, task?.raw, rollout.previousRelease != nil,
+                    reason.code.rawValue, reason.message, reason.hint, reason.cause?.rawValue, reason.subject,
+                    task?.raw, rollout.previousRelease != nil,
                     now.milliseconds, rollout.id,
                 ])
-            if try StateMachine.level(db) >= .level7 {
-                try db.run(
-                    "UPDATE rollouts SET reason_cause = ?, reason_subject = ? WHERE id = ?",
-                    [reason.cause?.rawValue, reason.subject, rollout.id])
-            }
+            try store(reason.actions, in: "rollouts", where: "id = ?", [rollout.id])
             if rollout.previousRelease == nil { try end(.failed) }
             try happened(
                 .app, rollout.app, rollout.previousRelease == nil ? "failed" : "going_back", detail: reason.message)

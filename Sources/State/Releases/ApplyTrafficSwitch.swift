@@ -14,7 +14,7 @@ public struct SwitchTraffic: Hashable, Codable, Sendable {
     }
 }
 
-// Releases that run whole beside the one before. Kept from feature level 5 on.
+// Releases that run whole beside the one before.
 extension Applier {
     /// Keeps traffic from the new tasks of services that want it so.
     /// - Parameter isWayBack: whether an earlier release comes again: nothing of it waits for the rest.
@@ -32,7 +32,6 @@ extension Applier {
 
     /// Another release begins: nobody goes back past it at once.
     func endKeeping(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run(
             "UPDATE quiet_generations SET kept_until = ?3 WHERE namespace = ?1 AND app = ?2 AND kept_until > ?3",
             [key.namespace, key.name, now.milliseconds])
@@ -55,7 +54,7 @@ extension Applier {
 
     func switchTraffic(_ change: SwitchTraffic) throws -> Applied.Outcome {
         let key = change.app
-        guard try StateMachine.level(db) >= .level5, let rollout = try currentRollout(key),
+        guard let rollout = try currentRollout(key),
             rollout.id == change.rollout,
             rollout.state == .running, !rollout.rollingBack, try hasComing(key)
         else { return .done(.unchanged) }
@@ -87,7 +86,6 @@ extension Applier {
 
     /// - Parameter present: only those that services have now, which are to get traffic; else all.
     func forgetQuietGenerations(of key: ObjectKey, present: Bool = false) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         let condition =
             present
             ? """
@@ -101,7 +99,6 @@ extension Applier {
 
     /// Those whose last task has gone.
     func forgetEndedGenerations(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run(
             """
             DELETE FROM quiet_generations WHERE namespace = ? AND app = ?

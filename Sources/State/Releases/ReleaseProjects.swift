@@ -22,7 +22,7 @@ public struct ReleaseProject: Hashable, Codable, Sendable {
 
     /// By app and release. A record also stands for the later releases that have none.
     public static let records: RecordType<ObjectPart, ReleaseProject> = RecordType(
-        "app_project", coding: .exact, level: .level7, limits: RecordLimits(perNamespace: 50_000, perCluster: 200_000))
+        "app_project", coding: .exact, limits: RecordLimits(perNamespace: 50_000, perCluster: 200_000))
 
     var services: [Service]
 
@@ -84,7 +84,7 @@ extension StateView {
         }
     }
 
-    /// Ascending. There are none below feature level 7.
+    /// Ascending.
     fileprivate func projectReleases(of app: ObjectKey) throws -> [Int] {
         try keys(ReleaseProject.records, prefix: ObjectPart.prefix(app)).compactMap { Int($0.part) }.sorted()
     }
@@ -97,7 +97,6 @@ extension Applier {
     func putAppWithProject(_ change: PutApp) throws -> Applied.Outcome {
         guard let project: SealedProject = change.project else { return try putAppWithFiles(change) }
         let (key, level): (ObjectKey, FeatureLevel) = (change.spec.key, try StateMachine.level(db))
-        guard level >= .level7 else { return .refused(LevelGap(.level7, since: level, []).problem) }
         let outcome: Applied.Outcome = try putAppWithFiles(change)
         guard case .done = outcome else { return outcome }
         let rows: [ServiceRow] = try serviceRows(key)
@@ -130,7 +129,6 @@ extension Applier {
 
     /// The project of the release before it then applies again.
     func forgetProject(of app: ObjectKey, release: Int) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         try deleteRecord(ReleaseProject.records.id(ObjectPart(app, "\(release)")))
     }
 

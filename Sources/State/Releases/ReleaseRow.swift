@@ -23,7 +23,6 @@ public struct ReleaseRow: Hashable, Sendable {
 extension StateView {
     /// When the app was stopped; nil for one that is to run.
     public func stopTime(of key: ObjectKey) throws -> Timestamp? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT since FROM stopped_apps WHERE namespace = ? AND app = ?", [key.namespace, key.name])?
             .time("since")
     }
@@ -63,14 +62,11 @@ extension StateView {
     }
 
     func releaseRows(of key: ObjectKey, number: Int?) throws -> RowCursor {
-        let notes =
-            try StateMachine.level(db) >= .level5
-            ? "release_notes" : "(SELECT '' AS namespace, '' AS app, 0 AS release, 0 AS rollback_to, '' AS given_up)"
         return try RowCursor(
             db,
             """
             SELECT r.release, r.services, r.created_at, n.rollback_to, n.given_up FROM releases r
-            LEFT JOIN \(notes) n ON n.namespace = r.namespace AND n.app = r.app AND n.release = r.release
+            LEFT JOIN release_notes n ON n.namespace = r.namespace AND n.app = r.app AND n.release = r.release
             WHERE r.namespace = ? AND r.app = ? AND r.release = coalesce(?, r.release) ORDER BY r.release DESC
             """, [key.namespace, key.name, number])
     }
@@ -83,7 +79,6 @@ extension StateView {
     }
 
     private func authors(ofReleasesOf key: ObjectKey) throws -> [Int: String] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         var authors: [Int: String] = [:]
         for row in try db.rows(
             "SELECT release, author FROM release_authors WHERE namespace = ? AND app = ?", [key.namespace, key.name])

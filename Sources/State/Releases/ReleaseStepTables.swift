@@ -36,11 +36,9 @@ enum ReleaseStepTables {
     ]
 }
 
-// Kept from feature level 5 on; below it there is none of it.
 extension StateView {
     /// Services whose release waits for a command to end well.
     public func openCommands(of app: ObjectKey) throws -> Set<String> {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return Set(
             try db.rows(
                 "SELECT service FROM release_commands WHERE namespace = ? AND app = ?", [app.namespace, app.name]
@@ -48,7 +46,6 @@ extension StateView {
     }
 
     public func quietGenerations(of app: ObjectKey) throws -> [QuietGeneration] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "SELECT * FROM quiet_generations WHERE namespace = ? AND app = ? ORDER BY service, generation",
             [app.namespace, app.name]

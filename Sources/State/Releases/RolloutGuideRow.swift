@@ -42,28 +42,21 @@ enum RolloutGuideTable {
     static let tables = [("rollout_guides", "namespace, app")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// Of its last rollout, also when that has ended since.
     public func rolloutGuide(of app: ObjectKey) throws -> RolloutGuideRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT * FROM rollout_guides WHERE namespace = ? AND app = ?", [app.namespace, app.name])
             .map { row in
                 RolloutGuideRow(
                     app: app, rollout: row.text("rollout"),
                     canary: try row.optionalText("canary").map { try CanaryShare($0) },
                     stoodAt: row.optionalTime("stood_at"), pausedAt: row.optionalTime("paused_at"),
-                    reason: row.optionalText("reason_code").map { code in
-                        Reason(
-                            Reason.Code(rawValue: code) ?? .internal, row.optionalText("reason_message") ?? "",
-                            hint: row.optionalText("reason_hint"))
-                    }, retryAt: row.optionalTime("retry_at"))
+                    reason: row.reason, retryAt: row.optionalTime("retry_at"))
             }
     }
 
     /// Apps of which only some replicas have a release.
     public func appsWithCanary() throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         let rows = try db.rows(
             "SELECT namespace, app FROM rollout_guides WHERE canary IS NOT NULL ORDER BY namespace, app")
         return rows.map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("app")) }

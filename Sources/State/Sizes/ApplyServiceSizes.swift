@@ -5,8 +5,6 @@ internal import Model
 // A resize rewrites the spec of the current generation, as scaling does. The scheduler, quotas and restarts all read that spec.
 extension Applier {
     func changeServiceSize(_ change: ChangeServiceSize) throws -> Applied.Outcome {
-        let level: FeatureLevel = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         let key: ObjectKey = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
         if let problem = try refusal(ofChanging: key) { return .refused(problem) }
@@ -130,7 +128,6 @@ extension Applier {
     }
 
     func forgetSizes(of app: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run("DELETE FROM service_sizes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
     }
 }

@@ -90,7 +90,6 @@ enum ServiceSizeTable {
 extension StateView {
     /// - Parameter app: nil for all apps.
     public func serviceSizes(of app: ObjectKey? = nil) throws -> [ServiceSizeRow] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
         guard let app else {
             return try db.rows("SELECT * FROM service_sizes ORDER BY namespace, app, service").map(ServiceSizeRow.init)
         }

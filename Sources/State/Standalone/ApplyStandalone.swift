@@ -29,8 +29,6 @@ extension Applier {
         guard var spec = change.spec.services.first, let own = spec.standalone else {
             return task == nil ? nil : .refused(Self.standaloneRefusal(key))
         }
-        let level: FeatureLevel = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         if let other = try StateView(db: db).standalone(named: own.name, in: key.namespace), other != own.task {
             return .refused(
                 Problem(
@@ -120,7 +118,7 @@ extension Applier {
             else {
                 return Problem(
                     .conflict, "volume `\(key)` is on another node, or is being moved or restored",
-                    hint: "create the container on the node that `hivemind volume info \(name)` shows")
+                    hint: "create the container on the node that `hivemind volume info \(key.argument)` shows")
             }
             try db.run(
                 "UPDATE volumes SET node = ?, version = ? WHERE namespace = ? AND name = ? AND node IS NULL",

@@ -7,7 +7,7 @@ public import Model
 /// The newest exits outlive their tasks, so a waiting client learns the exit code of a container that was already restarted or removed.
 public struct ContainerExit: Hashable, Codable, Sendable {
     public static let records: RecordType<ContainerID, ContainerExit> = RecordType(
-        "container-exit", coding: .exact, level: .level6, limits: RecordLimits(keepNewest: 256))
+        "container-exit", coding: .exact, limits: RecordLimits(keepNewest: 256))
 
     public var container: ContainerID
     public var code: Int
@@ -50,7 +50,7 @@ extension Applier {
     func recordExit(_ exit: ContainerExit, in namespace: String) throws {
         guard try StateView(db: db).version(ContainerExit.records, exit.container) == nil else { return }
         var exit = exit
-        exit.failure = exit.failure?.withoutCause
+        exit.failure = exit.failure?.plain
         _ = try changeRecords(
             ChangeRecords([try ContainerExit.records.put(exit.container, exit).counted(in: namespace)]))
     }

@@ -3,14 +3,12 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-/// Files of models: one volume gets them from their hub, the others from that one. Kept from feature level 5 on.
+/// Files of models: one volume gets them from their hub, the others from that one.
 extension Applier {
     /// All replicas of a service at most.
     static let placesMax = 100
 
     func putWeights(_ change: PutWeights) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         return try notingInstallation(of: change.weights) { try put(change) }
     }
 
@@ -23,7 +21,7 @@ extension Applier {
                 Problem(
                     .conflict,
                     "limit of \(count) models reached",
-                    hint: "delete unused models: hivemind model prune"
+                    hint: "delete unused models: hivemind model prune\(key.namespaceFlag)"
                 ))
         }
         guard (1...Self.placesMax).contains(change.places.count),
@@ -56,7 +54,10 @@ extension Applier {
             _ = try putVolume(
                 PutVolume(volume: ObjectKey(namespace: key.namespace, name: place.volume), node: place.node))
             try db.run(
-                "INSERT INTO weights_volumes VALUES (?, ?, ?, ?, 'waiting', NULL, NULL, NULL, ?)",
+                """
+                INSERT INTO weights_volumes (namespace, volume, weights, place, phase, changed_at)
+                VALUES (?, ?, ?, ?, 'waiting', ?)
+                """,
                 [key.namespace, place.volume, key.name, index, now.milliseconds])
         }
         try keep(change.sealedToken, of: key)
@@ -90,11 +91,7 @@ extension Applier {
                             + volume.key.argument))
             }
         }
-        try db.run(
-            """
-            UPDATE weights_volumes SET phase = 'waiting', reason_code = NULL, reason_message = NULL, reason_hint = NULL,
-                changed_at = ? WHERE namespace = ? AND weights = ? AND phase = 'failed'
-            """, [now.milliseconds, key.namespace, key.name])
+        for volume in known.volumes where volume.phase == .failed { try set(volume.key, .waiting, nil) }
         try db.run(
             "UPDATE weights SET version = ?, endpoint = ?, revision = ? WHERE namespace = ? AND name = ?",
             [version, change.source.endpoint, change.source.revision, key.namespace, key.name])
@@ -110,8 +107,6 @@ extension Applier {
     }
 
     func changeWeights(_ change: ChangeWeights) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let volumes = try StateView(db: db).weightsVolumes(of: change.weights)
         switch change.action {
         case .record(let name, let version, let phase, let reason):
@@ -143,7 +138,7 @@ extension Applier {
             // What they wait for does not come.
             let other = Reason(
                 .volumeFailed,
-                "cannot write the model files to volume `\(volume.key)`", hint: reason.hint)
+                "cannot write the model files to volume `\(volume.key)`", advice: reason.advice)
             for waiting in all where waiting.phase == .waiting { try set(waiting.key, .failed, other) }
         default: return .done(.unchanged)
         }
@@ -161,6 +156,9 @@ extension Applier {
                 phase.rawValue, reason?.code.rawValue, reason?.message, reason?.hint, now.milliseconds,
                 volume.namespace, volume.name,
             ])
+        try store(
+            reason?.actions, in: "weights_volumes", where: "namespace = ? AND volume = ?",
+            [volume.namespace, volume.name])
     }
 
     /// Who gets the files from where, once something has changed.
@@ -189,7 +187,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no model `\(key)`",
-                    hint: "run `hivemind model ls` to list the models"))
+                    hint: "run `hivemind model ls\(key.namespaceFlag)` to list the models"))
         }
         if unfinished, volumes.allSatisfy({ $0.phase == .ready }) {
             return .refused(
@@ -215,7 +213,6 @@ extension Applier {
 
     /// A volume is gone by itself; the last one takes the rest with it.
     func forgetWeights(in volume: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         let arguments: StatementArguments = [volume.namespace, volume.name]
         guard
             let row = try db.row(

@@ -20,12 +20,11 @@ extension StateView {
     }
 
     public func hasWeights() throws -> Bool {
-        try StateMachine.level(db) >= .level5 && db.row("SELECT 1 FROM weights LIMIT 1") != nil
+        try db.row("SELECT 1 FROM weights LIMIT 1") != nil
     }
 
     /// For each installed model, whether an app that mounts it has a running task.
     public func weightsInUse() throws -> [ObjectKey: Bool] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows: [Row] = try db.rows(
             """
             SELECT w.namespace, w.name, EXISTS (

@@ -100,7 +100,6 @@ enum WeightsTables {
     ]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     private static let volumes = """
         SELECT c.*, w.version, v.node FROM weights_volumes c
@@ -110,14 +109,12 @@ extension StateView {
 
     /// - Parameter namespace: nil for all.
     public func weights(namespace: String? = nil) throws -> [WeightsRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "SELECT * FROM weights WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name", [namespace]
         ).map { try weights(row: $0) }
     }
 
     public func weights(_ key: ObjectKey) throws -> WeightsRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT * FROM weights WHERE namespace = ? AND name = ?", [key.namespace, key.name])
             .map { try weights(row: $0) }
     }
@@ -135,7 +132,6 @@ extension StateView {
 
     /// In their order, without the files: the first one is fetched.
     public func weightsVolumes(of key: ObjectKey) throws -> [WeightsVolumeRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
             "\(Self.volumes) WHERE c.namespace = ? AND c.weights = ? ORDER BY c.place", [key.namespace, key.name]
         ).map(WeightsVolumeRow.init)
@@ -143,13 +139,11 @@ extension StateView {
 
     /// All of them.
     public func weightsVolumes() throws -> [WeightsVolumeRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows("\(Self.volumes) ORDER BY c.namespace, c.weights, c.place").map(WeightsVolumeRow.init)
     }
 
     /// What the hub is shown for them, encrypted with the cluster's key; nil once they are there.
     public func sealedHubToken(of key: ObjectKey) throws -> String? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
             "SELECT sealed_token FROM hub_tokens WHERE namespace = ? AND weights = ?", [key.namespace, key.name]
         )?.text("sealed_token")
