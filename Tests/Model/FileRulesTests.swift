@@ -23,14 +23,12 @@ import Testing
         expectEqual(
             service.secrets?.map(\.target), ["/run/secrets/db_password", "/run/secrets/other", "/etc/a.key", nil])
         expectEqual(service.configs, [FileSpec(name: "nginx/site.conf", target: "/etc/site.conf", version: 7)])
-        expectEqual(service.level, .level5)
     }
 
-    @Test func `none is absent, and says nothing to an older node`() throws {
+    @Test func `none is absent, also in JSON`() throws {
         let service = try checked([])
         expectEqual(service.secrets, nil)
         expectEqual(service.configs, nil)
-        expectEqual(service.level, .first)
         #expect(!String(decoding: try JSON.encode(service), as: UTF8.self).contains("secrets"))
     }
 

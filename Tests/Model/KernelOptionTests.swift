@@ -24,17 +24,13 @@ import Testing
         #""mounts": [{"type": "volume", "source": "a", "target": "/a", "no_copy": true}]"#,
         #""mounts": [{"type": "tmpfs", "target": "/a", "flags": ["exec"]}]"#,
     ])
-    func `a new option is valid, survives encoding and needs level 7`(json: String) throws {
-        var spec = try Validation.service(service(json))
+    func `an option is valid and survives encoding`(json: String) throws {
+        let spec = try Validation.service(service(json))
         try expectEqual(JSON.decode(ServiceSpec.self, from: JSON.encode(spec)), spec)
-        expectEqual(spec.level, .level7)
-        let removed = spec.removeLevel7Options()
-        #expect(removed.count == 1 && spec.level < .level7)
     }
 
-    @Test func `a schedule for image updates needs level 8 and must be a cron expression`() throws {
+    @Test func `a schedule for image updates must be a cron expression`() throws {
         let spec = try service(#""automation": {"auto_update": "@daily"}"#)
-        expectEqual(spec.level, .level8)
         expectEqual(Validation.faults(of: spec).map(\.field), [])
         let invalid = try service(#""automation": {"auto_update": "true"}"#)
         expectEqual(Validation.faults(of: invalid).map(\.field), ["automation.auto_update"])

@@ -25,7 +25,6 @@ import Testing
     @Test func `each container gets its own mounts and files, and the network of the pod`() throws {
         let spec = try Self.checked(Self.pod)
         expectEqual(spec, Self.pod)
-        expectEqual(spec.level, .level6)
         expectEqual(spec.containerNames, ["web", "proxy", "prep"])
         expectEqual(spec.containers.map(\.mounts), [[Self.work], [Self.work], []])
         expectEqual(spec.containers.map { $0[.secret].map(\.name) }, [[], ["key"], []])

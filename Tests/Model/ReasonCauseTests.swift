@@ -12,16 +12,10 @@ import Testing
         #expect(Reason(.replaced, "by release 3", cause: .newRelease, subject: "2").isReplacement(byRelease: 2))
     }
 
-    @Test func `the reasons of released daemons are recognised by their text`() {
-        let released: [Problem.Cause: String] = [
-            .scaledDown: "the service was scaled down", .initContainer: "init container `a`: exited with code 3",
-            .notYetHealthy: "its health check has not passed yet: connection refused",
-            .removalFailed: "it was stopped; its container cannot be removed yet: busy",
-            .addressMissing: "this machine does not have the address 192.0.2.1, which it advertises to the cluster",
-        ]
-        for (cause, text) in released { expectEqual(released.keys.filter(Reason(.waiting, text).has), [cause]) }
-        expectEqual(Reason(.deviceLent, "its device is lent to job `train-5`").borrowingJob, "train-5")
-        #expect(Reason(.replaced, "replaced by release 2").isReplacement(byRelease: 2))
+    @Test func `a prefix keeps the actions`() {
+        let restart = FixAction(.appRestart, ObjectKey(namespace: "shop", name: "web"))
+        let reason = Reason(.exited, "it ended", advice: "try: \(restart)")
+        expectEqual(reason.prefixed("init: ").actions, [restart])
     }
 
     @Test func `an absent cause is not encoded, and an unknown one is decoded`() throws {

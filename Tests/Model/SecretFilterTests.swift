@@ -44,4 +44,11 @@ import Testing
         all.add(.hidingAll)
         expectEqual(all.hide(in: "anything"), "<redacted>")
     }
+
+    @Test func `an action does not show what the hint hides`() {
+        let restart = FixAction(.appRestart, ObjectKey(name: "correct-horse-battery"))
+        let reason = Reason(.exited, "it ended", advice: "try: \(restart)")
+        expectEqual(filter("correct-horse-battery").hide(in: reason).actions, nil)
+        expectEqual(filter("another-long-secret").hide(in: reason), reason)
+    }
 }

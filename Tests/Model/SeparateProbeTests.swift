@@ -9,12 +9,11 @@ import Testing
         ServiceSpec(name: "a", image: "a", health: check)
     }
 
-    @Test func `a plain check keeps its encoding and its feature level`() throws {
+    @Test func `a plain check keeps its encoding`() throws {
         let check = HealthCheck(.http(path: "/", port: 80))
         expectEqual(
             String(decoding: try JSON.encode(check), as: UTF8.self),
             #"{"http":{"path":"/","port":80},"interval":"10s","retries":3,"start_period":"1m","timeout":"5s"}"#)
-        expectEqual(Self.service(check).level, .level5)
     }
 
     @Test(arguments: [
@@ -28,10 +27,10 @@ import Testing
                 liveness: RestartProbe(.command(["a"]), initialDelayMilliseconds: 300_000),
                 startup: RestartProbe(.grpc(port: 1, service: ""), retries: 30))),
     ])
-    func `new probes survive JSON and validation, and need level 6`(check: HealthCheck) throws {
+    func `new probes survive JSON and validation`(check: HealthCheck) throws {
         try expectEqual(JSON.decode(HealthCheck.self, from: try JSON.encode(check)), check)
         let app = try Validation.app(AppSpec(key: ObjectKey(name: "a"), services: [Self.service(check)]))
-        #expect(app.services[0].health == check && app.services[0].level == .level6)
+        expectEqual(app.services[0].health, check)
     }
 
     @Test(arguments: [

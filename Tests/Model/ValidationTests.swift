@@ -249,24 +249,6 @@ import Testing
         try expectEqual(Validation.service(result), result)
     }
 
-    @Test func `what nodes of 0.1.0 would drop from a spec needs their successors`() {
-        var service = ServiceSpec(name: "web", image: "nginx", ports: [PortSpec(hostPort: 80, containerPort: 80)])
-        service.mounts = [MountSpec(source: .tmpfs(sizeBytes: nil), target: "/t")]
-        expectEqual(service.level, .first)
-        let changes: [(inout ServiceSpec) -> Void] = [
-            { $0.noNewPrivileges = true }, { $0.mounts[0].mode = "700" },
-            { $0.ports[0].hostAddress = IPAddress("127.0.0.1") },
-            { $0.mounts[0].source = .volume("data-{replica}") }, { $0.options = ContainerOptions(shmSize: 1 << 20) },
-            { $0.aliases = ["web_1"] }, { $0.dependsOn = [ServiceDependency(service: "db")] },
-            { $0.identity = .viewer }, { $0.balance = .random }, { $0.reloadSignal = "SIGHUP" },
-        ]
-        for change in changes {
-            var changed = service
-            change(&changed)
-            expectEqual(changed.level, .level5)
-        }
-    }
-
     /// The kernel counts the name, `=` and the zero at the end; who is refused by it only learns so on the node.
     @Test func `variables that Linux starts no program with are refused by name`() throws {
         func refusal(_ environment: [String: String], stack: Int64? = nil) -> String? {

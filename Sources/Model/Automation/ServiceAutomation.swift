@@ -10,9 +10,9 @@ public struct ServiceAutomation: Hashable, Codable, Sendable {
     public var backups: [DeclaredBackup]?
     public var standbys: [DeclaredStandby]?
     public var autoscale: AutoscaleRequest?
-    /// The mount paths of the volumes that `cluster backup` leaves out. Feature level 7.
+    /// The mount paths of the volumes that `cluster backup` leaves out.
     public var noClusterBackup: [String]?
-    /// The times at which the service follows the tags of its images, as a cron expression in UTC. Feature level 8.
+    /// The times at which the service follows the tags of its images, as a cron expression in UTC.
     public var autoUpdate: String?
 
     public init() {}

@@ -116,11 +116,11 @@ public struct BackupCheck {
                 .conflict, "this version cannot read the snapshot manifest in \(name)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
-        guard acceptsAnySchema || FeatureLevel(rawValue: manifest.schemaVersion) != nil else {
-            let schemas = "\(FeatureLevel.first.rawValue) to \(FeatureLevel.newest.rawValue)"
+        guard acceptsAnySchema || manifest.schemaVersion <= FeatureLevel.newest.rawValue else {
             throw Problem(
                 .conflict,
-                "the state in \(name) has schema \(manifest.schemaVersion), but this version reads schemas \(schemas)",
+                "the state in \(name) has schema \(manifest.schemaVersion), but this version reads schemas "
+                    + "up to \(FeatureLevel.newest.rawValue)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
         let (size, overflows) = manifest.bytes.addingReportingOverflow(offset + UInt64(BackupFile.sumBytes))

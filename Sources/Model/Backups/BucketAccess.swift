@@ -9,7 +9,7 @@ public struct BucketAccess: Hashable, Codable, Sendable {
     public var endpoint: String?
     /// Nil for `us-east-1`, which those who have no regions take.
     public var region: String?
-    /// Marks a place in the target of the cluster's backups, whose keys are in no secret. Feature level 7.
+    /// Marks a place in the target of the cluster's backups, whose keys are in no secret.
     public var cluster: Bool?
 
     /// Only the cluster sets it: `validated` rejects it in a request.
@@ -29,9 +29,6 @@ public struct BucketAccess: Hashable, Codable, Sendable {
     }
 
     public var isOfCluster: Bool { cluster == true }
-
-    /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel { cluster == nil ? .level5 : .level7 }
 
     public func validated() throws(Problem) -> Self {
         guard cluster == nil else {

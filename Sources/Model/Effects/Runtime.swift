@@ -89,7 +89,7 @@ public protocol Runtime: Sendable {
     func open(_ session: SessionSpec) async throws -> any ContainerSession
 
     /// All that is in a directory of the node as a tar stream, with owners, or a stream that becomes its files.
-    /// - Parameter sparse: a stream that is read leaves holes out. Nodes of version 0.2.0 reject such a stream.
+    /// - Parameter sparse: a stream that is read leaves holes out.
     func openFiles(below directory: String, _ purpose: FilePurpose, sparse: Bool) async throws -> any ContainerSession
 
     /// Sends the stop signal, SIGKILL after the timeout, and returns when the process is gone. No error when it is
@@ -190,7 +190,7 @@ public struct ImageSummary: Hashable, Codable, Sendable {
     public var digest: String
     public var sizeBytes: Int64
     public var createdAt: Timestamp?
-    /// Name of the node that has it; nil from the runtime, and from a node of 0.1.0.
+    /// Name of the node that has it; nil from the runtime.
     public var node: String?
     /// The namespace that owns the image; nil from the runtime, and for an image that the cluster shares.
     public var namespace: String?

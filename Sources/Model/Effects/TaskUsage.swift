@@ -5,7 +5,7 @@ public struct TaskUsage: Hashable, Codable, Sendable {
     public var task: TaskID
     /// 100 is one core, over the time that was measured.
     public var cpuPercent: Double
-    /// CPU time since its container started; nil from an older node.
+    /// CPU time since its container started.
     public var cpuMicroseconds: Int64?
     /// Without the page cache that can be given back at any time.
     public var memoryBytes: Int64

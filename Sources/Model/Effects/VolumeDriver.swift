@@ -61,7 +61,7 @@ public struct DataLabel: Hashable, Codable, Sendable {
 }
 
 public struct StoredData: Hashable, Sendable {
-    /// Nil for a directory from before feature level 7, and for files that someone else put there.
+    /// Nil for an old directory that has none, and for files that someone else put there.
     public var label: DataLabel?
     public var hasFiles: Bool
 

@@ -23,38 +23,14 @@ extension Problem.Cause {
 }
 
 extension Reason {
-    /// The reason as 0.3.0 knows it. The state stores this form below feature level 7.
-    public var withoutCause: Reason { Reason(code, message, hint: hint) }
-
     public func prefixed(_ text: String) -> Reason {
-        Reason(code, text + message, hint: hint, cause: cause, subject: subject)
+        Reason(code, text + message, advice: advice, cause: cause, subject: subject)
     }
 
-    public func has(_ cause: Problem.Cause) -> Bool {
-        if let own = self.cause { return own == cause }
-        // Released wording: daemons up to 0.3.0 send no cause, and the state stores none below level 7.
-        return switch cause {
-        case .scaledDown: message == "the service was scaled down"
-        case .notYetHealthy: message.hasPrefix("its health check has not passed yet")
-        case .initContainer: message.hasPrefix("init container ")
-        case .removalFailed: message.contains("; its container cannot be removed yet: ")
-        case .addressMissing: message.hasPrefix("this machine does not have the address")
-        default: false
-        }
-    }
+    public func has(_ cause: Problem.Cause) -> Bool { self.cause == cause }
 
-    public func isReplacement(byRelease release: Int) -> Bool {
-        if cause != nil { return cause == .newRelease && subject == "\(release)" }
-        // Released wording: below level 7, only the text names the release.
-        return code == .replaced && message.hasSuffix(" release \(release)")
-    }
+    public func isReplacement(byRelease release: Int) -> Bool { cause == .newRelease && subject == "\(release)" }
 
     /// The ID of the job that has borrowed the task's devices.
-    public var borrowingJob: String? {
-        guard code == .deviceLent else { return nil }
-        if let subject { return subject }
-        // Released wording: below level 7, only the text names the job.
-        let parts = message.split(separator: "`", omittingEmptySubsequences: false)
-        return parts.count >= 3 ? String(parts[1]) : nil
-    }
+    public var borrowingJob: String? { code == .deviceLent ? subject : nil }
 }

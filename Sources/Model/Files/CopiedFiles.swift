@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension ServiceSpec {
-    var hasCopiedFiles: Bool { (self[.secret] + self[.config]).contains { $0.copied == true } }
-    var hasWritableFiles: Bool { (self[.secret] + self[.config]).contains { mount(ofWritable: $0) != nil } }
-
     /// The mount that shows a copied file alone: it has the file's target, and its subpath is the file's place in the volume.
     public func mount(ofWritable file: FileSpec) -> MountSpec? {
         guard file.copied == true else { return nil }

@@ -63,6 +63,8 @@ package struct SecretFilter: Sendable {
         var shown = reason
         shown.message = hide(in: reason.message)
         shown.hint = reason.hint.map { hide(in: $0) }
+        // An action would show what the hint now hides.
+        if shown.hint != reason.hint { shown.actions = nil }
         return shown
     }
 

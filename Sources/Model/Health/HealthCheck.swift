@@ -51,14 +51,6 @@ public struct HealthCheck: Hashable, Sendable {
     /// Whether any probe runs.
     public var isActive: Bool { probe != .disabled || separate != nil }
 
-    var needsLevel6: Bool {
-        switch probe {
-        case .grpc: true
-        case .http(_, _, let https, let headers): https || !headers.isEmpty || separate != nil
-        case .command, .tcp, .disabled: separate != nil
-        }
-    }
-
     /// After its start, for a container that has never been well. The last probe may take its time: on a busy machine, and
     /// for a checker that is slow itself, the first pass is known so much later.
     public var patienceMilliseconds: Int64 {

@@ -98,7 +98,7 @@ public enum PolicyCaller: Hashable, Sendable, CustomStringConvertible {
     case clients(IPSubnet)
 
     static let namespacePrefix = "namespace:"
-    /// Every app of the cluster. Needs feature level 6.
+    /// Every app of the cluster.
     public static let allNamespaces = Self.namespace("*")
 
     public init(_ text: String) throws(Problem) {

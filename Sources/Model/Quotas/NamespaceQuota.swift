@@ -65,8 +65,8 @@ public struct NamespaceQuota: Hashable, Codable, Sendable {
 
 /// What the apps and jobs of a namespace have of what a quota counts.
 ///
-/// A service counts with its wanted replicas, also while it is stopped. From feature level 6 on it counts with its previous release
-/// or its running tasks where those need more.
+/// A service counts with its wanted replicas, also while it is stopped. It counts with its previous release or
+/// its running tasks where those need more.
 public struct NamespaceUse: Hashable, Sendable {
     public struct Service: Hashable, Sendable {
         public var app: String

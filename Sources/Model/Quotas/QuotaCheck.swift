@@ -116,8 +116,6 @@ extension NamespaceQuota {
             let growth = new > old ? new - old : after.planned(measure) - before.planned(measure)
             guard growth > 0, new > limit else { continue }
             let number = measure.number(old)
-            // Released wording: `taken` and `quota` are stored below feature level 6.
-            let taken = old == 0 ? "nothing is taken" : "\(number) \(number == "1" ? "is" : "are") taken"
             let quota = "the quota of namespace `\(namespace)` is \(measure.text(limit))"
             let (more, raise) = (measure.number(growth), "hivemind quota set \(namespace) \(measure.flag(new))")
             return Problem(

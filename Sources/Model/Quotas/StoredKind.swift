@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A kind of object in the replicated state that a quota limits, by number or by size. Counted from feature level 6 on.
+/// A kind of object in the replicated state that a quota limits, by number or by size.
 ///
 /// The raw value is the key in JSON and in the table `quota_limits`.
 public enum StoredKind: String, CaseIterable, Sendable {
@@ -85,8 +85,6 @@ extension NamespaceQuota {
         case .resourceBytes: \.resourceBytes
         }
     }
-
-    public var level: FeatureLevel { StoredKind.allCases.contains { self[$0] != nil } ? .level6 : .level5 }
 
     public func limit(of kind: StoredKind) -> Int64 { self[kind] ?? kind.defaultLimit }
 

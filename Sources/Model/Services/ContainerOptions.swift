@@ -54,8 +54,6 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     /// Compose's `pre_stop`. Together they may take as long as the stop timeout, which starts after them.
     public var preStopHooks: [LifecycleHook]?
 
-    // The following options need feature level 7: see `ServiceSpec.removeLevel7Options`.
-
     /// Compose's `cpu_shares`: the relative CPU weight; nil for 1024.
     public var cpuShares: Int?
     /// The CPU cores that it may use, such as `0-3,6`.
@@ -227,12 +225,6 @@ extension ContainerOptions {
 
     /// The kernel would kill other processes of the node first when memory runs out.
     public var evadesOOMKiller: Bool { oomScoreAdjustment ?? 0 < 0 || oomKillDisabled == true }
-
-    var needsLevel6: Bool {
-        ordinals != nil || domainName != nil || expand != nil || postStart != nil || preStop != nil
-            || postStartHooks != nil || preStopHooks != nil
-            || (facts ?? [:]).values.contains { ![.hostname, .address, .node].contains($0) }
-    }
 }
 
 public enum ContainerNetworkMode: String, Hashable, Codable, Sendable, CaseIterable {

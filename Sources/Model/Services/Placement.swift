@@ -50,7 +50,6 @@ public struct PlacementConstraint: Hashable, Sendable, CustomStringConvertible {
     public var isEqual: Bool
     public var value: String
 
-    /// Nodes tell theirs from feature level 5 on.
     public var isOfPlatform: Bool { field == .os || field == .architecture }
 
     /// Nil when `text` is not a constraint.

@@ -305,7 +305,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
     public var propagation: MountPropagation?
     /// True if a new volume is not filled with the image's files.
     public var noCopy: Bool?
-    /// Whether the image's `VOLUME` requested it, or the user. Stamped by the API from feature level 7 on; nil where the
+    /// Whether the image's `VOLUME` requested it, or the user. Stamped by the API; nil where the
     /// volume's name tells (`ImageVolumes.made`).
     public var fromImage: Bool?
     /// Further options of mount(8): see `MountFlags`. Nil for none, never empty.

@@ -20,7 +20,7 @@ public struct AutoscaleRequest: Hashable, Codable, Sendable {
     public var commandService: String?
     /// With a `min` of 0: it sleeps when no request came by its domains for so long, and the command said 0. Default 10 min.
     public var idleMilliseconds: Int64?
-    /// Set by the cluster on a rule that an app declares (`ServiceAutomation`). Feature level 6.
+    /// Set by the cluster on a rule that an app declares (`ServiceAutomation`).
     public var declared: Bool?
 
     public var idle: Int64 { idleMilliseconds ?? 600_000 }

@@ -7,7 +7,7 @@ public struct ConfigView: Hashable, Codable, Sendable {
     public var data: String
     /// The unique commit index of the write, also its ETag.
     public var version: UInt64
-    /// Only in the response to a write: whether the config is new. Nodes before 0.3.0 do not send it.
+    /// Only in the response to a write: whether the config is new.
     public var created: Bool?
     /// True for a file of a project. Only a caller with the permission `secret` reads its data.
     public var sensitive: Bool?

@@ -13,7 +13,7 @@ public struct OrNull<Value: Codable & Hashable & Sendable>: Codable, Hashable, S
 }
 
 extension KeyedDecodingContainer {
-    /// A synthesized `init(from:)` chooses this overload, and so accepts the missing key of an older node.
+    /// A synthesized `init(from:)` chooses this overload, and so accepts a missing key, as in a field that a later release added.
     public func decode<Value>(_ type: OrNull<Value>.Type, forKey key: Key) throws -> OrNull<Value> {
         OrNull(wrappedValue: try decodeIfPresent(Value.self, forKey: key))
     }

@@ -62,32 +62,30 @@ extension RolloutView {
 
     /// Why a release goes no further, or can still go back at once, and which commands do that; nil while it goes on by itself, or
     /// is over.
-    public func standing(of app: String) -> Reason? {
+    /// - Parameter flags: follow each command in the text, such as the CLI's ` --context NAME`.
+    public func standing(of app: ObjectKey, flags: String = "") -> Reason? {
         if let keptUntil {
             return Reason(
                 .waiting,
                 "release \(release) receives all traffic; the tasks of the previous release keep running "
                     + "until \(keptUntil)",
-                hint: "run `hivemind app rollback \(app)` to switch traffic back immediately")
+                advice: "run `\(FixAction(.appRollback, app))\(flags)` to switch traffic back immediately")
         }
         guard state == .running, let rest else { return nil }
+        let abort: Hint = "`\(FixAction(.rolloutAbort, app))\(flags)` to roll back"
         switch rest {
         case .canary:
             return Reason(
                 .waiting,
                 "release \(release) is healthy on \(updated) of \(plural(total, "replica")) and is waiting as a "
                     + "canary",
-                hint:
-                    "run `hivemind rollout promote \(app)` to update all replicas, or `hivemind rollout abort \(app)` to "
-                    + "roll back")
+                advice: "run `hivemind rollout promote \(app.argument)\(flags)` to update all replicas, or \(abort)")
         case .paused:
             let cause = reason.map { ": \($0.message)" } ?? ""
             return Reason(
                 reason?.code ?? .waiting,
                 "release \(release) is paused at \(updated) of \(plural(total, "replica"))\(cause)",
-                hint:
-                    "run `hivemind rollout resume \(app)` to continue, or `hivemind rollout abort \(app)` to roll "
-                    + "back")
+                advice: "run `\(FixAction(.rolloutResume, app))\(flags)` to continue, or \(abort)")
         }
     }
 }

@@ -56,9 +56,6 @@ public struct VolumeBackupFile: Hashable, Codable, Sendable {
         self.sha256 = sha256
     }
 
-    /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel { dataId == nil && expires == nil && isConsistent == nil ? .level5 : .level7 }
-
     /// On no node: all reach the same.
     public var isRemote: Bool { VolumeBackupOrder.isSealed(path) && !path.hasPrefix("\(ResticPlace.scheme)/") }
     /// The directory, the bucket with its prefix, or the repository.

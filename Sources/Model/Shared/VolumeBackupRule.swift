@@ -25,12 +25,12 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public var before: String?
     /// The same, afterwards, whatever became of it.
     public var after: String?
-    /// Set by the cluster on a rule that an app declares (`ServiceAutomation`). Feature level 6.
+    /// Set by the cluster on a rule that an app declares (`ServiceAutomation`).
     public var declared: Bool?
-    /// See `VolumeBackupOrder.freeze`. Feature level 7.
+    /// See `VolumeBackupOrder.freeze`.
     public var freeze: Bool?
     /// When the newest backup is restored as a test: a cron expression in `zone`. The first backup is tested immediately.
-    /// Nil for never. Feature level 7.
+    /// Nil for never.
     public var testSchedule: String?
 
     public init(
@@ -88,11 +88,7 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public var retention: BackupRetention { BackupRetention(keep: keep, keepOnly: keepOnly) }
 
     /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel {
-        if keepOnly != nil { return .level9 }
-        if freeze != nil || testSchedule != nil { return .level7 }
-        return bucket?.level ?? .level5
-    }
+    public var level: FeatureLevel { keepOnly == nil ? .previous : .level9 }
 
     /// Whether `cluster backup` set the rule. Users cannot change or remove such a rule.
     public var isOfCluster: Bool { bucket?.isOfCluster == true }

@@ -59,7 +59,7 @@ public enum ImageVolumes {
         return "\(name.prefix(31))-\(StableHash.short(words))"
     }
 
-    /// Whether the image requested a mount. Without a recorded origin, as in version 0.3.0, the volume's name decides.
+    /// Whether the image requested a mount. Without a recorded origin, as in old specs, the volume's name decides.
     /// - Parameter names: what the app was called before; its only service may have been named like it.
     public static func made(
         _ mount: MountSpec, service: String, app: String, formerly names: [String] = []

@@ -70,7 +70,7 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var tracing: Bool?
     /// The fraction of new traces that are sampled, from 0 to 1. Nil is 1. A caller's decision takes precedence.
     public var traceSampleRate: Double?
-    /// A replica gets no requests for a while after this many consecutive 5xx responses or timeouts. Needs feature level 7.
+    /// A replica gets no requests for a while after this many consecutive 5xx responses or timeouts.
     public var circuitBreaker: Int?
 
     public init(app: String, service: String? = nil, port: UInt16? = nil) {
@@ -85,10 +85,7 @@ extension WebRouteSpec {
     private static let allowMax = 200
 
     /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel {
-        if self.public != nil { return .level9 }
-        return circuitBreaker != nil ? .level7 : tracing == nil && traceSampleRate == nil ? .level5 : .level6
-    }
+    public var level: FeatureLevel { self.public == nil ? .previous : .level9 }
 
     /// The secrets that the proxy reads for the route.
     public var secretNames: [String] { [certificate, users].compactMap(\.self) }
