@@ -21,15 +21,10 @@ import Testing
         #expect(try fixture.state.read { try $0.apiTokens() }.isEmpty)
     }
 
-    @Test func `rights a token does not have are kept with it, and none is made where they cannot be`() async throws {
+    @Test func `rights a token does not have are kept with it`() async throws {
         let fixture = try StateFixture()
         var limited = Self.row("a")
         limited.without = [.exec, .forward]
-        expectEqual(Change.putAPIToken(limited).level, .level5)
-        expectEqual(Change.putAPIToken(Self.row("b")).level, .first)
-        #expect(try fixture.refusal(.putAPIToken(limited)) != nil)
-        #expect(try await fixture.state.read { try $0.apiTokens() }.isEmpty)
-        try fixture.rise()
         try fixture.apply(.putAPIToken(limited))
         try fixture.apply(.putAPIToken(Self.row("b")))
         try await expectEqual(fixture.state.read { try $0.apiToken("a") }, limited)

@@ -170,14 +170,4 @@ import Testing
         expectEqual(known.count, 201)
         #expect(known.contains(Self.volume))
     }
-
-    @Test func `a backup that names its data needs level 7`() {
-        var file = VolumeBackupFile(at: Timestamp(milliseconds: 1), path: "/b/1", node: "a", bytes: 1)
-        func level() -> FeatureLevel {
-            Change.putBackupPlace(PutBackupPlace(volume: ObjectKey(name: "v"), place: "/b", file: file)).level
-        }
-        expectEqual(level(), .level5)
-        file.dataId = "d1"
-        expectEqual(level(), .level7)
-    }
 }

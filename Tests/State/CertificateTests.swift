@@ -98,11 +98,12 @@ import Testing
         try fixture.apply(.changeAuthority(.add(Self.authority("2"))))
         let refusal = try fixture.refusal(.changeAuthority(.add(Self.authority("3"))))
         expectEqual(refusal?.code, .conflict)
-        expectEqual(refusal?.detail.contains("under way"), true)
+        expectEqual(refusal?.detail.contains("in progress"), true)
         try expectEqual(fixture.state.read { try $0.authorities() }.count, 2)
         let bare = try StateFixture()
         try expectEqual(
-            bare.refusal(.changeAuthority(.add(Self.authority("2"))))?.detail.contains("no authority"), true)
+            bare.refusal(.changeAuthority(.add(Self.authority("2"))))?.detail.contains("no certificate authority"), true
+        )
     }
 
     /// Any two nodes must believe what the other one shows, in whatever order they do their part.

@@ -34,10 +34,7 @@ import Testing
         try expectEqual(fixture.state.read { try $0.backupPlaces(namespace: "default").map(\.place) }, [Self.place])
     }
 
-    @Test func `the mark of the cluster's target needs level 7, and no request may have it`() {
-        expectEqual(Self.put(Self.place, .ofCluster).level, .level7)
-        let place = PutBackupPlace(volume: Self.volume, place: Self.place, bucket: .ofCluster)
-        expectEqual(Change.putBackupPlace(place).level, .level7)
+    @Test func `no request may have the mark of the cluster's target`() {
         var access = BucketAccess(credentials: "keys")
         access.cluster = true
         #expect(throws: Problem.self) { try VolumeBackupOrder(directory: Self.place, bucket: access).validated() }

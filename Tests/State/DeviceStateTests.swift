@@ -111,16 +111,4 @@ import Testing
         let detail = "nvidia.com/gpu=0, used by task t1 of app `web`"
         expectEqual(words, [["device_gone", detail], ["device_back", detail]])
     }
-
-    @Test func `below its feature level nothing is kept of devices`() throws {
-        let fixture = try F()
-        guard case .refused = try record(fixture, Self.cards) else {
-            Issue.record("a member that does not know devices would have another state")
-            return
-        }
-        try expectEqual(devices(fixture), nil)
-        var spec = F.service("web")
-        spec.resources.reservedDevices = [DeviceReservation(kind: Self.kind)]
-        expectEqual(spec.level, .level5)
-    }
 }

@@ -11,7 +11,6 @@ import Testing
 
     @Test func `a policy for calls is there before its app, and is not overwritten`() throws {
         let fixture = try StateFixture()
-        #expect(try fixture.refusal(Self.put("out", "web", "db")) != nil, "the level has none")
         try fixture.rise()
         try expectEqual(fixture.apply(Self.put("out", "web", "db")).outcome, .done(.created))
         try expectEqual(fixture.apply(Self.put("out", "web", "db")).outcome, .done(.unchanged))

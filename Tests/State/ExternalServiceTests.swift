@@ -11,7 +11,6 @@ import Testing
 
     @Test func `a name leads out of the cluster, then elsewhere, then nowhere`() throws {
         let fixture = try StateFixture()
-        #expect(try fixture.refusal(Self.put("db", "db.example.org")) != nil, "the level has none")
         try fixture.rise()
         try expectEqual(fixture.apply(Self.put("db", "db.example.org:5432")).outcome, .done(.created))
         try expectEqual(fixture.apply(Self.put("db", "db.example.org:5432")).outcome, .done(.unchanged))

@@ -15,7 +15,7 @@ import Testing
         var node = StateFixture.node("node1", subnet: "10.210.0.0/24")
         node.version = BuildInfo.version
         try fixture.apply(.putNode(node))
-        if level > .level4 { try fixture.apply(.raiseLevel(RaiseLevel(level: level))) }
+        try fixture.apply(.raiseLevel(RaiseLevel(level: level)))
         for (offset, (app, volume)) in [("shop", "data"), ("blog", "posts")].enumerated() {
             try fixture.apply(StateFixture.put(app, [StateFixture.service("web", volumes: [volume])]))
             try fixture.assign(app, "web", id: app, offset: offset + 2)
@@ -37,7 +37,7 @@ import Testing
         .map(\.name)
     }
 
-    @Test(arguments: [FeatureLevel.level4, .level5, .level6, .newest])
+    @Test(arguments: [FeatureLevel.previous, .newest])
     func `only a volume whose data is missing is lost, and its task ends`(level: FeatureLevel) throws {
         let fixture = try fixture(at: level)
         try restore(fixture)

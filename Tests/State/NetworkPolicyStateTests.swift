@@ -12,7 +12,6 @@ import Testing
 
     @Test func `a policy is there before its app, is not overwritten, and outlives it`() throws {
         let fixture = try StateFixture()
-        #expect(try fixture.refusal(Self.put("db", "db", "web")) != nil, "the level has none")
         try fixture.rise()
         try expectEqual(fixture.apply(Self.put("db", "db", "web")).outcome, .done(.created))
         try expectEqual(fixture.apply(Self.put("db", "db", "web")).outcome, .done(.unchanged))

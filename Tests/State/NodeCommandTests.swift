@@ -46,7 +46,7 @@ import Testing
         let first = try fixture.state.read { try $0.node("b") }
         let refusal = try fixture.refusal(Self.admission("b"))
         expectEqual(refusal?.code, .conflict)
-        expectEqual(refusal?.hint?.contains("node remove b"), true)
+        expectEqual(refusal?.actions?.map(\.command), ["hivemind node rm b"])
         try expectEqual(fixture.state.read { try $0.node("b") }, first)
         try expectEqual(fixture.state.read { try $0.joinToken("t")?.usesLeft }, 1)
     }
@@ -83,7 +83,7 @@ import Testing
         let fixture = try StateFixture()
         try fixture.apply(Self.token("once", uses: 1))
         try fixture.apply(Self.admission("b", token: "once"))
-        let cases = [("once", "used up"), ("old", "expired"), ("never", "not known")]
+        let cases = [("once", "used up"), ("old", "expired"), ("never", "unknown join token")]
         try fixture.apply(Self.token("old", expires: 1))
         for (token, says) in cases {
             let refusal = try fixture.refusal(Self.admission("c", token: token))

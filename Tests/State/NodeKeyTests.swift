@@ -52,7 +52,6 @@ import Testing
         let fixture = try F()
         let key = try Self.end(1)
         let early = RecordNodeKey(node: fixture.node, end: key)
-        try expectEqual(fixture.refusal(.recordNodeKey(early))?.detail.contains("feature level 5"), true)
         try fixture.rise()
         try fixture.apply(.putNode(Self.node("b", 1)))
         try expectEqual(tell(fixture, "b", key), .done(.changed))
@@ -67,7 +66,6 @@ import Testing
         func step(_ stage: EncryptionStage) -> Change { .setNetwork(SetNetwork(EncryptionStep(stage))) }
         func settings() throws -> ClusterSettings { try fixture.state.read { try $0.settings() } }
         let admission = Change.admitNode(AdmitNode(token: "t", node: Self.node("c", 2)))
-        expectEqual(step(.testing).level, .level8)
         try expectEqual(fixture.refusal(step(.switching))?.code, .conflict)
         try fixture.apply([step(.testing), .recordNodeKey(RecordNodeKey(node: "b", end: try Self.end(1))), step(.off)])
         try expectEqual(fixture.state.read { try $0.nodeKeys() }, [:])

@@ -31,16 +31,6 @@ import Testing
         try expectEqual(fixture.state.read { try $0.registryLogin("reg.example") }, nil)
     }
 
-    @Test func `below feature level 5 there are none, and none is taken`() throws {
-        let fixture = try F()
-        for change in [Self.put("a"), .removeRegistryLogin(RegistryLoginChange(registry: "a"))] {
-            expectEqual(change.level, .level5)
-            try expectEqual(fixture.refusal(change)?.detail.contains("feature level 5"), true)
-        }
-        #expect(try fixture.state.read { try $0.registryLogins() }.isEmpty)
-        try expectEqual(fixture.state.read { try $0.registryLogin("a") }, nil)
-    }
-
     @Test func `there are only so many, and one that is there can still be changed`() throws {
         let fixture = try F()
         try fixture.rise()

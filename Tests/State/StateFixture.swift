@@ -93,7 +93,7 @@ final class StateFixture {
         NodeRow(
             id: NodeID(name), name: name, member: UInt64(name.utf8.last ?? 1), address: "127.0.0.1",
             subnet: IPv4Subnet(subnet) ?? AddressRanges.standard.containers, cpuMillis: 2000, memoryBytes: 1 << 30,
-            version: "test")
+            version: FeatureLevel.previous.release)
     }
 
     static func service(

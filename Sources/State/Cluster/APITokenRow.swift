@@ -15,7 +15,7 @@ public struct APITokenRow: Hashable, Codable, Sendable {
     public var role: APIRole
     /// Nil: good for all namespaces.
     public var namespace: String?
-    /// Rights of its role that it does not have. Nil for none; kept from feature level 5 on.
+    /// Rights of its role that it does not have. Nil for none.
     public var without: [APIRight]?
     public var createdAt: Timestamp
     public var expiresAt: Timestamp
@@ -51,11 +51,7 @@ extension APITokenRow {
     }
 
     /// Of `api_tokens`, as `t`.
-    static func select(_ db: Database) throws -> String {
-        try StateMachine.level(db) >= .level5
-            ? "SELECT t.*, l.lacks FROM api_tokens t LEFT JOIN api_token_limits l ON l.token = t.id"
-            : "SELECT t.*, NULL AS lacks FROM api_tokens t"
-    }
+    static let select: String = "SELECT t.*, l.lacks FROM api_tokens t LEFT JOIN api_token_limits l ON l.token = t.id"
 }
 
 enum TokenLimitTable {

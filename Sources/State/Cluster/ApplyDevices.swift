@@ -2,12 +2,10 @@
 internal import GRDB
 internal import Model
 
-/// Devices of nodes, each of one task at a time. Kept from feature level 5 on.
+/// Devices of nodes, each of one task at a time.
 extension Applier {
     /// A device that is gone stays its task's, which runs on; nobody else gets it.
     func recordDevices(_ change: RecordDevices) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let view = StateView(db: db)
         guard let node = try view.node(change.node) else { return .refused(Self.noNode(change.node)) }
         let before = try view.devices(of: node.id)[node.id] ?? []
@@ -39,7 +37,6 @@ extension Applier {
 
     /// And its platform, which is told with them.
     func forgetDevices(of node: NodeID) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM node_devices WHERE node = ?", [node.raw])
         try db.run("DELETE FROM node_platforms WHERE node = ?", [node.raw])
     }

@@ -2,11 +2,9 @@
 internal import GRDB
 internal import Model
 
-// What nodes encrypt with for one another. Kept from feature level 5 on.
+// What nodes encrypt with for one another.
 extension Applier {
     func recordNodeKey(_ change: RecordNodeKey) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let view = StateView(db: db)
         guard let node = try view.node(change.node) else { return .refused(Self.noNode(change.node)) }
         guard try view.nodeKeys()[node.id] != change.end else { return .done(.unchanged) }
@@ -33,7 +31,6 @@ extension Applier {
     }
 
     func forgetKey(of node: NodeID) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM node_keys WHERE node = ?", [node.raw])
     }
 }

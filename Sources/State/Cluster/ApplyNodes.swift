@@ -43,8 +43,10 @@ extension Applier {
                 Problem(
                     .conflict,
                     "node `\(existing.name)` (id \(existing.id)) is already in this cluster",
-                    hint: "run `hivemind node ls` to list the nodes; if its join never finished: hivemind "
-                        + "node rm \(existing.name)"))
+                    advice: """
+                        run `hivemind node ls` to list the nodes; if its join never finished: \
+                        \(FixAction(.nodeRemove, [existing.name]))
+                        """))
         }
         guard let token = try db.row("SELECT * FROM join_tokens WHERE id = ?", [change.token]).map(JoinTokenRow.init)
         else {
@@ -81,14 +83,14 @@ extension Applier {
                 "UPDATE join_tokens SET uses_left = ?, version = ? WHERE id = ?", [left - 1, version, token.id])
         }
         let level = try StateMachine.level(db)
-        guard FeatureLevel.known(to: node.version) >= level else {
+        guard level.isKnown(to: node.version) else {
             return .refused(LevelGap.refusal(ofMachineWith: node.version, level))
         }
         guard let subnet = try freeSubnet() else {
             return .refused(
                 Problem(
                     .conflict, "no subnet is free for another node",
-                    hint: "remove unused nodes: hivemind node rm NAME"))
+                    advice: "remove unused nodes: \(FixAction(.nodeRemove, ["NAME"], needsInput: true))"))
         }
         node.subnet = subnet
         node.member = try nextMember()
@@ -115,9 +117,10 @@ extension Applier {
             return Problem(
                 .conflict,
                 "node name `\(node.name)` is already used by another node (id \(other.text("id")))",
-                hint:
-                    "choose another --node-name; if the name is left from an unfinished join of this "
-                    + "machine, run this on a node of the cluster: hivemind node rm \(node.name)")
+                advice: """
+                    choose another --node-name; if the name is left from an unfinished join of this machine, run this \
+                    on a node of the cluster: \(FixAction(.nodeRemove, [node.name]))
+                    """)
         }
         if let gone = try db.row("SELECT * FROM removed_nodes WHERE id = ?", [node.id.raw]).map(RemovedNodeRow.init) {
             return Problem(

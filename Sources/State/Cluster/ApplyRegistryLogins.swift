@@ -2,14 +2,12 @@
 internal import GRDB
 internal import Model
 
-// Logins of registries. Kept from feature level 5 on.
+// Logins of registries.
 extension Applier {
     static let registryLoginsMax = 1_000
     static let namespaceLoginsMax = 50
 
     func putRegistryLogin(_ login: RegistryLoginRow) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let isNew = try db.row("SELECT 1 FROM registry_logins WHERE registry = ?", [login.registry]) == nil
         if isNew {
             let owner = ScopedName(login.registry).owner
@@ -32,8 +30,6 @@ extension Applier {
     }
 
     func removeRegistryLogin(_ change: RegistryLoginChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         try db.run("DELETE FROM registry_logins WHERE registry = ?", [change.registry])
         return .done(db.changesCount > 0 ? .changed : .unchanged)
     }

@@ -9,8 +9,6 @@ extension Applier {
     static let apiTokenRestMilliseconds: Int64 = 7 * 86_400_000
 
     func putAPIToken(_ token: APITokenRow) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        if token.without != nil, level < .level5 { return .refused(LevelGap(.level5, since: level, []).problem) }
         try db.run(
             "DELETE FROM api_tokens WHERE expires_at <= ?", [now.milliseconds - Self.apiTokenRestMilliseconds])
         if try apiTokenCount() >= Self.apiTokensMax {
@@ -59,11 +57,8 @@ extension Applier {
 
     /// Those of tokens that are gone.
     private func forgetTokenLimits() throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM api_token_limits WHERE token NOT IN (SELECT id FROM api_tokens)")
-        guard try StateMachine.level(db) >= .level6 else { return }
         try deleteRecords(where: "kind = ? AND name NOT IN (SELECT id FROM api_tokens)", [APITokenRow.rotationKind])
-        guard try StateMachine.level(db) >= .level7 else { return }
         try deleteRecords(
             where: "owner > ?1 AND owner < ?1 || char(127) AND owner NOT IN (SELECT ?1 || id FROM api_tokens)",
             [RecordOwner.apiToken("").text])

@@ -62,7 +62,7 @@ enum DeviceTables {
 extension StateView {
     /// The same nodes, with the platforms they have told of.
     func withPlatforms(_ nodes: [NodeRow]) throws -> [NodeRow] {
-        guard !nodes.isEmpty, try StateMachine.level(db) >= .level5 else { return nodes }
+        guard !nodes.isEmpty else { return nodes }
         let rows =
             try nodes.count == 1
             ? db.rows("SELECT * FROM node_platforms WHERE node = ?", [nodes[0].id.raw])
@@ -78,7 +78,6 @@ extension StateView {
 
     /// What nodes have, in the order it is given out; nodes without any are left out.
     public func devices(of node: NodeID? = nil) throws -> [NodeID: [NodeDevice]] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows = try db.rows(
             "SELECT * FROM node_devices WHERE ?1 IS NULL OR node = ?1 ORDER BY node, device", [node?.raw])
         return try Dictionary(grouping: rows) { NodeID($0.text("node")) }.mapValues { rows in
@@ -94,7 +93,6 @@ extension StateView {
 
     /// What tasks have that have not ended: of one app, of one node, or of all.
     public func heldDevices(of app: ObjectKey? = nil, on node: NodeID? = nil) throws -> [HeldDevice] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         // Few tasks have devices: those are looked up, and not the other way around.
         return try db.rows(
             """
@@ -114,8 +112,7 @@ extension StateView {
 
     /// Apps with tasks that ended to lend their devices to a job.
     public func lendingApps() throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             """
             SELECT DISTINCT t.namespace, t.app FROM task_devices d CROSS JOIN tasks t ON t.id = d.task
             WHERE t.goal = 'stop' AND t.reason_code = ? ORDER BY t.namespace, t.app

@@ -4,7 +4,7 @@ public import Model
 /// The addresses that a node has besides its cluster address, and its MTU. The record's name is the node's ID.
 public struct NodeAddresses: Hashable, Codable, Sendable {
     public static let records: RecordType<NodeID, NodeAddresses> = RecordType(
-        "node_addresses", coding: .snakeCase, level: .level8, owner: { .node($0) })
+        "node_addresses", coding: .snakeCase, owner: { .node($0) })
     /// For each list of addresses.
     public static let addressesMax: Int = 4
 

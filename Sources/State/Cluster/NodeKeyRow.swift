@@ -28,7 +28,6 @@ enum NodeKeyTable {
 extension StateView {
     /// Of nodes that have said it; none where nothing is encrypted.
     public func nodeKeys() throws -> [NodeID: EncryptedEnd] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         var keys: [NodeID: EncryptedEnd] = [:]
         for row in try db.rows("SELECT node, public_key, port FROM node_keys ORDER BY node") {
             guard let key = TrafficKey(row.text("public_key")), let port = UInt16(exactly: row.integer("port")) else {

@@ -4,7 +4,7 @@ internal import Model
 
 /// The login of a registry. Its secret is ciphertext: the voters hold what opens it.
 public struct RegistryLoginRow: Hashable, Codable, Sendable {
-    /// Canonical name; from feature level 6 on, a `ScopedName` of it for the login of a namespace.
+    /// Canonical name, or a `ScopedName` of it for the login of a namespace.
     public var registry: String
     /// Of `RegistryLogin`.
     public var username: String
@@ -30,14 +30,12 @@ extension RegistryLoginRow {
 }
 
 extension StateView {
-    /// By name. None below feature level 5.
+    /// By name.
     public func registryLogins() throws -> [RegistryLoginRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows("SELECT * FROM registry_logins ORDER BY registry").map(RegistryLoginRow.init)
+        try db.rows("SELECT * FROM registry_logins ORDER BY registry").map(RegistryLoginRow.init)
     }
 
     public func registryLogin(_ registry: String) throws -> RegistryLoginRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row("SELECT * FROM registry_logins WHERE registry = ?", [registry]).map(RegistryLoginRow.init)
+        try db.row("SELECT * FROM registry_logins WHERE registry = ?", [registry]).map(RegistryLoginRow.init)
     }
 }

@@ -5,9 +5,9 @@ public import Model
 public struct TokenSession: Hashable, Codable, Sendable {
     /// The tokens of sessions, by their IDs.
     public static let records: RecordType<String, APITokenRow> = RecordType(
-        "oidc_session", coding: .snakeCase, level: .level6, limits: RecordLimits(perCluster: 20_000))
+        "oidc_session", coding: .snakeCase, limits: RecordLimits(perCluster: 20_000))
     /// The records that allow logins, without their values. Single sign-on reads those as a provider or as trust rules.
-    public static let sources: RecordType<String, NoValue> = RecordType("oidc_source", coding: .exact, level: .level6)
+    public static let sources: RecordType<String, NoValue> = RecordType("oidc_source", coding: .exact)
 
     /// The name of the record that allowed the login.
     public var source: String

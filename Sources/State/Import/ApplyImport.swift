@@ -3,14 +3,12 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-// The steps of an import before and after its commit. From feature level 7 on.
+// The steps of an import before and after its commit.
 extension Applier {
     private static let importsKept: Int = 100
     private static let attemptsMax: Int = 4
 
     func importState(_ change: ImportState) throws -> Applied.Outcome {
-        let level: FeatureLevel = try StateMachine.level(db)
-        guard level >= .level7 else { return .refused(LevelGap(.level7, since: level, []).problem) }
         let id: String = change.id
         if case .release(let namespaces, let runs) = change.step { return try release(id, namespaces, runs) }
         if try StateView(db: db).isImportCommitted(id) { return .done(.unchanged) }
@@ -102,7 +100,6 @@ extension Applier {
 
     /// Deletes the staged rows of attempts whose node was killed.
     static func forgetIdleImports(_ db: Database, now: Timestamp) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         try db.run(
             "DELETE FROM imports WHERE committed IS NULL AND changed_at < ?",
             [now.milliseconds - ImportState.idleMilliseconds])

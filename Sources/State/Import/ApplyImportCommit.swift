@@ -126,8 +126,11 @@ extension Applier {
 
     private func importTable(named name: String) throws -> ImportTable? {
         var table: ImportTable? = ImportTable.byName[name]
-        let added: String? = ["configs": "sensitive", "web_routes": "kept_access"][name]
-        if added != nil, try StateMachine.level(db) < .level9 { table?.columns.removeAll { $0 == added } }
+        let added: [String: String] = [
+            "configs": "sensitive", "web_routes": "kept_access", "rollouts": "reason_actions",
+            "weights_volumes": "reason_actions",
+        ]
+        if let column = added[name], try StateMachine.level(db) < .level9 { table?.columns.removeAll { $0 == column } }
         return table
     }
 

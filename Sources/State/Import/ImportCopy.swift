@@ -99,6 +99,8 @@ extension ImportEditor {
                 "UPDATE \(table) SET \(column) = replace(\(column), ?, ?)",
                 [ImportDraft.domain(of: old), ImportDraft.domain(of: new)])
         }
+        // Their commands would act on the original app.
+        try db.run("UPDATE rollouts SET reason_hint = NULL, reason_actions = NULL")
         for table in ImportTable.all {
             switch table.copy {
             case .none, .records, .cron: break

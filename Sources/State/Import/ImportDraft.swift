@@ -12,7 +12,7 @@ public final class ImportDraft: Sendable {
         case everything
         /// Apps of one namespace with their volumes, secrets and configs, and with further secrets of that namespace.
         case copy(apps: Set<String>, secrets: Set<String>, from: String, into: String)
-        /// Deleted apps that return to their namespace in the cluster that made the backup. Level 8.
+        /// Deleted apps that return to their namespace in the cluster that made the backup.
         case undelete(apps: Set<String>, secrets: Set<String>, namespace: String)
     }
 
@@ -259,19 +259,14 @@ extension StateMachine {
         return try StateMachine(path: path)
     }
 
-    /// Adds the tables of the later feature levels. Only for a private copy of a state.
+    /// Adds the tables of the newest feature level. Only for a private copy of a state.
     public func raiseToNewestLevel() throws {
         try database.write { db in
-            let level: FeatureLevel = try StateMachine.level(db)
-            for step in Schema.steps where step.level > level { try db.execute(sql: step.statements) }
-            try Schema.convertForLevel7(db)
-            try db.run("UPDATE meta SET schema_version = ?", [FeatureLevel.newest.rawValue])
-            guard level < .level9 else { return }
             let meta: MetaRow = try StateMachine.meta(db)
+            guard meta.level < .newest else { return }
             let applier: Applier = Applier(db: db)
             applier.begin(index: meta.appliedIndex, now: meta.logTime)
-            if level < .level7 { try applier.identifyVolumes() }
-            try Level9Migration.run(applier)
+            try Schema.raise(applier)
         }
     }
 

@@ -227,8 +227,10 @@ struct ImportEditor {
                     + "see `hivemind model ls`", about: ObjectKey(namespace: key.namespace, name: user))
         }
         try db.run(
-            "UPDATE weights_volumes SET phase = 'waiting', reason_code = NULL, reason_message = NULL, reason_hint = NULL"
-        )
+            """
+            UPDATE weights_volumes SET phase = 'waiting', reason_code = NULL, reason_message = NULL, reason_hint = NULL,
+                reason_actions = NULL
+            """)
     }
 }
 

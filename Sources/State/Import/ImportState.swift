@@ -28,7 +28,7 @@ public struct ImportState: Hashable, Codable, Sendable {
         public var parts: Int
         /// The namespace that gets a copy; nil for a whole import.
         public var namespace: String?
-        /// True if the rows are deleted apps that return to `namespace`, with their routes and schedules. Level 8.
+        /// True if the rows are deleted apps that return to `namespace`, with their routes and schedules.
         public var isUndelete: Bool?
         public var downAfterMilliseconds: Int64?
         /// Written together with the rows.
@@ -57,14 +57,10 @@ public struct ImportState: Hashable, Codable, Sendable {
         }
     }
 
-    var level: FeatureLevel {
-        if case .commit(let commit) = step, commit.isUndelete != nil { .level8 } else { .level7 }
-    }
-
     var impact: ChangeImpact {
         guard case .commit(let commit) = step, let namespace = commit.namespace else { return ChangeImpact() }
         return ChangeImpact(
-            namespace: namespace, growth: .direct, stores: [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
+            namespace: namespace, grows: true, stores: [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
     }
 }
 
@@ -140,20 +136,17 @@ enum ImportTables {
 
 extension StateView {
     public func isImportCommitted(_ id: String) throws -> Bool {
-        try StateMachine.level(db) >= .level7
-            && db.row("SELECT 1 FROM imports WHERE id = ? AND committed IS NOT NULL", [id]) != nil
+        try db.row("SELECT 1 FROM imports WHERE id = ? AND committed IS NOT NULL", [id]) != nil
     }
 
     /// The namespaces whose data is not back yet. Nothing may start or change their apps automatically.
     public func namespacesHeldByImport() throws -> Set<String> {
-        guard try StateMachine.level(db) >= .level7 else { return [] }
-        return Set(try db.rows("SELECT namespace FROM import_holds").map { $0.text("namespace") })
+        Set(try db.rows("SELECT namespace FROM import_holds").map { $0.text("namespace") })
     }
 
     /// The command that releases namespaces; nil if the import holds none of them. Their schedules continue from
     /// `now`, because the old cluster may have run the times since its backup.
     public func release(ofImport id: String, namespaces: [String]?, now: Timestamp) throws -> ImportState? {
-        guard try StateMachine.level(db) >= .level7 else { return nil }
         let held: [String] = try db.rows("SELECT namespace FROM import_holds WHERE import = ? ORDER BY 1", [id])
             .map { $0.text("namespace") }.filter { namespaces?.contains($0) ?? true }
         guard !held.isEmpty else { return nil }

@@ -33,7 +33,7 @@ struct ImportTable: Sendable {
         self.replaces = replaces
     }
 
-    private static let reason: String = "reason_code reason_message reason_hint"
+    private static let reason: String = "reason_code reason_message reason_hint reason_actions"
     private static let port: String = "protocol host_port namespace app service container_port"
     private static let backup: String = "namespace volume rule zone_rule next_at running_since last_at reason files"
     private static let policy: String = "namespace name spec @version created_at"

@@ -2,14 +2,12 @@
 internal import GRDB
 internal import Model
 
-// Where lines of containers are sent. Kept from feature level 5 on.
+// Where lines of containers are sent.
 extension Applier {
     /// Each has a connection and lines of its own on every node.
     static let logTargetsMax = 20
 
     func putLogTarget(_ target: LogTargetRow) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let known = try StateView(db: db).logTargets()
         let isNew = !known.contains { $0.name == target.name }
         guard !isNew || known.count < Self.logTargetsMax else {
@@ -32,8 +30,6 @@ extension Applier {
     }
 
     func removeLogTarget(_ change: LogTargetChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         try db.run("DELETE FROM log_targets WHERE name = ?", [change.name])
         guard db.changesCount > 0 else {
             return .refused(

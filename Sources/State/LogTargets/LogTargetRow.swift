@@ -81,11 +81,9 @@ enum LogTargetTable {
     static let tables = [("log_targets", "name")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     public func logTargets() throws -> [LogTargetRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows("SELECT * FROM log_targets ORDER BY name").map { row in
+        try db.rows("SELECT * FROM log_targets ORDER BY name").map { row in
             guard let kind = LogProtocol(rawValue: row.text("kind")) else {
                 throw CorruptRow("log_targets", row.text("name"))
             }

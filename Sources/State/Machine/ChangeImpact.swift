@@ -64,14 +64,6 @@ package struct ChangeImpact: Sendable {
         case changeRecords([ChangeRecords.Item])
     }
 
-    /// How a change can raise the CPU, memory, apps, tasks or volumes that its namespace uses.
-    enum Growth: Sendable {
-        /// A user asks for more, or a job starts. Stopped apps keep their share, so starting one is no growth.
-        case direct
-        /// Two releases may run side by side. Quotas count this from feature level 6 on.
-        case overlap
-    }
-
     /// The namespace that the other fields refer to.
     package var namespace: String?
     package var deployment: Deployment?
@@ -79,7 +71,9 @@ package struct ChangeImpact: Sendable {
     package var start: Start?
     package var operation: Operation?
     package var work: Work?
-    var growth: Growth?
+    /// Whether the change can raise the CPU, memory, apps, tasks or volumes that its namespace uses, also by running two
+    /// releases side by side. Stopped apps keep their share, so starting one is no growth.
+    var grows: Bool = false
     /// The kinds of stored objects that the change can add to.
     var stores: [StoredKind] = []
 
@@ -98,20 +92,20 @@ package struct ChangeImpact: Sendable {
 extension Change {
     /// Names every command, so that a new one does not compile until its checks are chosen.
     ///
-    /// The state machine applies `growth` and `stores`, so they must not change for a released command.
+    /// The state machine applies `grows` and `stores`, so they must not change for a released command.
     package var impact: ChangeImpact {
         switch self {
         case .putApp(let body):
             ChangeImpact(
                 namespace: body.spec.key.namespace, deployment: .services(body.spec.services),
                 access: .deployApp(body.spec.key, files: body.files ?? []), start: .deployment,
-                operation: .deploy(body.spec), work: .deployment(body.spec.key), growth: .direct,
+                operation: .deploy(body.spec), work: .deployment(body.spec.key), grows: true,
                 stores: body.files == nil ? [.specBytes] : [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
         case .rollBackApp(let body):
             ChangeImpact(
                 namespace: body.app.namespace, deployment: .release(body.release, of: body.app),
                 access: .rollBackApp(body.app), start: .deployment,
-                operation: .rollBack(body.app, release: body.release), work: .deployment(body.app), growth: .direct)
+                operation: .rollBack(body.app, release: body.release), work: .deployment(body.app), grows: true)
         case .deleteApp(let body):
             ChangeImpact(namespace: body.app.namespace, access: .delete(body.app, isSchedule: false))
         case .renameApp(let body):
@@ -119,23 +113,23 @@ extension Change {
                 namespace: body.app.namespace, access: .changeApp(body.app), operation: .renameApp(body.app),
                 work: .rename)
         case .startApp(let body): ChangeImpact(namespace: body.app.namespace, start: .app(body.app))
-        case .restartApp(let body): ChangeImpact(namespace: body.app.namespace, start: .app(body.app), growth: .overlap)
+        case .restartApp(let body): ChangeImpact(namespace: body.app.namespace, start: .app(body.app), grows: true)
         case .guideRollout(let body):
             ChangeImpact(
                 namespace: body.app.namespace,
                 access: body.step == .take(.abort) ? .rollBackApp(body.app) : .changeApp(body.app),
                 start: body.step == .take(.promote) || body.step == .take(.resume) ? .app(body.app) : nil,
-                growth: body.step == .take(.pause) ? .overlap : nil)
+                grows: body.step == .take(.pause))
         case .changeService(let body):
             body.action == .stop
                 ? ChangeImpact()
                 : ChangeImpact(
-                    namespace: body.app.namespace, start: .service(body.service, of: body.app), growth: .overlap)
+                    namespace: body.app.namespace, start: .service(body.service, of: body.app), grows: true)
         case .scaleService(let body):
             ChangeImpact(
                 namespace: body.app.namespace,
                 start: body.replicas > 0 ? .replicas(body.replicas, service: body.service, of: body.app) : nil,
-                operation: .scale(body.app, service: body.service, replicas: body.replicas), growth: .direct)
+                operation: .scale(body.app, service: body.service, replicas: body.replicas), grows: true)
         case .putAutoscaler(let body):
             body.rule == nil
                 ? ChangeImpact(namespace: body.app.namespace, access: .replaceAutoscaler(body.app))
@@ -148,13 +142,13 @@ extension Change {
             ChangeImpact(
                 namespace: body.app.namespace, access: .changeApp(body.app),
                 start: body.replacesTasks ? .service(body.service, of: body.app) : nil,
-                growth: .direct)
+                grows: true)
 
         case .putJob(let body):
             ChangeImpact(
                 namespace: body.namespace, deployment: .services([body.spec.service]), access: .runJob(name: body.name),
                 start: .deployment, stores: [.queuedJobs, .specBytes])
-        case .startJob(let body): ChangeImpact(namespace: body.job.namespace, growth: .direct)
+        case .startJob(let body): ChangeImpact(namespace: body.job.namespace, grows: true)
         case .removeJob(let body):
             ChangeImpact(namespace: body.job.namespace, access: .delete(body.job, isSchedule: false))
         case .putCron(let body):
@@ -171,16 +165,16 @@ extension Change {
 
         case .putConfig(let body):
             ChangeImpact(
-                namespace: body.config.namespace, access: .writeFile(.config, name: body.config.name), growth: .overlap,
+                namespace: body.config.namespace, access: .writeFile(.config, name: body.config.name), grows: true,
                 stores: [.configs, .configBytes])
         case .putSecret(let body):
             ChangeImpact(
-                namespace: body.secret.namespace, access: .writeFile(.secret, name: body.secret.name), growth: .overlap,
+                namespace: body.secret.namespace, access: .writeFile(.secret, name: body.secret.name), grows: true,
                 stores: [.secrets, .secretBytes])
         case .deleteSecret(let body):
             ChangeImpact(namespace: body.secret.namespace, operation: .deleteSecret(body.secret))
 
-        case .putVolume(let body): ChangeImpact(namespace: body.volume.namespace, growth: .direct)
+        case .putVolume(let body): ChangeImpact(namespace: body.volume.namespace, grows: true)
         case .renameVolume(let body):
             ChangeImpact(
                 namespace: body.volume.namespace, access: .renameVolume(body.volume, to: body.name),
@@ -194,7 +188,7 @@ extension Change {
         case .putWeights(let body):
             ChangeImpact(
                 namespace: body.weights.namespace, access: .installModel(volumes: body.places.map(\.volume)),
-                start: .model(body.source, body.files), growth: .direct, stores: [.models])
+                start: .model(body.source, body.files), grows: true, stores: [.models])
 
         case .putWebRoute(let body):
             ChangeImpact(namespace: body.namespace, stores: [.routes, .headerRoutes, .specBytes])

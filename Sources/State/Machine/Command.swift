@@ -12,9 +12,8 @@ public struct Command: Hashable, Sendable {
     /// Stamped by the leader; never goes back along the log.
     public var at: Timestamp
     public var change: Change
-    /// The audit record of the request, stored in the same transaction as the change. Needs feature level 6.
+    /// The audit record of the request, stored in the same transaction as the change.
     public var act: Act?
-    /// Needs feature level 7.
     public var edit: ObjectEdit?
 
     public init(request: String? = nil, at: Timestamp, change: Change) {
@@ -135,68 +134,20 @@ public indirect enum Change: Hashable, Sendable {
     /// Below it a program stops at such a command, or takes it for another: nothing proposes it before the state is there.
     public var level: FeatureLevel {
         switch self {
-        case .setNetwork(let body): body.encryptionStep == nil ? .level5 : .level8
-        case .removeRegistryLogin: .level5
-        case .putRegistryLogin(let body): ScopedName(body.registry).owner == nil ? .level5 : .level6
-        case .stopApp, .startApp, .rollBackApp, .guideRollout, .passReleaseCommand, .switchTraffic: .level5
-        case .putSecret(let body): body.source?.level ?? .level5
-        case .deleteSecret, .reloadTasks: .level5
-        case .beginVolumeMove, .stepVolumeMove: .level5
-        case .putVolumeBackup(let body):
-            max(body.rule?.level ?? .level5, body.place == nil && body.forgets == nil ? .level5 : .level6)
-        case .recordVolumeBackup(let body):
-            max(body.end?.files.map(\.level).max() ?? .level5, body.place == nil ? .level5 : .level6)
-        case .restoreVolume(let body): body.level
-        case .recordOldCopy: .level6
-        case .recordVolumeData: .level7
-        case .putWeights, .changeWeights: .level5
-        case .putBackupPlace(let body): max(body.file?.level ?? .level5, body.bucket?.level ?? .level5)
-        case .putVolumeProof: .level5
-        case .putJob(let body): max(.level5, body.spec.service.level)
-        case .putCron(let body): max(.level5, body.spec.service.level)
+        case .putApp(let body): body.spec.services.map(\.level).max() ?? .previous
+        case .putJob(let body): body.spec.service.level
+        case .putCron(let body): body.spec.service.level
+        case .putSecret(let body): body.source?.level ?? .previous
+        case .putVolumeBackup(let body): body.rule?.level ?? .previous
         case .putNetworkPolicy(let body) where body.spec.exception != nil: .level9
         case .changeTenantPolicy(.putIngress(_, let spec)) where spec.exception != nil: .level9
-        case .putNetworkPolicy(let body) where body.spec.from.contains(.allNamespaces): .level6
-        case .changeEgress(.put(_, let spec)) where spec.to.contains(where: { $0.place == .allNamespaces }): .level6
-        case .fireCron(let body): body.denial == nil ? .level5 : .level7
-        case .startJob, .endJob, .removeJob, .setCron, .deleteCron, .recordActs: .level5
-        case .changeAlerts, .answerAlert, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget: .level5
         case .putWebRoute(let body): body.spec.level
-        case .removeWebRoute, .putAutoscaler: .level5
-        case .putWebCertificate(let body): body.level
-        case .setACME(let body): body.settings?.eabKeyId == nil ? .level5 : .level6
-        case .setWebFronts, .recordScalingFault: .level5
-        case .setDomain: .level8
-        case .putNetworkPolicy, .removeNetworkPolicy, .setNetworkDefault, .changeEgress: .level5
-        case .putExternalService, .removeExternalService: .level5
-        case .pauseTasks, .changeService, .removeQuota: .level5
-        case .putQuota(let body): body.limits.level
-        case .changeTenantPolicy: .level6
-        case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
-        case .stageFile, .changeServiceSize: .level6
         case .changeRecords(let body): body.level
-        case .importState(let body): body.level
-        case .putApp(let body): body.level
-        // Below it the token would have all rights of its role.
-        case .putAPIToken(let body): body.without == nil ? .first : .level5
-        case .assignTasks(let body): body.tasks.contains { $0.replica != nil || $0.devices != nil } ? .level5 : .first
-        case .initializeCluster, .putNode, .scaleService, .restartApp, .deleteApp, .removeApp, .stopTasks, .recordTasks,
-            .removeTasks, .endRollout, .putVolume, .deleteVolume, .removeVolume, .putConfig, .deleteConfig,
-            .compareState, .putAuthority, .putJoinToken, .removeJoinToken, .admitNode, .removeNode, .setNode,
-            .setLiveness, .rotateJoinToken, .changeCertificates, .changeAuthority, .moveTasks, .removeAPIToken,
-            .setCluster, .giveMember, .succeedCluster:
-            .first
-        // It is how the state leaves the first level. The state machine checks that every node knows the new one.
-        case .raiseLevel: .first
+        // A command that is newer than the previous release must be listed above. `raiseLevel` is not: the state machine
+        // checks that every node knows the new level.
+        default: .previous
         }
     }
-}
-
-/// Leads the state to a higher feature level, with its tables. Refused while there is a node that does not know it.
-public struct RaiseLevel: Hashable, Codable, Sendable {
-    /// One this program does not know cannot be decoded, so that it stops there.
-    public var level: FeatureLevel
-    public init(level: FeatureLevel) { self.level = level }
 }
 
 /// What nodes and containers use of the network. Nil leaves it as it is.
@@ -324,16 +275,6 @@ public struct SetLiveness: Hashable, Codable, Sendable {
     public init(items: [Item]) { self.items = items }
 }
 
-public struct InitializeCluster: Hashable, Codable, Sendable {
-    public var clusterID: String
-    public var ranges: AddressRanges
-
-    public init(clusterID: String, ranges: AddressRanges) {
-        self.clusterID = clusterID
-        self.ranges = ranges
-    }
-}
-
 /// Creates an app or replaces its spec; image digests are stamped.
 public struct PutApp: Hashable, Codable, Sendable {
     public var spec: AppSpec
@@ -362,19 +303,6 @@ public struct PutApp: Hashable, Codable, Sendable {
         self.progressDeadlineMilliseconds = progressDeadlineMilliseconds
         self.canary = canary
     }
-
-    /// The highest level that the command's own fields or one of its services need.
-    fileprivate var level: FeatureLevel {
-        if spec.services.contains(where: { $0.level >= .level9 }) { return .level9 }
-        // Older nodes would also store an empty list differently.
-        if spec.services.contains(where: { $0.routes != nil }) { return .level7 }
-        if recreate != nil || project != nil || files?.contains(where: { $0.detached != nil }) == true {
-            return .level7
-        }
-        let own: FeatureLevel =
-            files != nil || skipApps != nil || exactSize != nil ? .level6 : canary != nil ? .level5 : .first
-        return spec.services.reduce(own) { max($0, $1.level) }
-    }
 }
 
 /// What must be true of the object for the write to happen.
@@ -400,7 +328,7 @@ public struct AppChange: Hashable, Codable, Sendable {
     public var app: ObjectKey
     /// Only a deletion and a standalone container check it.
     public var condition: Precondition?
-    /// Only for a standalone container, which needs feature level 6.
+    /// Only for a standalone container.
     public var stop: StandaloneSpec.Stop?
     public init(app: ObjectKey, condition: Precondition? = nil) {
         self.app = app
@@ -482,13 +410,13 @@ public struct RecordTasks: Hashable, Codable, Sendable {
 public struct TaskReport: Hashable, Codable, Sendable {
     public var task: TaskID
     public var status: TaskStatus
-    /// Kept from feature level 5 on; nil for a task that is not to run.
+    /// Nil for a task that is not to run.
     public var health: TaskHealth?
-    /// The last one; kept from feature level 5 on.
+    /// The last one.
     public var incident: TaskIncident?
-    /// `TaskReload.index`, once its container has those files; from feature level 5 on.
+    /// `TaskReload.index`, once its container has those files.
     public var reloaded: UInt64?
-    /// When its last process ended by itself, by the clock of its node; kept for jobs, from feature level 5 on.
+    /// When its last process ended by itself, by the clock of its node; kept for jobs.
     public var exitedAt: Timestamp?
     /// `StandaloneSpec.run` as the node knows it; nil for other tasks.
     public var run: Int?

@@ -18,7 +18,7 @@ extension Command {
     private static let headBytes = 14
     /// A command with an audit record. Its body is `record | kind u16 | body of that kind`.
     private static let auditedKind: UInt16 = 215
-    /// The same with the client's address. From feature level 8 on.
+    /// The same with the client's address.
     private static let addressedKind: UInt16 = 261
     /// A user's edit. Its body is `object | condition | kind u16 | body of that kind`, which may be `auditedKind`.
     private static let editKind: UInt16 = 216

@@ -89,10 +89,8 @@ private struct QuietObject: Hashable {
     ]
 
     static func all(in db: Database) throws -> [QuietObject: Set<Row>] {
-        // Which there are depends on the feature level.
-        let present = Set(try db.rows("SELECT name FROM sqlite_master WHERE type = 'table'").map { $0.text("name") })
         var objects: [QuietObject: Set<Row>] = [:]
-        for (kind, table, namespace, name, compared) in tables where present.contains(table) {
+        for (kind, table, namespace, name, compared) in tables {
             for row in try db.rows("SELECT \(namespace) AS place, \(name) AS called, \(compared) FROM \(table)") {
                 let object = QuietObject(kind: kind, namespace: row.text("place"), name: row.text("called"))
                 objects[object, default: []].insert(row)

@@ -8,7 +8,6 @@ public struct StateEvent: Hashable, Sendable {
     /// Raw values are columns of the state and words of the API.
     public enum Kind: String, Hashable, Sendable, CaseIterable {
         case app, service, task, node, volume, config, cluster
-        /// From feature level 5 on.
         case job, cron
     }
     public enum Change: String, Hashable, Sendable, CaseIterable {
@@ -138,7 +137,7 @@ extension StateView {
 extension StateMachine {
     /// Indexes of which events are kept.
     public static let eventIndexesKept: UInt64 = 50_000
-    /// From feature level 7 on, older events may be deleted before `eventIndexesKept` is reached.
+    /// Older events may be deleted before `eventIndexesKept` is reached.
     static let eventsKept: UInt64 = 500_000
 
     /// `StateView.events` on the calling thread.

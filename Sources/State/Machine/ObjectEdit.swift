@@ -2,7 +2,7 @@
 internal import GRDB
 public import Model
 
-/// Marks a command as a user's edit of one object, from feature level 7 on.
+/// Marks a command as a user's edit of one object.
 ///
 /// The API compares `If-Match` with the object before it proposes the command. Another edit can come between the two,
 /// also through another node. The state therefore rejects the command if the object was edited after the comparison.
@@ -57,7 +57,6 @@ enum ObjectEditTable {
 extension StateView {
     /// The index of the last edit that changed the object; 0 if none is known.
     public func lastEdit(of object: String) throws -> UInt64 {
-        guard try StateMachine.level(db) >= .level7 else { return 0 }
-        return try db.row("SELECT log_index FROM object_edits WHERE object = ?", [object])?.index("log_index") ?? 0
+        try db.row("SELECT log_index FROM object_edits WHERE object = ?", [object])?.index("log_index") ?? 0
     }
 }

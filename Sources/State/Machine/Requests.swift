@@ -43,7 +43,7 @@ enum Requests {
     ) throws {
         let result =
             switch outcome {
-            case .refused(let problem): try encodeText(Answer(problem: shortened(problem, db)))
+            case .refused(let problem): try encodeText(Answer(problem: shortened(problem)))
             case .done(.rollout(let id, let created)): try encodeText(Answer(rollout: id, created: created))
             case .done(.created): "created"
             case .done(.unchanged): "unchanged"
@@ -55,8 +55,8 @@ enum Requests {
     }
 
     /// A rejection may list a thousand apps, and a caller may repeat it for every row of this table.
-    private static func shortened(_ problem: Problem, _ db: Database) throws -> Problem {
-        guard problem.detail.utf8.count > detailBytesMax, try StateMachine.level(db) >= .level7 else { return problem }
+    private static func shortened(_ problem: Problem) -> Problem {
+        guard problem.detail.utf8.count > detailBytesMax else { return problem }
         var short = problem
         short.detail = String(decoding: problem.detail.utf8.prefix(detailBytesMax), as: UTF8.self) + "…"
         return short

@@ -2,11 +2,9 @@
 internal import GRDB
 internal import Model
 
-// Names that lead out of the cluster. Kept from feature level 5 on.
+// Names that lead out of the cluster.
 extension Applier {
     func putExternalService(_ change: PutExternalService) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.service
         if try appRow(key) != nil {
             return .refused(
@@ -36,7 +34,8 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict,
-                        "limit of \(count) external services reached", hint: "hivemind service rm NAME"))
+                        "limit of \(count) external services reached",
+                        hint: "hivemind service rm NAME\(key.namespaceFlag)"))
             }
             try takeName(key)
         }
@@ -50,8 +49,6 @@ extension Applier {
     }
 
     func removeExternalService(_ change: ExternalServiceChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.service
         try db.run("DELETE FROM external_services WHERE namespace = ? AND name = ?", [key.namespace, key.name])
         guard db.changesCount > 0 else {
@@ -63,7 +60,7 @@ extension Applier {
                         ? "`\(key)` is an app, not an external service" : "no external service `\(key)`",
                     hint: isApp
                         ? "hivemind app rm \(key.argument)"
-                        : "run `hivemind service ls` to list the services"))
+                        : "run `hivemind service ls\(key.namespaceFlag)` to list the services"))
         }
         touched.policies = true
         return .done(.changed)

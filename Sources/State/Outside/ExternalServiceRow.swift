@@ -54,21 +54,18 @@ enum ExternalServiceTable {
     static let tables = [("external_services", "namespace, name")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// By namespace and name.
     /// - Parameter namespace: nil for all.
     public func externalServices(namespace: String? = nil) throws -> [ExternalServiceRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT * FROM external_services WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name",
             [namespace]
         ).map(ExternalServiceRow.init)
     }
 
     public func externalService(_ key: ObjectKey) throws -> ExternalServiceRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
+        try db.row(
             "SELECT * FROM external_services WHERE namespace = ? AND name = ?", [key.namespace, key.name]
         ).map(ExternalServiceRow.init)
     }

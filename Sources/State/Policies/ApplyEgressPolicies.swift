@@ -3,12 +3,10 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-// Whom apps may call. Kept from feature level 5 on. Policies stay when their app goes, as those for its callers do.
+// Whom apps may call. Policies stay when their app goes, as those for its callers do.
 extension Applier {
     func changeEgress(_ change: EgressChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
-        return switch change {
+        switch change {
         case .put(let key, let spec): try takeOver(key.namespace, key.name, after: try putEgressPolicy(key, spec))
         case .setDefault(let namespace, let denies):
             try takeOver(namespace, TenantPolicyTable.egressDefault, after: try setEgressDefault(namespace, denies))

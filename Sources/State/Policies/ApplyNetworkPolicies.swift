@@ -3,13 +3,13 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-// Who may call whom. Kept from feature level 5 on. Policies stay when their app goes: it is guarded when it comes back.
+// Who may call whom. Policies stay when their app goes: it is guarded when it comes back.
 extension Applier {
     static let closedNamespacesMax = 1_000
 
     func putNetworkPolicy(_ change: PutNetworkPolicy) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
-        let needed: FeatureLevel = change.spec.exception == nil ? .level5 : .level9
+        let needed: FeatureLevel = change.spec.exception == nil ? .previous : .level9
         guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         if let problem = try refusal(ofRanges: change.spec.from) { return .refused(problem) }
         let policies = try StateView(db: db).networkPolicies()
@@ -43,8 +43,6 @@ extension Applier {
 
     /// Of either kind: no two have one name.
     func removeNetworkPolicy(_ change: NetworkPolicyChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         var isFound = false
         for table in ["network_policies", "egress_policies"] {
             try db.run(
@@ -55,7 +53,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no network policy `\(change.policy)`",
-                    hint: "run `hivemind network policy ls` to list the policies"))
+                    hint: "run `hivemind network policy ls\(change.policy.namespaceFlag)` to list the policies"))
         }
         try markPolicy(change.policy.namespace, change.policy.name, isTenants: false)
         touched.policies = true
@@ -63,8 +61,6 @@ extension Applier {
     }
 
     func setNetworkDefault(_ change: SetNetworkDefault) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         if change.denies {
             let closed = try StateView(db: db).closedNamespaces()
             if closed.contains(change.namespace) { return .done(.unchanged) }

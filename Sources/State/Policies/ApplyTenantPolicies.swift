@@ -28,7 +28,7 @@ enum TenantPolicyTable {
     static let egressDefault = "egress default"
 }
 
-/// The rules of administrators. They are empty below feature level 6, where the author of a rule is not known.
+/// The rules of administrators.
 public struct AdministratorPolicies: Hashable, Sendable {
     /// Ingress and egress policies.
     public var policies: Set<ObjectKey> = []
@@ -62,7 +62,6 @@ extension PolicyCaller {
 extension StateView {
     public func administratorPolicies() throws -> AdministratorPolicies {
         var rules = AdministratorPolicies()
-        guard try StateMachine.level(db) >= .level6 else { return rules }
         for row in try db.rows(
             """
             SELECT namespace, name FROM network_policies UNION SELECT namespace, name FROM egress_policies
@@ -100,8 +99,6 @@ extension Applier {
     fileprivate static let askAdministrator = "ask an operator who is not limited to a namespace to change it"
 
     func changeTenantPolicy(_ change: TenantPolicyChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         let protected = try StateView(db: db).administratorPolicies()
         switch change {
         case .remove(let key):
@@ -195,11 +192,10 @@ extension Applier {
         return .done(.changed)
     }
 
-    /// Records who made a policy or default. Does nothing below feature level 6.
+    /// Records who made a policy or default.
     /// - Returns: whether the record changed.
     @discardableResult
     func markPolicy(_ namespace: String, _ name: String, isTenants: Bool) throws -> Bool {
-        guard try StateMachine.level(db) >= .level6 else { return false }
         try db.run(
             isTenants
                 ? "INSERT OR IGNORE INTO tenant_policies VALUES (?, ?)"

@@ -32,13 +32,11 @@ enum EgressTables {
     static let tables = [("egress_policies", "namespace, name"), ("egress_closed_namespaces", "namespace")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// By namespace and name.
     /// - Parameter namespace: nil for all.
     public func egressPolicies(namespace: String? = nil) throws -> [EgressPolicyRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT * FROM egress_policies WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name",
             [namespace]
         ).map(EgressPolicyRow.init)
@@ -46,8 +44,7 @@ extension StateView {
 
     /// Sorted.
     public func egressClosedNamespaces() throws -> [String] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows("SELECT namespace FROM egress_closed_namespaces ORDER BY namespace").map {
+        try db.rows("SELECT namespace FROM egress_closed_namespaces ORDER BY namespace").map {
             $0.text("namespace")
         }
     }

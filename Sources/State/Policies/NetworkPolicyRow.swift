@@ -50,13 +50,11 @@ enum PolicyTables {
     static let tables = [("network_policies", "namespace, name"), ("closed_namespaces", "namespace")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// By namespace and name.
     /// - Parameter namespace: nil for all.
     public func networkPolicies(namespace: String? = nil) throws -> [NetworkPolicyRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT * FROM network_policies WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name",
             [namespace]
         ).map(NetworkPolicyRow.init)
@@ -79,7 +77,6 @@ extension StateView {
 
     /// What people call the jobs that run, by the apps these are: a policy names them so.
     public func runningJobs() throws -> [ObjectKey: String] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows = try db.rows("SELECT namespace, id, name FROM jobs WHERE state = 'running' ORDER BY namespace, id")
         return Dictionary(
             rows.map { (ObjectKey(namespace: $0.text("namespace"), name: $0.text("id")), $0.text("name")) },
@@ -88,7 +85,6 @@ extension StateView {
 
     /// Sorted.
     public func closedNamespaces() throws -> [String] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows("SELECT namespace FROM closed_namespaces ORDER BY namespace").map { $0.text("namespace") }
+        try db.rows("SELECT namespace FROM closed_namespaces ORDER BY namespace").map { $0.text("namespace") }
     }
 }

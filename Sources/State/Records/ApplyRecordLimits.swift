@@ -49,24 +49,12 @@ extension Applier {
                 guard let row = try db.row(sql, [item.kind, item.name]) else { continue }
                 growth[Group(kind: item.kind, namespace: row.optionalText("namespace")), default: 0] -= 1
             } else if try StateView(db: db).recordVersion(item.id) == nil {
-                let label = item.label ?? RecordLabel(level6: item.id)
+                let label = item.label ?? RecordLabel(unlabelled: item.id)
                 growth[Group(kind: item.kind, namespace: label.namespace), default: 0] += 1
                 limits[item.kind] = label.limits
             }
         }
         return (growth, limits)
-    }
-
-    /// - Parameter added: the names of the new records, by kind.
-    func excessAtLevel6(of change: ChangeRecords, _ added: [String: Set<String>]) throws -> Problem? {
-        for (kind, names) in added.sorted(by: { $0.key < $1.key }) {
-            let count = min(try recordCount("kind = ?", [kind]) + names.count, change.keepNewest[kind] ?? .max)
-            guard count > FeatureRecord.countMaxPerKind else { continue }
-            return Problem(
-                .conflict, "limit of \(FeatureRecord.countMaxPerKind) \(kind) records reached",
-                hint: "delete those that you no longer need")
-        }
-        return nil
     }
 
     private func recordCount(_ condition: String, _ arguments: StatementArguments) throws -> Int {

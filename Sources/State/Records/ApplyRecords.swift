@@ -5,12 +5,10 @@ internal import Raft
 
 extension Applier {
     func changeRecords(_ change: ChangeRecords) throws -> Applied.Outcome {
-        let level: FeatureLevel = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         for requirement in change.requirements ?? [] {
             if let problem = try violation(of: requirement) { return .refused(problem) }
         }
-        var added: [String: Set<String>] = [:]
+        var addsRecord: Bool = false
         for item in change.items {
             let what: String = "\(item.kind) record \(Validation.shown(item.name))"
             let current: UInt64? = try StateView(db: db).recordVersion(item.id)
@@ -23,21 +21,19 @@ extension Applier {
             guard value.utf8.count + (item.sealed?.utf8.count ?? 0) <= FeatureRecord.bytesMax else {
                 return .refused(Problem(.badRequest, "\(what) is larger than \(FeatureRecord.bytesMax >> 20) MiB"))
             }
-            if current == nil { added[item.kind, default: []].insert(item.name) }
+            if current == nil { addsRecord = true }
         }
-        let excess: Problem? =
-            try level >= .level7 ? newerFormat(in: change) ?? excess(of: change) : excessAtLevel6(of: change, added)
-        if let excess { return .refused(excess) }
+        if let problem = try newerFormat(in: change) ?? excess(of: change) { return .refused(problem) }
         if let takeover = change.takeover, let problem = try takeOverVolumes(takeover) { return .refused(problem) }
-        for item in change.items { try write(item, at: level) }
+        for item in change.items { try write(item) }
         for item in change.items where item.kind == ServiceRoles.records.kind {
             if let key = ServiceRoles.records.key(of: item.id) { touched.apps.insert(key.object) }
         }
         for (kind, count) in change.keepNewest.sorted(by: { $0.key < $1.key }) {
-            try keepNewestRecords(max(0, count), of: kind, at: level)
+            try keepNewestRecords(max(0, count), of: kind)
         }
         if change.items.contains(where: { $0.kind == TokenSession.records.kind }) { try updateTenants() }
-        return .done(added.isEmpty ? .changed : .created)
+        return .done(addsRecord ? .created : .changed)
     }
 
     private func violation(of requirement: ChangeRecords.Requirement) throws -> Problem? {
@@ -52,14 +48,11 @@ extension Applier {
         }
     }
 
-    private func write(_ item: ChangeRecords.Item, at level: FeatureLevel) throws {
+    private func write(_ item: ChangeRecords.Item) throws {
         guard let value = item.value else { return try deleteRecord(item.id) }
         touched.records.insert(item.id)
         let columns: StatementArguments = [item.kind, item.name, version, now.milliseconds, item.sealed, value]
-        guard level >= .level7 else {
-            return try db.run("INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, ?, ?)", columns)
-        }
-        let label = item.label ?? RecordLabel(level6: item.id)
+        let label = item.label ?? RecordLabel(unlabelled: item.id)
         try db.run(
             "INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
             columns + [label.namespace, label.owner, label.format])
@@ -80,7 +73,7 @@ extension Applier {
 
     // MARK: - Deletion
 
-    /// From level 7, also deletes the records that it owns.
+    /// Also deletes the records that it owns.
     func deleteRecord(_ id: RecordID) throws {
         try db.run("DELETE FROM feature_records WHERE kind = ? AND name = ?", [id.kind, id.name])
         guard db.changesCount > 0 else { return }
@@ -89,7 +82,6 @@ extension Applier {
     }
 
     func deleteRecords(ownedBy owner: RecordOwner) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         try deleteRecords(where: "owner = ?", [owner.text])
     }
 

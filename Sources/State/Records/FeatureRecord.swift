@@ -6,8 +6,6 @@ internal import Model
 /// interpret it, so such a module needs no table or command of its own. Features read and write it through a `RecordType`.
 public struct FeatureRecord: Hashable, Sendable {
     public static let bytesMax: Int = 2 << 20
-    /// The limit at feature level 6.
-    static let countMaxPerKind: Int = 5000
     /// The kind of custom resources, which quotas count. Their names are `DEFINITION/NAMESPACE/NAME`.
     public static let resourceKind: String = "resource"
     /// The kind of volume standbys. Their names are `NAMESPACE/VOLUME`, and they are renamed and deleted with the volume.
@@ -35,7 +33,7 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
         public internal(set) var sealed: String?
         /// Checked against the state before the command.
         public internal(set) var condition: Precondition
-        /// Nil in a deletion, and in a command of level 6.
+        /// Nil in a deletion, and in old log entries.
         var label: RecordLabel?
 
         public var id: RecordID { RecordID(kind: kind, name: name) }
@@ -90,26 +88,16 @@ enum FeatureRecordTable {
 
 extension StateView {
     func record(_ kind: String, _ name: String) throws -> FeatureRecord? {
-        guard let select = try recordSelection() else { return nil }
-        return try db.row("\(select) WHERE kind = ? AND name = ?", [kind, name]).map(FeatureRecord.init)
+        try db.row("SELECT * FROM feature_records WHERE kind = ? AND name = ?", [kind, name]).map(FeatureRecord.init)
     }
 
     /// The records whose names start with an ASCII prefix, sorted by name.
     /// - Parameter version: leaves out the records that were last written at or before this index.
     func records(_ kind: String, prefix: String = "", after version: UInt64 = 0) throws -> [FeatureRecord] {
-        guard let select = try recordSelection() else { return [] }
-        return try db.rows(
-            "\(select) WHERE kind = ? AND name >= ? AND name < ? AND version > ? ORDER BY name",
+        try db.rows(
+            "SELECT * FROM feature_records WHERE kind = ? AND name >= ? AND name < ? AND version > ? ORDER BY name",
             [kind, prefix, prefix + "\u{10FFFF}", Int64(bitPattern: version)]
         ).map(FeatureRecord.init)
-    }
-
-    /// Nil below level 6.
-    private func recordSelection() throws -> String? {
-        let level = try StateMachine.level(db)
-        guard level >= .level6 else { return nil }
-        let format = level >= .level7 ? "format" : "1 AS format"
-        return "SELECT kind, name, version, updated_at, sealed, value, \(format) FROM feature_records"
     }
 
     func recordVersion(_ id: RecordID) throws -> UInt64? {
@@ -121,7 +109,6 @@ extension StateView {
     func recordVersions(
         _ kind: String, prefix: String = "", after version: UInt64 = 0
     ) throws -> [(name: String, version: UInt64)] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
         let rows: [Row] = try db.rows(
             """
             SELECT name, version FROM feature_records WHERE kind = ? AND name >= ? AND name < ? AND version > ?
@@ -132,7 +119,7 @@ extension StateView {
 
     /// The number of records of a kind, and the versions of the oldest and the newest; both are 0 if there is none.
     func recordSpan(_ kind: String) throws -> (count: Int, oldest: UInt64, newest: UInt64) {
-        guard try StateMachine.level(db) >= .level6,
+        guard
             let row = try db.row(
                 """
                 SELECT count(*) AS n, coalesce(min(version), 0) AS oldest, coalesce(max(version), 0) AS newest

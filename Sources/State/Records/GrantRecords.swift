@@ -20,14 +20,13 @@ public enum WorkKind: String, Sendable, CaseIterable {
 extension StoredGrant {
     /// By `WorkKind.grantKey`. The leader deletes those that no work and no release uses.
     public static let records: RecordType<ObjectPart, StoredGrant> = RecordType(
-        "grant", coding: .snakeCase, level: .level7, limits: RecordLimits(perNamespace: 20_000, perCluster: 200_000))
+        "grant", coding: .snakeCase, limits: RecordLimits(perNamespace: 20_000, perCluster: 200_000))
 }
 
 extension Applier {
     /// Work without a grant has all permissions, so a rename must not lose one. The old records stay, because a
     /// concurrent request may be about to store work for them.
     func copyGrants(_ kinds: [WorkKind], from old: ObjectKey, to new: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         let type = StoredGrant.records
         for kind in kinds {
             for key in try StateView(db: db).keys(type, prefix: ObjectPart.prefix(old) + kind.rawValue + "/") {

@@ -95,8 +95,7 @@ extension StateView {
 
     /// Nil if the record does not exist. It reads no value, so it also works for an unreadable record.
     public func version<Key, Value>(_ type: RecordType<Key, Value>, _ key: Key) throws -> UInt64? {
-        guard try StateMachine.level(db) >= .level6 else { return nil }
-        return try recordVersion(type.id(key))
+        try recordVersion(type.id(key))
     }
 
     /// The keys and versions of the records that `list` selects, oldest write first. It reads no values.

@@ -15,20 +15,10 @@ enum RecordHorizon {
             "INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, NULL, '{}', NULL, NULL, 1)",
             [kind, name, version, time])
     }
-
-    /// Part of the migration to level 7. Level 6 has deleted the oldest changes of custom resources without a note.
-    static func addForLevel6(_ db: Database) throws {
-        let sql = "SELECT count(*) AS n, min(version) AS oldest FROM feature_records WHERE kind = 'resource_change'"
-        guard let row = try db.row(sql), row.integer("n") >= 1000 else { return }
-        try set(db, name("resource_change", "*"), version: row.integer("oldest") - 1, at: 0)
-    }
 }
 
 extension Applier {
-    func keepNewestRecords(_ count: Int, of kind: String, at level: FeatureLevel) throws {
-        guard level >= .level7 else {
-            return try deleteRecords(where: "kind = ? ORDER BY version DESC, name LIMIT -1 OFFSET ?", [kind, count])
-        }
+    func keepNewestRecords(_ count: Int, of kind: String) throws {
         let history = SharedHistory(
             rows: "feature_records WHERE kind = ?", arguments: [kind], order: ("version", "name"), kept: count)
         try history.trim(db) { row, isOldest in
@@ -52,10 +42,6 @@ extension StateView {
     public func hasDropped<Key, Value>(_ type: RecordType<Key, Value>, in namespace: String?, after index: UInt64)
         throws -> Bool
     {
-        guard try StateMachine.level(db) >= .level7 else {
-            let span = try recordSpan(type.kind)
-            return span.count >= type.limits.keepNewest ?? .max && index + 1 < span.oldest
-        }
         let names: [String] = [namespace, "*"].map { RecordHorizon.name(type.kind, $0) }
         return try recordVersions(RecordHorizon.kind, prefix: RecordHorizon.name(type.kind, nil), after: index)
             .contains { namespace == nil || names.contains($0.name) }

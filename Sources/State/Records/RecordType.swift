@@ -21,9 +21,10 @@ public struct RecordType<Key: RecordKey, Value: Sendable>: Sendable {
     ///   - level: the feature level that a write needs.
     ///   - format: raise it, together with `level`, when earlier versions would misread the value. `coding` must still
     ///     read the earlier formats.
-    ///   - owner: from level 7, the record is deleted with this object.
+    ///   - owner: the record is deleted with this object.
     public init(
-        _ kind: String, namePrefix: String = "", coding: RecordCoding<Value>, level: FeatureLevel, format: Int = 1,
+        _ kind: String, namePrefix: String = "", coding: RecordCoding<Value>, level: FeatureLevel = .previous,
+        format: Int = 1,
         limits: RecordLimits = RecordLimits(), owner: @escaping @Sendable (Key) -> RecordOwner? = { _ in nil }
     ) {
         self.kind = kind
@@ -49,7 +50,7 @@ public struct RecordType<Key: RecordKey, Value: Sendable>: Sendable {
     {
         let label = RecordLabel(
             namespace: key.recordNamespace, owner: owner(key)?.text, format: format,
-            level: format > 1 ? max(level, .level7) : level, limits: limits)
+            level: level.rawValue, limits: limits)
         return ChangeRecords.Item(
             kind: kind, name: id(key).name, value: try coding.encode(value), sealed: sealed, condition: condition,
             label: label)
@@ -79,15 +80,13 @@ public struct RecordType<Key: RecordKey, Value: Sendable>: Sendable {
 }
 
 /// How many records of a kind may exist. A write that adds none always passes.
-///
-/// Below feature level 7 only `keepNewest` applies, and a kind has at most 5,000 records.
 public struct RecordLimits: Hashable, Codable, Sendable {
     /// The records without a namespace count as one namespace.
     public var perNamespace: Int
     /// Half of it is reserved for namespaces that have few records: see `SharedLimit`.
     public var perCluster: Int
-    /// Replaces the other limits. Each write deletes all but this many of the most recently written records. From level 7,
-    /// each namespace also keeps its newest ones: see `SharedHistory`.
+    /// Replaces the other limits. Each write deletes all but this many of the most recently written records. Each
+    /// namespace also keeps its newest ones: see `SharedHistory`.
     public var keepNewest: Int?
 
     public init(perNamespace: Int = 5000, perCluster: Int = 50_000, keepNewest: Int? = nil) {

@@ -4,8 +4,7 @@ public import Model
 /// An operator's decisions about the tasks of a service with per-replica volumes. Load balancing and rollouts follow them.
 public struct ServiceRoles: Hashable, Codable, Sendable {
     /// By app and service.
-    public static let records: RecordType<ObjectPart, ServiceRoles> = RecordType(
-        "service_roles", coding: .snakeCase, level: .level6)
+    public static let records: RecordType<ObjectPart, ServiceRoles> = RecordType("service_roles", coding: .snakeCase)
 
     /// The only task that gets the service's traffic.
     public var primary: TaskID?

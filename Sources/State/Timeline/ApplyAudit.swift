@@ -2,14 +2,13 @@
 internal import GRDB
 internal import Model
 
-// The audit log. Kept from feature level 6 on.
+// The audit log.
 extension Applier {
     /// Repeats of the same request within this time are counted in one record.
     private static let repeatMilliseconds: Int64 = 1_000
 
     /// Stores the record that a successful command carries. `times` is 0 for the further commands of one request.
     func audit(carried act: Act) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         var act = act
         act.at = now
         if act.times > 0 { try audit(act, sub: 0) }
@@ -35,8 +34,8 @@ extension Applier {
         repeated.bind(
             max(act.at.milliseconds - Self.repeatMilliseconds, now.milliseconds - AuditPosition.finalMilliseconds))
         for text in [act.kind, act.namespace, act.name, act.actor, what, detail] { repeated.bind(text) }
-        // From level 7 on the detail of a refusal is prose, so it cannot tell whether this one is a repeat.
-        let isPlain = try act.refusal == nil || StateMachine.level(db) < .level7
+        // The detail of a refusal is prose, so it cannot tell whether this one is a repeat.
+        let isPlain: Bool = act.refusal == nil
         // Another client's request is no repeat.
         let mayRepeat = try isPlain && (act.address == nil || lastAddress(in: share) == act.address)
         if mayRepeat, try repeated.run() > 0 { return }
@@ -50,7 +49,7 @@ extension Applier {
             """)
         for number in [version, Int64(sub), act.at.milliseconds, Int64(act.times)] { insert.bind(number) }
         for text in [act.kind, act.namespace, act.name, app, act.actor, what, detail, share] { insert.bind(text) }
-        guard try insert.run() > 0, let address = act.address, try StateMachine.level(db) >= .level8 else { return }
+        guard try insert.run() > 0, let address = act.address else { return }
         try db.run("UPDATE audit_records SET address = ? WHERE log_index = ? AND sub = ?", [address, version, sub])
     }
 

@@ -2,22 +2,13 @@
 internal import GRDB
 internal import Model
 
-// What happened and who did it, for people. Kept from feature level 5 on.
+// What happened and who did it, for people.
 extension Applier {
     static let timelineKept = 20_000
 
     func recordActs(_ change: RecordActs) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         for (sub, act) in change.acts.enumerated() {
-            if level >= .level6 {
-                try audit(act, sub: sub)
-            } else {
-                try insert(
-                    sub: sub, at: act.at, kind: act.kind, namespace: act.namespace, name: act.name,
-                    app: try app(of: act), actor: act.actor, what: act.what,
-                    detail: nil, times: act.times)
-            }
+            try audit(act, sub: sub)
             for index in act.writes ?? [] { try noteAuthor(act.actor, ofCommand: index) }
         }
         return .done(.changed)
@@ -33,17 +24,16 @@ extension Applier {
         }
     }
 
-    /// Notes what nobody did. Nothing below feature level 5.
+    /// Notes what nobody did.
     /// - Parameter app: nil for the one of that name.
     func happened(
         _ kind: StateEvent.Kind, _ key: ObjectKey, _ what: String, app: String? = nil, detail: String? = nil
     ) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         happenings += 1
         try insert(
             sub: happenings - 1, at: now, kind: kind.rawValue, namespace: kind == .node ? "" : key.namespace,
-            name: key.name, app: kind == .node ? nil : app ?? key.name, actor: nil, what: what,
-            detail: detail.map { String($0.prefix(500)) }, times: 1)
+            name: key.name, app: kind == .node ? nil : app ?? key.name, what: what,
+            detail: detail.map { String($0.prefix(500)) })
     }
 
     /// Notes what is new about a certificate, before it is written down. The same refusal again is no news.
@@ -75,38 +65,27 @@ extension Applier {
         try insert(
             sub: happenings - 1, at: now, kind: "certificate", namespace: route?.text("namespace") ?? "",
             name: row.name,
-            app: route?.optionalText("target"), actor: nil, what: what, detail: detail, times: 1)
+            app: route?.optionalText("target"), what: what, detail: detail)
     }
 
     private func insert(
-        sub: Int, at: Timestamp, kind: String, namespace: String, name: String, app: String?, actor: String?,
-        what: String, detail: String?, times: Int
+        sub: Int, at: Timestamp, kind: String, namespace: String, name: String, app: String?, what: String,
+        detail: String?
     ) throws {
         try db.run(
-            "INSERT INTO timeline VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
-            [version, sub, at.milliseconds, kind, namespace, name, app, actor, what, detail, times])
+            "INSERT INTO timeline VALUES (?, ?, ?, ?, ?, ?, ?, NULL, ?, ?, 1) ON CONFLICT DO NOTHING",
+            [version, sub, at.milliseconds, kind, namespace, name, app, what, detail])
     }
 
     /// Now and then: finding what is too old takes a look at what is not.
     static func trimTimeline(_ db: Database) throws {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return }
-        // From level 6 on the timeline gets no more audit records, and keeps those that it has.
-        if level >= .level7 {
-            let history = SharedHistory(
-                rows: "timeline WHERE actor IS NULL", order: ("log_index", "sub"), kept: timelineKept)
-            try history.trim(db) { row, _ in
-                try db.run(
-                    "DELETE FROM timeline WHERE log_index = ? AND sub = ?",
-                    [row.integer("log_index"), row.integer("sub")])
-            }
-            return try AuditTable.trim(db)
+        // The old audit records in the timeline stay.
+        let history = SharedHistory(
+            rows: "timeline WHERE actor IS NULL", order: ("log_index", "sub"), kept: timelineKept)
+        try history.trim(db) { row, _ in
+            try db.run(
+                "DELETE FROM timeline WHERE log_index = ? AND sub = ?", [row.integer("log_index"), row.integer("sub")])
         }
-        try db.run(
-            """
-            DELETE FROM timeline WHERE (?2 OR actor IS NULL) AND log_index <= (
-                SELECT log_index FROM timeline ORDER BY log_index DESC, sub DESC LIMIT 1 OFFSET ?1)
-            """, [Self.timelineKept, level < .level6])
-        if level >= .level6 { try AuditTable.trim(db) }
+        try AuditTable.trim(db)
     }
 }

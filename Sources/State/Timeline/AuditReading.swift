@@ -53,12 +53,10 @@ public struct AuditPruning: Hashable, Sendable {
 }
 
 extension StateView {
-    /// One page of the audit log, oldest first. It includes the entries that the timeline got below feature level 6.
+    /// One page of the audit log, oldest first. It includes the old entries in the timeline.
     public func auditEntries(after position: AuditPosition, limit: Int) throws -> [TimelineRow] {
-        let level: FeatureLevel = try StateMachine.level(db)
         var rows: [TimelineRow] = []
-        let tables: [String] = level >= .level6 ? ["timeline", "audit_records"] : level >= .level5 ? ["timeline"] : []
-        for table in tables where rows.count < limit {
+        for table in ["timeline", "audit_records"] where rows.count < limit {
             let sql: String = """
                 SELECT * FROM \(table) WHERE (log_index, sub) > (?, ?) AND actor IS NOT NULL
                 ORDER BY log_index, sub LIMIT ?
@@ -70,18 +68,6 @@ extension StateView {
         return rows
     }
 
-    /// Nil if no entry was deleted. `count` is 0 if only a full timeline suggests it: releases before feature level 6
-    /// deleted entries without counting them.
-    public func auditPruning() throws -> AuditPruning? {
-        let level: FeatureLevel = try StateMachine.level(db)
-        guard level >= .level5 else { return nil }
-        if level >= .level6, let counted = try AuditPruning.read(db) { return counted }
-        let sql: String = """
-            SELECT count(*) AS n, min(at) AS at, min(CASE WHEN actor IS NOT NULL THEN at END) AS first FROM timeline
-            """
-        guard let row = try db.row(sql), row.integer("n") >= Applier.timelineKept,
-            let oldest = row.optionalTime(level >= .level6 ? "first" : "at")
-        else { return nil }
-        return AuditPruning(count: 0, through: oldest, index: 0)
-    }
+    /// Nil if no entry was deleted. `count` is 0 if old entries were deleted without being counted.
+    public func auditPruning() throws -> AuditPruning? { try AuditPruning.read(db) ?? AuditPruning.uncounted(db) }
 }

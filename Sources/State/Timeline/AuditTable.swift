@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-/// The audit log, from feature level 6 on. Below that level the timeline holds its records.
+/// The audit log. Its oldest records may be in the timeline instead.
 ///
 /// Records are grouped into shares: one for each source and kind of object, and one for each source's refusals. Old
 /// records are dropped from the largest shares only, so that no client can push out the records of another.
@@ -26,7 +26,6 @@ enum AuditTable {
         CREATE INDEX IF NOT EXISTS audit_records_by_share ON audit_records (share, log_index, sub);
 
         """
-    /// From feature level 8 on.
     static let addressColumn: String = "ALTER TABLE audit_records ADD COLUMN address TEXT;"
     static let tables = [(name: "audit_records", key: "log_index, sub")]
 

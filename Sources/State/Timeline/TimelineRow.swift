@@ -53,11 +53,11 @@ public struct Act: Hashable, Codable, Sendable {
     /// Indexes of what it wrote, the last ones: which releases they made is known where they are applied.
     public var writes: [UInt64]?
     public var times: Int
-    /// The credential that made the request. Each source has its own share of the audit log. From feature level 6 on.
+    /// The credential that made the request. Each source has its own share of the audit log.
     public var source: String?
-    /// Why the request was refused; nil for one that succeeded. From feature level 6 on.
+    /// Why the request was refused; nil for one that succeeded.
     public var refusal: String?
-    /// The client's IP address, for a request that came through the web proxy. From feature level 8 on.
+    /// The client's IP address, for a request that came through the web proxy.
     public var address: String?
 
     public init(
@@ -119,10 +119,8 @@ public struct TimelineFilter: Hashable, Sendable {
 }
 
 extension StateView {
-    /// Newest first. Kept from feature level 5 on.
+    /// Newest first.
     public func timeline(_ filter: TimelineFilter) throws -> [TimelineRow] {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return [] }
         var rows = try db.rows(
             """
             SELECT * FROM timeline WHERE (?1 IS NULL OR namespace = ?1) AND (?2 IS NULL OR app = ?2)
@@ -135,7 +133,7 @@ extension StateView {
                 filter.limit, filter.includesAudit,
             ]
         ).map(TimelineRow.init)
-        if level >= .level6 { rows += try auditRecords(filter) }
+        rows += try auditRecords(filter)
         // A record that did not travel with its change is stored a moment after the change's results.
         return rows.sorted { $0.index > $1.index }.prefix(filter.limit).sorted { $0.at > $1.at }
     }

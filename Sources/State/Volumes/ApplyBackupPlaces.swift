@@ -3,7 +3,7 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-/// Where backups of volumes are, and whether one was read whole. Kept from feature level 5 on.
+/// Where backups of volumes are, and whether one was read whole.
 extension Applier {
     /// Of a volume; those used last stay.
     static let backupPlacesMax = 20
@@ -11,10 +11,7 @@ extension Applier {
     static let backupFilesMax = 100
 
     func putBackupPlace(_ change: PutBackupPlace) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
-        // From level 6 on, a restore names its source before the volume exists.
-        guard try level >= .level6 || hasVolume(change.volume) else { return .refused(Self.noVolume(change.volume)) }
+        // The volume need not exist: a restore names its source first.
         if change.forgets == true {
             try db.run(
                 "DELETE FROM backup_places WHERE namespace = ? AND volume = ? AND place = ? AND files = '[]'",
@@ -23,7 +20,7 @@ extension Applier {
         }
         try noteBackupPlace(change)
         if let id = change.file?.dataId { try acceptData(id, of: change.volume, in: change.place) }
-        if level >= .level6 { try limitTargetsOfDeletedVolumes(in: change.volume.namespace) }
+        try limitTargetsOfDeletedVolumes(in: change.volume.namespace)
         return .done(.changed)
     }
 
@@ -45,7 +42,7 @@ extension Applier {
         if let file = change.file {
             files = ([file] + files.filter { $0.path != file.path }).sorted { ($0.at, $0.path) > ($1.at, $1.path) }
         }
-        // From level 7 on, the list also holds backups that a schedule will take back.
+        // The list also holds backups that a schedule will take back.
         let limit: Int = Self.backupFilesMax + min(files.count { $0.expires == true }, VolumeBackupRule.keepMax)
         try db.run(
             """
@@ -71,18 +68,22 @@ extension Applier {
     }
 
     func putVolumeProof(_ change: PutVolumeProof) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.volume
         guard try hasVolume(key) else { return .refused(Self.noVolume(key)) }
         var proof = change.proof
-        proof.reason = proof.reason?.withoutCause
+        proof.reason = try proof.reason.map(storedForm)
         try db.run(
             """
             INSERT INTO volume_proofs VALUES (?, ?, ?)
             ON CONFLICT (namespace, volume) DO UPDATE SET proof = excluded.proof
             """, [key.namespace, key.name, try exactText(proof)])
         return .done(.changed)
+    }
+
+    /// The reason of a failed backup or test as its row keeps it: without a cause, and from level 9 on with its actions.
+    func storedForm(of reason: Reason) throws -> Reason {
+        try StateMachine.level(db) >= .level9
+            ? Reason(reason.code, reason.message, advice: reason.advice) : reason.plain
     }
 
     private func hasVolume(_ key: ObjectKey) throws -> Bool {
@@ -92,6 +93,6 @@ extension Applier {
     static func noVolume(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no volume `\(key)`",
-            hint: "run `hivemind volume ls` to list the volumes")
+            hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
     }
 }

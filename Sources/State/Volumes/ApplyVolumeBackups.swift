@@ -3,7 +3,7 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-/// Regular backups of volumes. Kept from feature level 5 on.
+/// Regular backups of volumes.
 extension Applier {
     static let backupSchedulesMax = 8
     /// A namespace remembers the backup targets of this many deleted volumes.
@@ -21,10 +21,13 @@ extension Applier {
         let own = all.filter { !$0.rule.isOfCluster }
         let known = all.first { $0.rule.directory == rule.directory } ?? (change.place == nil ? own.first : nil)
         guard known != nil || rule.isOfCluster || own.count < Self.backupSchedulesMax else {
+            let remove: FixAction = FixAction(
+                .volumeBackup, key, options: [("off", ""), ("to", "TARGET")],
+                label: "Remove a backup schedule of \(key.name)", needsInput: true)
             return .refused(
                 Problem(
                     .conflict, "volume `\(key)` has \(own.count) backup schedules, which is the limit",
-                    hint: "remove one: hivemind volume backup \(key.argument) --off --to TARGET"))
+                    advice: "remove one: \(remove)"))
         }
         // One that is due, or is being made, is made all the same; but one that is asked for now takes its place.
         let isNow = change.nextAt.map { $0 <= now } ?? false
@@ -96,15 +99,12 @@ extension Applier {
     }
 
     static func noBackups(_ key: ObjectKey) -> Problem {
-        Problem(
-            .notFound,
-            "volume `\(key)` has no backup schedule",
-            hint: "hivemind volume backup \(key.name) --schedule \"0 3 * * *\" --to /mnt/backup")
+        let schedule: FixAction = FixAction(
+            .volumeBackup, key, options: [("schedule", "0 3 * * *"), ("to", "/mnt/backup")], needsInput: true)
+        return Problem(.notFound, "volume `\(key)` has no backup schedule", advice: "\(schedule)")
     }
 
     func recordVolumeBackup(_ change: RecordVolumeBackup) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db), needed = Change.recordVolumeBackup(change).level
-        guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         let key = change.volume
         guard let row = try StateView(db: db).volumeBackup(of: key, to: change.place) else { return .done(.unchanged) }
         // The node may have read the list before its backups got their IDs.
@@ -135,9 +135,10 @@ extension Applier {
             try update(row, "running_since = ?", [now.milliseconds])
             return .done(.changed)
         }
+        let failure: String? = try end.reason.map { try exactText(storedForm(of: $0)) }
         try update(
             row, "next_at = ?, running_since = NULL, last_at = ?, reason = ?, files = ?",
-            [end.next?.milliseconds, end.at.milliseconds, try end.reason.map { try exactText($0.withoutCause) }, files])
+            [end.next?.milliseconds, end.at.milliseconds, failure, files])
         if let reason = end.reason {
             try happened(.volume, key, "backup failed", app: try volumeUsers(key).first, detail: reason.message)
         }
@@ -146,15 +147,10 @@ extension Applier {
 
     // MARK: - Targets outlive their volume
 
-    /// From level 6 on the targets stay and the schedules are suspended. They must not run for a new, empty volume of the same
+    /// The targets stay and the schedules are suspended. They must not run for a new, empty volume of the same
     /// name: its backups would push out the real ones.
     func forgetBackups(of key: ObjectKey) throws {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return }
-        for table in level >= .level6 ? ["volume_proofs"] : ["volume_backups", "backup_places", "volume_proofs"] {
-            try db.run("DELETE FROM \(table) WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
-        }
-        guard level >= .level6 else { return }
+        try db.run("DELETE FROM volume_proofs WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
         try suspendBackups(of: key)
         try limitTargetsOfDeletedVolumes(in: key.namespace)
     }
@@ -164,10 +160,6 @@ extension Applier {
             try update(row, "next_at = NULL, running_since = NULL, reason = NULL", [])
             try noteBackupPlace(PutBackupPlace(volume: key, place: row.rule.directory, bucket: row.rule.bucket))
         }
-    }
-
-    func isSuspended(_ row: VolumeBackupRow) throws -> Bool {
-        try row.nextAt == nil && StateMachine.level(db) >= .level6
     }
 
     /// - Parameter isMoved: the volume has a new node, so the backups that the old one owed are postponed, too.

@@ -3,11 +3,9 @@ internal import Crypto
 internal import GRDB
 internal import Model
 
-/// The identity of each volume's data, and which backups belong to it. Kept from feature level 7 on; see ADR 46.
+/// The identity of each volume's data, and which backups belong to it. See ADR 46.
 extension Applier {
     func recordVolumeData(_ change: RecordVolumeData) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level7 else { return .refused(LevelGap(.level7, since: level, []).problem) }
         let (key, view) = (change.volume, StateView(db: db))
         guard let volume = try view.volume(key), volume.version == change.version, !volume.deleting,
             let old = volume.data, old.fault != .imported
@@ -75,7 +73,6 @@ extension Applier {
         try sortBackups(of: key)
     }
 
-    /// Does nothing below level 7.
     func editData(of key: ObjectKey, _ edit: (inout VolumeDataRow) throws -> Void) throws {
         guard var data = try StateView(db: db).volumeData(of: key) else { return }
         try edit(&data)
@@ -83,7 +80,6 @@ extension Applier {
     }
 
     func createData(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         // The leader sets a declared schedule again, after it has looked for backups of the deleted volume.
         for row in try StateView(db: db).volumeBackups(of: key) where row.rule.declared == true {
             _ = try putVolumeBackup(PutVolumeBackup(volume: key, rule: nil, place: row.rule.directory))
@@ -92,35 +88,7 @@ extension Applier {
     }
 
     func forgetData(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         try db.run("DELETE FROM volume_data WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
-    }
-
-    /// Gives IDs to the volumes from before level 7, and to the backups that were made of them.
-    func identifyVolumes() throws {
-        let view = StateView(db: db)
-        for volume in try view.volumes() where volume.data == nil {
-            let key: ObjectKey = volume.key, id: DataID = try newDataID(for: key)
-            // An older backup may be of a deleted volume with the same name. Without an ID it never expires.
-            func identified(_ files: [VolumeBackupFile]) -> [VolumeBackupFile] {
-                files.map { file in
-                    var file = file
-                    if file.at >= volume.createdAt { file.dataId = id }
-                    return file
-                }
-            }
-            let rules: [VolumeBackupRow] = try view.volumeBackups(of: key)
-            for row in rules { try setFiles(identified(row.files), of: row) }
-            for row in try view.backupPlaces(namespace: key.namespace, volume: key.name) {
-                try setFiles(identified(row.files), of: row)
-            }
-            // A volume that was never used may have no directory. One with a backup or a standby must have one.
-            let hasData: Bool =
-                try volume.node != nil
-                && (view.knownBackups(of: key).contains { $0.dataId == id } || view.hasStandby(key))
-            let isFresh: Bool = volume.node == nil || rules.contains { $0.nextAt == nil }
-            try putData(VolumeDataRow(id: id, disk: hasData ? .unlabelled : .new, isFresh: isFresh), of: key)
-        }
     }
 
     // MARK: - Backups
@@ -162,11 +130,11 @@ extension Applier {
         }
     }
 
-    private func setFiles(_ files: [VolumeBackupFile], of row: VolumeBackupRow) throws {
+    func setFiles(_ files: [VolumeBackupFile], of row: VolumeBackupRow) throws {
         try update(row, "files = ?", [try exactText(files)])
     }
 
-    private func setFiles(_ files: [VolumeBackupFile], of row: BackupPlaceRow) throws {
+    func setFiles(_ files: [VolumeBackupFile], of row: BackupPlaceRow) throws {
         try db.run(
             "UPDATE backup_places SET files = ? WHERE namespace = ? AND volume = ? AND place = ?",
             [try exactText(files), row.volume.namespace, row.volume.name, row.place])

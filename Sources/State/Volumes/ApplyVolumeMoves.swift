@@ -3,11 +3,9 @@ internal import GRDB
 internal import Model
 
 /// Volumes on their way to another node. At every moment `volumes.node` names the one node that has them whole, and tasks run
-/// with them there and nowhere else. Kept from feature level 5 on.
+/// with them there and nowhere else.
 extension Applier {
     func beginVolumeMove(_ change: BeginVolumeMove) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let view = StateView(db: db)
         guard let target = try view.node(change.to) else { return .refused(Self.noNode(change.to)) }
         let keys = Set(change.volumes).sorted().map { ObjectKey(namespace: change.namespace, name: $0) }
@@ -38,7 +36,7 @@ extension Applier {
                 Problem(
                     .conflict,
                     "volume `\(change.volumes.first ?? "")` is already on node `\(target.name)`",
-                    hint: "hivemind volume ls"))
+                    hint: "hivemind volume ls\(ObjectKey.flag(namespace: change.namespace))"))
         }
         let moving: [String?] = try view.volumeMoves().filter { !$0.phase.isOver }.map { $0.keys.first?.namespace }
         let own: Int = moving.count { $0 == keys.first?.namespace }
@@ -52,7 +50,9 @@ extension Applier {
         for key in keys {
             try db.run(
                 """
-                INSERT OR REPLACE INTO volume_moves VALUES (?, ?, ?, ?, ?, 'copying', NULL, NULL, NULL, 0, ?, ?, ?)
+                INSERT OR REPLACE INTO volume_moves (
+                    namespace, volume, move, from_node, to_node, phase, copied_bytes, total_bytes, began_at, changed_at)
+                VALUES (?, ?, ?, ?, ?, 'copying', 0, ?, ?, ?)
                 """,
                 [
                     key.namespace, key.name, version, from.raw, target.id.raw, change.totalBytes, now.milliseconds,
@@ -66,17 +66,13 @@ extension Applier {
     /// Where a volume is that can be moved.
     private func home(of key: ObjectKey, _ view: StateView) throws -> Result<NodeID, Problem> {
         guard let volume = try view.volume(key), !volume.deleting else {
-            return .failure(
-                Problem(
-                    .notFound, "no volume `\(key)`",
-                    hint: "run `hivemind volume ls` to list the volumes"
-                ))
+            return .failure(Self.noVolume(key))
         }
         guard volume.data?.fault == nil else {
             return .failure(
                 Problem(
                     .conflict, "volume `\(key)` is lost, so there is no data to move",
-                    hint: "run `hivemind volume info \(key.name)` to see how to restore it"))
+                    hint: "run `hivemind volume info \(key.argument)` to see how to restore it"))
         }
         guard let home = volume.node, try view.node(home) != nil else {
             return .failure(
@@ -99,12 +95,10 @@ extension Applier {
             move.phase == .cleaning
                 ? "the old copy of volume `\(key)` on node `\(name)` has not been deleted yet"
                 : "volume `\(key)` is being moved",
-            hint: "run `hivemind volume move \(key.name)` to see the progress")
+            hint: "run `hivemind volume move \(key.argument)` to see the progress")
     }
 
     func stepVolumeMove(_ change: StepVolumeMove) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let view = StateView(db: db)
         guard let move = try view.volumeMove(id: change.move), move.phase == change.from else {
             return .done(.unchanged)
@@ -151,6 +145,7 @@ extension Applier {
                 phase.rawValue, reason?.code.rawValue, reason?.message, reason?.hint, bytes, since.milliseconds,
                 Int64(bitPattern: move.id),
             ])
+        try store(reason?.actions, in: "volume_moves", where: "move = ?", [Int64(bitPattern: move.id)])
         guard phase != move.phase else { return }
         for key in move.keys {
             touched.volumes.insert(key)
@@ -176,7 +171,7 @@ extension Applier {
                 && !volumes.isDisjoint(with: task.ownSpec.volumes(of: [Int]()))
         }.map(\.id)
         // Every task stores the reason.
-        let shown = try StateMachine.level(db) >= .level7 ? 10 : move.volumes.count
+        let shown: Int = 10
         var names = move.volumes.prefix(shown).map { "`\($0)`" }.joined(separator: ", ")
         if move.volumes.count > shown { names += " and \(move.volumes.count - shown) more" }
         _ = try stopTasks(
@@ -226,7 +221,6 @@ extension Applier {
     }
 
     func forgetMove(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM volume_moves WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
     }
 }

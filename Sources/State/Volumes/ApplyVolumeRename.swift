@@ -3,16 +3,15 @@ internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
-/// Volumes that get another name while they are in use. Kept from feature level 5 on.
+/// Volumes that get another name while they are in use.
 extension Applier {
     /// Those whose column `volume` is the name of one.
     private static let tablesOfVolumes = [
         "volume_users", "volume_moves", "volume_backups", "backup_places", "volume_proofs", "former_volumes",
+        "further_volume_backups", "volume_data",
     ]
 
     func renameVolume(_ change: RenameVolume) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let (old, view) = (change.volume, StateView(db: db))
         let new = ObjectKey(namespace: old.namespace, name: change.name)
         if change.isDone == true {
@@ -32,17 +31,12 @@ extension Applier {
         let users = try volumeUsers(old)
         let tasks = try view.tasks(mounting: [old.name], in: old.namespace).map(\.id)
         try renameInSpecs(old, new.name)
-        if level >= .level6 {
-            // A deleted volume may have left its backup targets under the new name.
-            try dropBackupTargets(of: new)
-            try forgetOldCopy(old)
-            try moveRecords(ofVolume: old, to: new)
-            try copyGrants([.backup], from: old, to: new)
-        }
-        var tables: [String] = Self.tablesOfVolumes
-        if level >= .level6 { tables.append("further_volume_backups") }
-        if level >= .level7 { tables.append("volume_data") }
-        for table in tables {
+        // A deleted volume may have left its backup targets under the new name.
+        try dropBackupTargets(of: new)
+        try forgetOldCopy(old)
+        try moveRecords(ofVolume: old, to: new)
+        try copyGrants([.backup], from: old, to: new)
+        for table in Self.tablesOfVolumes {
             try db.run(
                 "UPDATE \(table) SET volume = ? WHERE namespace = ? AND volume = ?",
                 [new.name, old.namespace, old.name])
@@ -82,12 +76,10 @@ extension Applier {
 
     /// Somebody wants a volume of that name.
     func forgetFormerVolume(_ key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM former_volumes WHERE namespace = ? AND name = ?", [key.namespace, key.name])
     }
 
     func forgetFormerNames(ofVolume key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM former_volumes WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
     }
 
@@ -110,20 +102,19 @@ extension Applier {
                 .conflict,
                 "cannot rename volume `\(old)`: it holds the files of model "
                     + "`\(model.text("weights"))`",
-                hint: "copy it instead: hivemind volume clone \(old.name) \(new.name)")
+                hint: "copy it instead: hivemind volume clone \(old.name) \(new.argument)")
         }
         if let job = try view.comingJobs(namespace: old.namespace, naming: old.name).first(where: {
             $0.spec.volumes(of: [Int]()).contains(old.name)
         }) {
-            return Problem(.volumeInUse, "volume `\(old)` is used by \(job.text)", hint: job.hint)
+            return Problem(.volumeInUse, "volume `\(old)` is used by \(job.text)", advice: job.advice)
         }
         for user in try volumeUsers(old) {
-            guard let job = try jobRow(ObjectKey(namespace: old.namespace, name: user)), !job.state.isEnded else {
-                continue
-            }
+            let key: ObjectKey = ObjectKey(namespace: old.namespace, name: user)
+            guard let job = try jobRow(key), !job.state.isEnded else { continue }
             return Problem(
                 .volumeInUse, "volume `\(old)` is used by job `\(user)`",
-                hint: "wait for the job to finish, or cancel it: hivemind job cancel \(user)\(old.namespaceFlag)")
+                advice: "wait for the job to finish, or cancel it: \(FixAction(.jobCancel, key))")
         }
         return try refusal(ofNumbered: [old, new])
     }
@@ -165,7 +156,7 @@ extension Applier {
             .conflict,
             "the node of volume `\(row.volume)` has not finished the previous rename",
             hint: "finish that rename first: hivemind volume rename \(row.former.name) "
-                + "\(row.volume.name)")
+                + "\(row.volume.argument)")
     }
 
     /// A former name would stand for a new, empty volume, which nobody means.
@@ -175,7 +166,7 @@ extension Applier {
             .conflict,
             "volume `\(key)` was renamed to `\(former.volume.name)`",
             hint: "use --volume \(former.volume.name):PATH, or create an empty volume: hivemind volume "
-                + "create \(key.name)")
+                + "create \(key.argument)")
     }
 
     // MARK: - Specs

@@ -2,13 +2,11 @@
 internal import GRDB
 internal import Model
 
-/// Restores that give a volume a new node, and the old copies that they leave behind. Kept from feature level 6 on.
+/// Restores that give a volume a new node, and the old copies that they leave behind.
 ///
 /// The new node has all files before the state names it, so a restore that fails changes nothing.
 extension Applier {
     func restoreVolume(_ change: RestoreVolume) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= change.level else { return .refused(LevelGap(change.level, since: level, []).problem) }
         let key = change.volume
         switch change.step {
         case .begin:
@@ -94,11 +92,11 @@ extension Applier {
         guard let move = try view.volumeMove(of: key), !move.phase.isOver else { return nil }
         if volume.data?.fault != nil, let problem = try refusal(ofMoving: key) { return problem }
         // Removing the node ends the move. If the volume was arriving there, its complete copy on the first node takes over.
-        let name = try view.loss(of: volume)?.nodeName ?? "NODE"
+        let name: String? = try view.loss(of: volume)?.nodeName
+        let remove: FixAction = FixAction(.nodeRemove, [name ?? "NODE"], needsInput: name == nil)
         return Problem(
-            .conflict, "volume `\(key)` was being moved when node `\(name)` went down",
-            hint: "try again in a moment; if the node is permanently lost, remove it to end the move: hivemind "
-                + "node rm \(name)")
+            .conflict, "volume `\(key)` was being moved when node `\(name ?? "NODE")` went down",
+            advice: "try again in a moment; if the node is permanently lost, remove it to end the move: \(remove)")
     }
 
     private func commit(_ change: RestoreVolume, origin: String = "") throws -> Problem? {
@@ -150,8 +148,6 @@ extension Applier {
     }
 
     func recordOldCopy(_ change: RecordOldCopy) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         let (key, view) = (change.volume, StateView(db: db))
         guard try view.node(change.node) != nil else { return .refused(Self.noNode(change.node)) }
         if let volume = try view.volume(key) {
@@ -172,20 +168,19 @@ extension Applier {
     func refusal(ofPendingCopy key: ObjectKey) throws -> Problem? {
         let view = StateView(db: db)
         guard try view.oldCopies().contains(where: { $0.volume == key && $0.isPending }) else { return nil }
-        let name = try view.volume(key)?.node.flatMap(view.node)?.name ?? "NODE"
+        let name: String? = try view.volume(key)?.node.flatMap(view.node)?.name
+        let remove: FixAction = FixAction(.nodeRemove, [name ?? "NODE"], needsInput: name == nil)
         return Problem(
-            .conflict, "volume `\(key)` is an old copy on node `\(name)`, which has not reconnected yet",
-            hint: "start that node; if it is permanently lost: hivemind node rm \(name)")
+            .conflict, "volume `\(key)` is an old copy on node `\(name ?? "NODE")`, which has not reconnected yet",
+            advice: "start that node; if it is permanently lost: \(remove)")
     }
 
     func forgetOldCopy(_ key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run("DELETE FROM old_volume_copies WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
     }
 
     /// The machine of a removed node keeps its old copies, and reports them again if it joins a cluster.
     func endRestores(of node: NodeID) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         let view = StateView(db: db)
         try db.run("DELETE FROM volume_restores WHERE node = ?", [node.raw])
         for copy in try view.oldCopies() {

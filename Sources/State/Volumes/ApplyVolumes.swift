@@ -34,13 +34,7 @@ extension Applier {
                 SELECT deleting, coalesce(node IN (SELECT id FROM removed_nodes), 0) AS lost FROM volumes
                 WHERE namespace = ? AND name = ?
                 """, [key.namespace, key.name])
-        else {
-            return .refused(
-                Problem(
-                    .notFound, "no volume `\(key)`",
-                    hint: "run `hivemind volume ls` to list the volumes"
-                ))
-        }
+        else { return .refused(Self.noVolume(key)) }
         if let problem = try refusal(ofTaking: key) { return .refused(problem) }
         if !row.flag("lost"), let problem = try refusal(ofMoving: key) ?? refusal(ofForeignData: key) {
             return .refused(problem)
@@ -67,7 +61,7 @@ extension Applier {
                     guard case .volume(let name) = mount.source else { return false }
                     return ReplicaVolumes.stands(name, for: key.name)
                 }
-            }.map { Problem(.volumeInUse, "volume `\(key)` is used by \($0.text)", hint: $0.hint) }
+            }.map { Problem(.volumeInUse, "volume `\(key)` is used by \($0.text)", advice: $0.advice) }
         }
         return Problem(
             .volumeInUse, "volume `\(key)` is used by \(users.map { "app `\($0)`" }.joined(separator: ", "))",
@@ -81,10 +75,11 @@ extension Applier {
 
     private func refusal(ofForeignData key: ObjectKey) throws -> Problem? {
         guard try StateView(db: db).volumeData(of: key)?.fault == .foreign else { return nil }
+        let restore: FixAction = FixAction(
+            .volumeRestore, key, options: [("empty", "")], label: "Restore volume \(key.name) without its data")
         return Problem(
             .conflict, "the directory of volume `\(key)` holds other data, which would be deleted with it",
-            hint: "first keep that data as an old copy: hivemind volume restore \(key.name) --empty\(key.namespaceFlag)"
-        )
+            advice: "first keep that data as an old copy: \(restore)")
     }
 
     func removeVolume(_ change: VolumeChange) throws -> Applied.Outcome {

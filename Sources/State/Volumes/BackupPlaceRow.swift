@@ -79,13 +79,11 @@ enum BackupPlaceTables {
     static let tables = [("backup_places", "namespace, volume, place"), ("volume_proofs", "namespace, volume")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// Those used last come first.
     /// - Parameter volume: nil for all of the namespace.
     public func backupPlaces(namespace: String, volume: String? = nil) throws -> [BackupPlaceRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             """
             SELECT * FROM backup_places WHERE namespace = ? AND volume = coalesce(?, volume)
             ORDER BY used_at DESC, volume, place
@@ -95,7 +93,6 @@ extension StateView {
 
     /// The volumes that have a backup target, also deleted ones.
     public func volumesWithBackups() throws -> Set<ObjectKey> {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         let keys = try db.rows("SELECT DISTINCT namespace, volume FROM backup_places ORDER BY namespace, volume").map {
             ObjectKey(namespace: $0.text("namespace"), name: $0.text("volume"))
         }
@@ -103,8 +100,7 @@ extension StateView {
     }
 
     public func volumeProof(of key: ObjectKey) throws -> VolumeProof? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
+        try db.row(
             "SELECT proof FROM volume_proofs WHERE namespace = ? AND volume = ?", [key.namespace, key.name]
         ).map { try JSON.decodeExact(VolumeProof.self, from: Data($0.text("proof").utf8)) }
     }

@@ -54,20 +54,17 @@ enum FormerVolumeTable {
     static let countMax = 10
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// What had this name; nil when there is a volume called so, or never was one that is called otherwise now.
     public func formerVolume(_ key: ObjectKey) throws -> FormerVolumeRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
+        try db.row(
             "SELECT * FROM former_volumes WHERE namespace = ? AND name = ?", [key.namespace, key.name]
         ).map(FormerVolumeRow.init)
     }
 
     /// The name whose directory a volume still has.
     public func pendingName(of key: ObjectKey) throws -> ObjectKey? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
+        try db.row(
             "SELECT * FROM former_volumes WHERE namespace = ? AND volume = ? AND done = 0 ORDER BY name",
             [key.namespace, key.name]
         ).map { FormerVolumeRow(row: $0).former }

@@ -3,8 +3,8 @@ internal import GRDB
 public import Model
 internal import Raft
 
-// A restored state places volumes on a machine that may not have their data. From feature level 7 on, their data is
-// marked as missing. Below that level they go to a removed node that stands for the machine before the restore.
+// A restored state places volumes on a machine that may not have their data. Their data is marked as missing.
+// Volumes that the cluster fills again go to a removed node that stands for the former machine.
 
 extension NodeID {
     fileprivate static let beforeRestorePrefix: String = "before-restore-"

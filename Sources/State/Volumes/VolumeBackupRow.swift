@@ -21,6 +21,8 @@ public struct VolumeBackupRow: Hashable, Sendable {
     /// `volume_backups` has room for one schedule of a volume. The others are in `further_volume_backups`.
     let isFurther: Bool
 
+    var isSuspended: Bool { nextAt == nil }
+
     /// With its zone.
     public var schedule: String { "\(rule.schedule) \(zoneRule)" }
 
@@ -122,7 +124,6 @@ enum VolumeBackupTable {
     static let tables = [("volume_backups", "namespace, volume")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     public func volumeBackups() throws -> [VolumeBackupRow] { try backupSchedules(where: "1", []) }
 
@@ -146,13 +147,9 @@ extension StateView {
     }
 
     private func backupSchedules(where condition: String, _ arguments: StatementArguments) throws -> [VolumeBackupRow] {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return [] }
         var rows = try db.rows("SELECT * FROM volume_backups WHERE \(condition) ORDER BY namespace, volume", arguments)
-        if level >= .level6 {
-            rows += try db.rows(
-                "SELECT * FROM further_volume_backups WHERE \(condition) ORDER BY namespace, volume, place", arguments)
-        }
+        rows += try db.rows(
+            "SELECT * FROM further_volume_backups WHERE \(condition) ORDER BY namespace, volume, place", arguments)
         return try rows.map(VolumeBackupRow.init)
     }
 }

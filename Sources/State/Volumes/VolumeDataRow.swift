@@ -2,13 +2,13 @@
 internal import GRDB
 public import Model
 
-/// The identity of a volume's data, and whether that data is where it should be. Kept from feature level 7 on.
+/// The identity of a volume's data, and whether that data is where it should be.
 public struct VolumeDataRow: Hashable, Sendable {
     /// What the volume's node must find on its disk.
     public enum Disk: String, Hashable, Sendable {
         /// Nothing yet. The node creates the directory, or takes the one that it has.
         case new
-        /// A directory, which may still lack the ID: an earlier version wrote it.
+        /// A directory, which may still lack the ID: it is old, or was just copied.
         case unlabelled
         /// A directory with the ID.
         case labelled
@@ -111,7 +111,7 @@ extension VolumeRow {
 
 extension StateView {
     func volumeData(of key: ObjectKey) throws -> VolumeDataRow? {
-        guard try StateMachine.level(db) >= .level7,
+        guard
             let row = try db.row(
                 "SELECT * FROM volume_data WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
         else { return nil }
@@ -126,8 +126,7 @@ extension StateView {
 
     /// The volumes whose data has a fault, sorted.
     func volumesWithoutData() throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level7 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT namespace, volume FROM volume_data WHERE fault IS NOT NULL ORDER BY namespace, volume"
         ).map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("volume")) }
     }

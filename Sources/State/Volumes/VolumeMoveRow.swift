@@ -41,11 +41,7 @@ public struct VolumeMoveRow: Hashable, Sendable {
         from = NodeID(row.text("from_node"))
         to = NodeID(row.text("to_node"))
         self.phase = phase
-        reason = row.optionalText("reason_code").map { code in
-            Reason(
-                Reason.Code(rawValue: code) ?? .internal, row.optionalText("reason_message") ?? "",
-                hint: row.optionalText("reason_hint"))
-        }
+        reason = row.reason
         copiedBytes = row["copied_bytes"]
         totalBytes = row["total_bytes"]
         beganAt = row.time("began_at")
@@ -113,11 +109,9 @@ enum VolumeMoveTable {
     static let tables = [("volume_moves", "namespace, volume")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// The last move of each volume that was ever moved, oldest first.
     public func volumeMoves() throws -> [VolumeMoveRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
         let rows = try db.rows("SELECT * FROM volume_moves ORDER BY move, volume")
         let groups = Dictionary(grouping: rows, by: { $0.index("move") })
         return try groups.sorted { $0.key < $1.key }.compactMap { _, rows in
@@ -126,7 +120,6 @@ extension StateView {
     }
 
     public func volumeMove(id: UInt64) throws -> VolumeMoveRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
         let rows = try db.rows(
             "SELECT * FROM volume_moves WHERE move = ? ORDER BY volume", [Int64(bitPattern: id)])
         return try rows.first.map { try VolumeMoveRow(row: $0, volumes: rows.map { $0.text("volume") }) }
@@ -134,15 +127,13 @@ extension StateView {
 
     /// Nil when it was never moved.
     public func volumeMove(of key: ObjectKey) throws -> VolumeMoveRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
+        try db.row(
             "SELECT move FROM volume_moves WHERE namespace = ? AND volume = ?", [key.namespace, key.name]
         ).flatMap { try volumeMove(id: $0.index("move")) }
     }
 
     /// Volumes that were moved, or are on their way: few, and none in most clusters.
     public func movedVolumes() throws -> [ObjectKey: MovedVolume] {
-        guard try StateMachine.level(db) >= .level5 else { return [:] }
         let rows = try db.rows(
             """
             SELECT m.namespace, m.volume, m.phase, m.reason_code IS NOT NULL AS stays, v.node

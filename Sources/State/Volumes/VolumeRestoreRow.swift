@@ -54,10 +54,8 @@ public struct RestoreVolume: Hashable, Codable, Sendable {
     public var volume: ObjectKey
     public var node: NodeID
     public var step: Step
-    /// With `commit`: the ID that the node has stored with the files. Feature level 7.
+    /// With `commit`: the ID that the node has stored with the files.
     public var dataId: DataID?
-
-    var level: FeatureLevel { dataId == nil ? .level6 : .level7 }
 
     public init(volume: ObjectKey, node: NodeID, step: Step, dataId: DataID? = nil) {
         self.dataId = dataId
@@ -119,8 +117,7 @@ enum VolumeRestoreTables {
 
 extension StateView {
     public func volumeRestores(on node: NodeID) throws -> [VolumeRestoreRow] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
-        return try db.rows("SELECT * FROM volume_restores WHERE node = ? ORDER BY namespace, volume", [node.raw]).map {
+        try db.rows("SELECT * FROM volume_restores WHERE node = ? ORDER BY namespace, volume", [node.raw]).map {
             VolumeRestoreRow(
                 volume: ObjectKey(namespace: $0.text("namespace"), name: $0.text("volume")), node: node,
                 beganAt: $0.time("began_at"))
@@ -128,8 +125,7 @@ extension StateView {
     }
 
     public func oldCopies() throws -> [OldCopyRow] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
-        return try db.rows("SELECT * FROM old_volume_copies ORDER BY namespace, volume").map(OldCopyRow.init)
+        try db.rows("SELECT * FROM old_volume_copies ORDER BY namespace, volume").map(OldCopyRow.init)
     }
 
     /// The old copies whose directories `node` has yet to rename.

@@ -7,7 +7,7 @@ public struct VolumeTakeover: Hashable, Codable, Sendable {
     public var volumes: [ObjectKey]
     public var from: NodeID
     public var to: NodeID
-    /// When the copy was taken. Later backups never expire. Feature level 7.
+    /// When the copy was taken. Later backups never expire.
     public var copiedAt: Timestamp?
 
     public init(volumes: [ObjectKey], from: NodeID, to: NodeID) {
@@ -24,7 +24,7 @@ extension StateView {
     }
 
     public func hasStandby(_ volume: ObjectKey) throws -> Bool {
-        try StateMachine.level(db) >= .level6 && recordVersion(RecordID(standbyOf: volume)) != nil
+        try recordVersion(RecordID(standbyOf: volume)) != nil
     }
 
     /// Nil unless the standby has a copy on a node that is up, and no failover to it has failed.
@@ -50,19 +50,17 @@ extension RecordID {
 
 extension Applier {
     func deleteRecords(ofVolume volume: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try deleteRecord(RecordID(standbyOf: volume))
         try deleteRecords(ownedBy: .volume(volume))
     }
 
-    /// Renames the standby's record. From level 7, the records of the volume also follow their owner.
+    /// Renames the standby's record. The records of the volume also follow their owner.
     func moveRecords(ofVolume old: ObjectKey, to new: ObjectKey) throws {
         let (from, to) = (RecordID(standbyOf: old), RecordID(standbyOf: new))
         try db.run(
             "UPDATE OR REPLACE feature_records SET name = ?, version = ? WHERE kind = ? AND name = ?",
             [to.name, version, from.kind, from.name])
         if db.changesCount > 0 { touched.records.formUnion([from, to]) }
-        guard try StateMachine.level(db) >= .level7 else { return }
         try db.run(
             "UPDATE feature_records SET owner = ? WHERE owner = ?",
             [RecordOwner.volume(new).text, RecordOwner.volume(old).text])

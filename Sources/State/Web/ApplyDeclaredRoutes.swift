@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-// Makes the web routes match `ServiceSpec.routes` of the current release (decision 43). From feature level 7 on.
+// Makes the web routes match `ServiceSpec.routes` of the current release (decision 43).
 extension Applier {
     /// Rejects a release whose routes cannot all be written, and marks those that have to change.
     /// The services must be written already.
@@ -21,7 +21,6 @@ extension Applier {
     /// - Returns: the addresses whose route differs from the release.
     @discardableResult
     func markRoutes(of key: ObjectKey) throws -> [WebAddress] {
-        guard try StateMachine.level(db) >= .level7 else { return [] }
         let view: StateView = StateView(db: db)
         let wanted: [WebAddress: WebRouteSpec] = try view.declaredRoutes(of: key)
         let owned: Set<WebAddress> = Set(try view.ownedRoutes(of: key))
@@ -47,7 +46,6 @@ extension Applier {
 
     /// Writes the pending routes whose time has come. Runs after every command that touches an app.
     func advanceRoutes() throws {
-        guard !touched.apps.isEmpty, try StateMachine.level(db) >= .level7 else { return }
         for key in touched.apps.sorted() {
             let pending: [WebAddress] = try StateView(db: db).ownedRoutes(of: key, onlyPending: true)
             // A route that is rejected now stays pending, and the deploy's operation reports it.

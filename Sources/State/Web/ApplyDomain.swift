@@ -3,7 +3,7 @@ internal import FoundationEssentials
 internal import GRDB
 public import Model
 
-/// Changes the cluster domain. Nil leaves a field as it is. Needs feature level 8.
+/// Changes the cluster domain. Nil leaves a field as it is.
 ///
 /// Even without a change, it ends the pause after failed certificate orders for names below the domain.
 public struct SetDomain: Hashable, Codable, Sendable {
@@ -24,8 +24,6 @@ public struct SetDomain: Hashable, Codable, Sendable {
 
 extension Applier {
     func setDomain(_ change: SetDomain) throws -> Applied.Outcome {
-        let level: FeatureLevel = try StateMachine.level(db)
-        guard level >= .level8 else { return .refused(LevelGap(.level8, since: level, []).problem) }
         let view: StateView = StateView(db: db)
         let old: ClusterDomain? = try view.clusterDomain()
         let oldHost: String? = try view.servedUIHost()
@@ -77,8 +75,7 @@ extension Applier {
 
 extension StateView {
     public func clusterDomain() throws -> ClusterDomain? {
-        guard try StateMachine.level(db) >= .level8,
-            let text = try db.row("SELECT value FROM settings WHERE name = 'domain'")?.text("value")
+        guard let text = try db.row("SELECT value FROM settings WHERE name = 'domain'")?.text("value")
         else { return nil }
         return try JSON.decodeExact(ClusterDomain.self, from: Data(text.utf8))
     }

@@ -3,14 +3,12 @@ internal import FoundationEssentials
 internal import GRDB
 public import Model
 
-// Web routes and their certificates. Kept from feature level 5 on.
+// Web routes and their certificates.
 extension Applier {
     /// Certificates of domains that have no route now.
     static let restingCertificatesMax = 200
 
     func putWebRoute(_ change: PutWebRoute) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let view = StateView(db: db)
         let address = change.address
         for goal in change.spec.goals {
@@ -22,7 +20,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no service \(Validation.shown(service))",
-                    hint: "run `hivemind app info \(key.name)` to list its services"))
+                    hint: "run `hivemind app info \(key.argument)` to list its services"))
         }
         let known = try view.webRoute(address)
         if let problem = try view.refusal(ofDomain: address, in: change.namespace) { return .refused(problem) }
@@ -81,14 +79,12 @@ extension Applier {
     }
 
     func removeWebRoute(_ change: WebRouteChange) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let arguments: StatementArguments = [change.address.domain, change.address.storedPath, change.namespace]
         guard try deleteRoutes(where: "domain = ? AND path = ? AND namespace = ?", arguments) else {
             return .refused(
                 Problem(
                     .notFound, "no route `\(change.address)`",
-                    hint: "run `hivemind route ls` to list the routes"))
+                    hint: "run `hivemind route ls\(ObjectKey.flag(namespace: change.namespace))` to list the routes"))
         }
         try forgetCertificates()
         return .done(.changed)
@@ -96,7 +92,6 @@ extension Applier {
 
     /// An app that goes takes its routes with it, but for those that it shares with others: they get its part.
     func forgetRoutes(of app: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
         let shared = try db.rows(
             """
             SELECT * FROM web_routes WHERE namespace = ? AND json_extract(spec, '$.shares') IS NOT NULL
@@ -106,10 +101,8 @@ extension Applier {
         for route in shared {
             if let rest = route.spec.without(app.name), rest != route.spec { try putSpec(rest, of: route.address) }
         }
-        if try StateMachine.level(db) >= .level7 {
-            try db.run("DELETE FROM declared_routes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
-            try editDeclaredRoutes(naming: app) { $0.app == app.name ? $0 : $0.without(app.name) ?? $0 }
-        }
+        try db.run("DELETE FROM declared_routes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
+        try editDeclaredRoutes(naming: app) { $0.app == app.name ? $0 : $0.without(app.name) ?? $0 }
         if try deleteRoutes(where: "namespace = ? AND app = ?", [app.namespace, app.name]) { try forgetCertificates() }
     }
 
@@ -142,8 +135,6 @@ extension Applier {
     }
 
     func putWebCertificate(_ row: WebCertificateRow) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let isOfDomain = row.source == .local || row.source == .acme
         // Its last route may have gone while it was made, or while its name server showed a proof.
         let isResting =
@@ -177,8 +168,6 @@ extension Applier {
     }
 
     func setWebFronts(_ change: SetWebFronts) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         guard try StateView(db: db).webFronts() != change.fronts ?? WebFronts() else { return .done(.unchanged) }
         if let fronts = change.fronts, !fronts.isEmpty {
             try db.run(
@@ -191,8 +180,6 @@ extension Applier {
     }
 
     func setACME(_ change: SetACME) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         // Another authority does not know the account, and has refused nothing. What the one before gave serves until it has.
         let before = try StateView(db: db).acme()
         let isOther = before != nil && change.settings != nil && before?.directory != change.settings?.directory

@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-/// Unfinished ACME orders, and the renewal times that the certificate authority suggests. Stored from feature level 6 on.
+/// Unfinished ACME orders, and the renewal times that the certificate authority suggests.
 enum WebRenewalTable {
     static let statements = """
         CREATE TABLE IF NOT EXISTS web_certificate_renewals (
@@ -16,14 +16,9 @@ enum WebRenewalTable {
     static let tables = [("web_certificate_renewals", "name")]
 }
 
-extension WebCertificateRow {
-    var level: FeatureLevel { sealedOrder == nil && renewAt == nil && renewalCheckAt == nil ? .level5 : .level6 }
-}
-
 extension Applier {
     func putRenewal(of row: WebCertificateRow) throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
-        guard row.level == .level6 else {
+        guard row.sealedOrder != nil || row.renewAt != nil || row.renewalCheckAt != nil else {
             return try db.run("DELETE FROM web_certificate_renewals WHERE name = ?", [row.name])
         }
         try db.run(
@@ -32,14 +27,12 @@ extension Applier {
     }
 
     func deleteOrphanedRenewals() throws {
-        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run("DELETE FROM web_certificate_renewals WHERE name NOT IN (SELECT name FROM web_certificates)")
     }
 
     /// Keeps the ACME account unless the new settings cannot use it: authorities limit new accounts, and CAA records can pin one.
     func updateACMEAccount(from old: ACMESettings?, to new: ACMESettings?) throws {
         let deletion = "DELETE FROM web_certificates WHERE source = 'account'"
-        guard try StateMachine.level(db) >= .level6 else { return try db.run(deletion) }
         guard let new else {
             // This is the way to replace an account that the authority has deactivated.
             return try db.run("\(deletion) AND fault IS NOT NULL")

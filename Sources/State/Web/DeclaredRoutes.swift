@@ -28,8 +28,7 @@ extension StateView {
 
     /// The addresses that the app declares, and those that it has yet to give up. Sorted.
     public func ownedRoutes(of key: ObjectKey, onlyPending: Bool = false) throws -> [WebAddress] {
-        guard try StateMachine.level(db) >= .level7 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT domain, path FROM declared_routes WHERE namespace = ? AND app = ? AND pending >= ? ORDER BY 1, 2",
             [key.namespace, key.name, onlyPending]
         ).map { WebAddress(domain: $0.text("domain"), path: $0.text("path")) }
@@ -38,8 +37,7 @@ extension StateView {
     /// The apps whose release has the address. There are two only after an automatic rollback, which cannot be rejected;
     /// the one whose route is written comes first.
     public func routeOwners(_ address: WebAddress) throws -> [ObjectKey] {
-        guard try StateMachine.level(db) >= .level7 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT namespace, app FROM declared_routes WHERE domain = ? AND path = ? ORDER BY pending, namespace, app",
             [address.domain, address.storedPath]
         ).map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("app")) }
@@ -53,7 +51,7 @@ extension StateView {
         guard let holder, holder != key else { return nil }
         return Problem(
             .conflict, "`\(address)` already routes to app `\(holder.name)`: nothing was changed",
-            hint: "delete the existing route first: hivemind route rm \(address)")
+            hint: "delete the existing route first: hivemind route rm \(address)\(holder.namespaceFlag)")
     }
 
     /// The index of the last command that changed the app or its rollout; 0 if its events were compacted.

@@ -63,7 +63,6 @@ extension Applier {
 
     /// Changes every declared route of a namespace that may name an app, in all kept releases.
     func editDeclaredRoutes(naming app: ObjectKey, _ edit: (WebRouteSpec) -> WebRouteSpec) throws {
-        guard try StateMachine.level(db) >= .level7 else { return }
         func edited(_ service: ServiceSpec) -> ServiceSpec {
             var result: ServiceSpec = service
             for (place, route) in (service.routes ?? []).enumerated() { result.routes?[place].spec = edit(route.spec) }

@@ -76,7 +76,7 @@ public struct WebCertificateRow: Hashable, Codable, Sendable {
     public var triedAt: Timestamp
     /// The authority wants to hear nothing of it before.
     public var retryAt: Timestamp?
-    /// The URL and private key of an unfinished ACME order, encrypted. Needs feature level 6, as the next two do.
+    /// The URL and private key of an unfinished ACME order, encrypted.
     public var sealedOrder: String?
     /// A time within the renewal window that the authority suggests (RFC 9773).
     public var renewAt: Timestamp?
@@ -108,7 +108,6 @@ public struct WebCertificateRow: Hashable, Codable, Sendable {
             startsAt: row.optionalTime("starts_at"), endsAt: row.optionalTime("ends_at"),
             fault: row.optionalText("fault"), faults: row.integer("faults"), triedAt: row.time("tried_at"),
             retryAt: row.optionalTime("retry_at"))
-        guard row.hasColumn("sealed_order") else { return }
         sealedOrder = row.optionalText("sealed_order")
         renewAt = row.optionalTime("renew_at")
         renewalCheckAt = row.optionalTime("check_at")
@@ -208,41 +207,34 @@ enum WebTimesTable {
     static let tables = [("web_certificate_times", "name")]
 }
 
-// Kept from feature level 5 on.
 extension StateView {
     /// By address.
     /// - Parameter namespace: nil for all.
     public func webRoutes(namespace: String? = nil) throws -> [WebRouteRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT * FROM web_routes WHERE namespace = coalesce(?, namespace) ORDER BY domain, path", [namespace]
         ).map(WebRouteRow.init)
     }
 
     /// The routes whose own app this is, by address.
     public func webRoutes(to app: ObjectKey) throws -> [WebRouteRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             "SELECT * FROM web_routes WHERE namespace = ? AND app = ? ORDER BY domain, path", [app.namespace, app.name]
         ).map(WebRouteRow.init)
     }
 
     public func webRoute(_ address: WebAddress) throws -> WebRouteRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
+        try db.row(
             "SELECT * FROM web_routes WHERE domain = ? AND path = ?", [address.domain, address.storedPath]
         ).map(WebRouteRow.init)
     }
 
     public func webCertificates() throws -> [WebCertificateRow] {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return [] }
-        let columns = level >= .level6 ? ", r.sealed_order, r.renew_at, r.check_at" : ""
-        let renewals = level >= .level6 ? "LEFT JOIN web_certificate_renewals r ON r.name = c.name" : ""
-        return try db.rows(
+        try db.rows(
             """
-            SELECT c.*, t.starts_at, t.retry_at\(columns) FROM web_certificates c
-            LEFT JOIN web_certificate_times t ON t.name = c.name \(renewals)
+            SELECT c.*, t.starts_at, t.retry_at, r.sealed_order, r.renew_at, r.check_at FROM web_certificates c
+            LEFT JOIN web_certificate_times t ON t.name = c.name
+            LEFT JOIN web_certificate_renewals r ON r.name = c.name
             ORDER BY c.name
             """
         ).map(WebCertificateRow.init)
@@ -250,8 +242,7 @@ extension StateView {
 
     /// By namespace and name.
     public func givenCertificates() throws -> [GivenCertificate] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows(
+        try db.rows(
             """
             SELECT r.namespace AS namespace, r.secret AS secret, max(s.version) AS version
             FROM (SELECT DISTINCT namespace, json_extract(spec, '$.certificate') AS secret FROM web_routes) r
@@ -266,15 +257,13 @@ extension StateView {
     }
 
     public func acme() throws -> ACMESettings? {
-        guard try StateMachine.level(db) >= .level5,
-            let text = try db.row("SELECT value FROM settings WHERE name = ?", [WebTables.acme])?.text("value")
+        guard let text = try db.row("SELECT value FROM settings WHERE name = ?", [WebTables.acme])?.text("value")
         else { return nil }
         return try JSON.decodeExact(ACMESettings.self, from: Data(text.utf8))
     }
 
     public func webFronts() throws -> WebFronts {
-        guard try StateMachine.level(db) >= .level5,
-            let text = try db.row("SELECT value FROM settings WHERE name = ?", [WebTables.fronts])?.text("value")
+        guard let text = try db.row("SELECT value FROM settings WHERE name = ?", [WebTables.fronts])?.text("value")
         else { return WebFronts() }
         return try JSON.decodeExact(WebFronts.self, from: Data(text.utf8))
     }

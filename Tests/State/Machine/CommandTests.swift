@@ -224,7 +224,8 @@ import Testing
                 ChangeRecords([
                     ChangeRecords.Item(
                         kind: "k", name: "a", value: "{}", sealed: "AA==", condition: .absent,
-                        label: RecordLabel(namespace: "n", owner: "node:a", limits: RecordLimits(keepNewest: 5))),
+                        label: RecordLabel(
+                            namespace: "n", owner: "node:a", level: 6, limits: RecordLimits(keepNewest: 5))),
                     ChangeRecords.Item(kind: "k", name: "b", condition: .version(3)),
                 ])),
         ]

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 import Expectations
+import GRDB
 import Model
-import Store
 import Testing
+
+@testable import Store
 
 @Suite struct FeatureRecordTests {
     private static let notes: RecordType<ObjectKey, String> = type()
     private static let revisions: RecordType<ObjectPart, NoValue> = RecordType(
-        "helm_revision", coding: .exact, level: .level6)
+        "helm_revision", coding: .exact)
 
     private static func type(
         _ kind: String = "note", format: Int = 1, limits: RecordLimits = RecordLimits(), owner: RecordOwner? = nil
     ) -> RecordType<ObjectKey, String> {
-        RecordType(kind, coding: .exact, level: .level6, format: format, limits: limits, owner: { _ in owner })
+        RecordType(kind, coding: .exact, format: format, limits: limits, owner: { _ in owner })
     }
 
     private func key(_ name: String, in namespace: String = "team") -> ObjectKey {
@@ -21,29 +23,10 @@ import Testing
 
     private func change(_ items: ChangeRecords.Item...) -> Change { .changeRecords(ChangeRecords(items)) }
 
-    private func cluster(at level: FeatureLevel) throws -> StateFixture {
-        let fixture = try StateFixture()
-        var node = StateFixture.node("node1", subnet: "10.210.0.0/24")
-        node.version = BuildInfo.version
-        try fixture.apply([.putNode(node), .raiseLevel(RaiseLevel(level: level))])
-        return fixture
-    }
-
-    private func thousandRevisions(in namespace: String) throws -> Change {
-        let release = key("web", in: namespace)
-        let items = try (1...1000).map { try Self.revisions.put(ObjectPart(release, "\($0)"), NoValue()) }
-        return .changeRecords(ChangeRecords(items))
-    }
-
-    @Test(arguments: [FeatureLevel.level6, .level7])
-    func `a failed condition leaves every record of the command unchanged`(level: FeatureLevel) throws {
+    @Test func `a failed condition leaves every record of the command unchanged`() throws {
         let (notes, a, b) = (Self.notes, key("a"), key("b"))
         let create = change(try notes.put(a, "1", sealed: "s", over: nil))
-        let old = try StateFixture()
-        #expect(try old.refusal(create) != nil, "needs feature level 6")
-        #expect(try old.state.read { try $0.list(notes) }.isEmpty)
-
-        let fixture = try cluster(at: level)
+        let fixture = try StateFixture()
         try expectEqual(fixture.apply(create).outcome, .done(.created))
         let first = try #require(try fixture.state.read { try $0.get(notes, a) })
         try fixture.apply(change(try first.replaced(by: "2")))
@@ -56,17 +39,8 @@ import Testing
         try expectEqual(fixture.state.read { try $0.list(notes, after: first.version) }.map(\.key), [b])
     }
 
-    @Test func `full namespaces block another one only below level 7`() throws {
-        let fixture = try cluster(at: .level6)
-        for number in 1...5 { try fixture.apply(try thousandRevisions(in: "team\(number)")) }
-        let sixth = try thousandRevisions(in: "team6")
-        try expectEqual(fixture.refusal(sixth)?.detail, "limit of 5000 helm_revision records reached")
-        try fixture.rise()
-        try expectEqual(fixture.refusal(sixth), nil)
-    }
-
     @Test func `limits reject only growth, by namespace and by cluster`() throws {
-        let fixture = try cluster(at: .level7)
+        let fixture = try StateFixture()
         let large = String(repeating: "x", count: FeatureRecord.bytesMax)
         try expectEqual(fixture.refusal(change(try Self.notes.put(key("a"), large)))?.code, .badRequest)
         for name in ["a", "b", "c"] { try fixture.apply(change(try Self.notes.put(key(name), ""))) }
@@ -83,9 +57,8 @@ import Testing
         try expectEqual(fixture.state.read { try $0.list(tight, in: "team") }.map(\.key.name), ["a", "c", "d"])
     }
 
-    @Test(arguments: [FeatureLevel.level6, .level7])
-    func `the change set names the records that were written, deleted and dropped`(level: FeatureLevel) throws {
-        let fixture = try cluster(at: level)
+    @Test func `the change set names the records that were written, deleted and dropped`() throws {
+        let fixture = try StateFixture()
         let recent = Self.type(limits: RecordLimits(keepNewest: 2))
         for name in ["a", "b"] { try fixture.apply(change(try recent.put(key(name), ""))) }
         let last = change(
@@ -98,7 +71,7 @@ import Testing
     }
 
     @Test func `namespaces with many records leave the reserve to one with few`() throws {
-        let fixture = try cluster(at: .level7)
+        let fixture = try StateFixture()
         let notes = Self.type(limits: RecordLimits(perNamespace: 25, perCluster: 100))
         func fill(_ namespace: String) throws -> Int {
             var count = 0
@@ -108,9 +81,8 @@ import Testing
         try expectEqual(["a", "b", "c", "d", "e"].map(fill), [25, 25, 4, 4, 3])
     }
 
-    @Test(arguments: [FeatureLevel.level6, .level7])
-    func `a busy namespace displaces the history of another only below level 7`(level: FeatureLevel) throws {
-        let fixture = try cluster(at: level)
+    @Test func `a busy namespace does not displace the history of another`() throws {
+        let fixture = try StateFixture()
         let history = Self.type(limits: RecordLimits(keepNewest: 20))
         let start = UInt64(fixture.log.count)
         try fixture.apply(change(try history.put(key("a", in: "quiet"), "")))
@@ -119,8 +91,8 @@ import Testing
             try fixture.state.read { try $0.hasDropped(history, in: namespace, after: index) }
         }
         try expectEqual(fixture.state.read { try $0.list(history, in: "team").count }, 20)
-        try expectEqual(fixture.state.read { try $0.list(history, in: "quiet").count }, (level == .level7 ? 1 : 0))
-        try expectEqual(hasDropped("quiet", after: start), (level == .level6))
+        try expectEqual(fixture.state.read { try $0.list(history, in: "quiet").count }, 1)
+        #expect(try !hasDropped("quiet", after: start))
         for namespace in ["team", nil] {
             #expect(try hasDropped(namespace, after: start + 30))
             #expect(try !hasDropped(namespace, after: start + 31))
@@ -128,7 +100,7 @@ import Testing
     }
 
     @Test func `a history stays bounded with any number of namespaces, and reports what it has dropped`() throws {
-        let fixture = try cluster(at: .level7)
+        let fixture = try StateFixture()
         let history = Self.type(limits: RecordLimits(keepNewest: 10))
         let start = UInt64(fixture.log.count)
         try fixture.apply(try (1...120).map { change(try history.put(key("a", in: "team\($0)"), "")) })
@@ -137,21 +109,24 @@ import Testing
         #expect(try fixture.state.read { try !$0.hasDropped(history, in: "team21", after: start + 20) })
     }
 
-    @Test func `changes that level 6 has dropped stay dropped for a watch at level 7`() throws {
-        let fixture = try cluster(at: .level6)
+    @Test func `changes that level 6 has dropped stay dropped for a watch after the migration`() throws {
+        let fixture = try StateFixture()
         let changes = Self.type("resource_change", limits: RecordLimits(keepNewest: 1000))
         let first = try fixture.apply(change(try changes.put(key("first"), ""))).version
         try fixture.apply(.changeRecords(ChangeRecords(try (1...1000).map { try changes.put(key("n\($0)"), "") })))
-        try fixture.rise()
+        try fixture.state.database.write { db in
+            // That level kept no note of what it dropped.
+            try db.run("DELETE FROM feature_records WHERE kind = 'horizon'")
+            try RecordHorizon.addForLevel6(db)
+        }
         #expect(try fixture.state.read { try $0.hasDropped(changes, in: "team", after: first - 1) })
         #expect(try fixture.state.read { try !$0.hasDropped(changes, in: "team", after: first) })
     }
 
     @Test func `an unreadable or newer record fails its own key and not the list`() throws {
-        let fixture = try cluster(at: .level7)
-        let numbers = RecordType<ObjectKey, Int>("note", coding: .exact, level: .level6)
+        let fixture = try StateFixture()
+        let numbers = RecordType<ObjectKey, Int>("note", coding: .exact)
         let newer = change(try Self.type(format: 2).put(key("newer"), ""))
-        expectEqual(newer.level, .level7)
         try fixture.apply([newer, change(try numbers.put(key("broken"), 1), try Self.notes.put(key("good"), "x"))])
 
         let list = try fixture.state.read { try $0.list(Self.notes) }
@@ -167,7 +142,7 @@ import Testing
     }
 
     @Test func `a record is deleted with its owner, and with its owner's owner`() throws {
-        let fixture = try cluster(at: .level7)
+        let fixture = try StateFixture()
         let (data, renamed) = (key("data"), key("renamed"))
         let token = APITokenRow(
             id: "t", name: "", hash: "00", role: .viewer, namespace: nil, createdAt: fixture.now,
@@ -204,21 +179,24 @@ import Testing
         }
     }
 
-    @Test func `a command of level 6 has no labels, and gets the same ones before and after the level rises`()
+    @Test(arguments: [nil, 6, 7] as [Int?])
+    func `an old log entry gets the same row with the label of an old level as without a label`(level: Int?)
         async throws
     {
-        let labelled = change(try Self.revisions.put(ObjectPart(key("web"), "1"), NoValue(), sealed: "AA=="))
-        let plain = try #require(labelled.withoutRecordLabels)
-        let bytes = try Command(at: Timestamp(milliseconds: 1), change: plain).encoded()
-        let body = #"{"items":[{"condition":{"none":{}},"kind":"helm_revision","name":"team/web/1","sealed":"AA==","#
-        #expect(String(decoding: bytes, as: UTF8.self).hasSuffix(body + #""value":"{}"}],"keepNewest":{}}"#))
+        var item = try Self.revisions.put(ObjectPart(key("web"), "1"), NoValue())
+        item.label = level.map { RecordLabel(namespace: "team", owner: "record:helm_release:team/web", level: $0) }
+        let fixture = try StateFixture()
+        let bytes = try Command(at: fixture.now, change: change(item)).encoded()
+        expectEqual(String(decoding: bytes, as: UTF8.self).contains("\"level\":\(level ?? 8)"), level != nil)
+        try fixture.apply(try Command(decoding: bytes).change)
+        let rows = try await fixture.state.query("SELECT namespace, owner, format FROM feature_records").rows
+        expectEqual(rows, [[.text("team"), .text("record:helm_release:team/web"), .integer(1)]])
+    }
 
-        let rise = Change.raiseLevel(RaiseLevel(level: .level7))
-        for order in [[plain, rise], [rise, plain]] {
-            let fixture = try cluster(at: .level6)
-            try fixture.apply(order)
-            let rows = try await fixture.state.query("SELECT namespace, owner, format FROM feature_records").rows
-            expectEqual(rows, [[.text("team"), .text("record:helm_release:team/web"), .integer(1)]])
-        }
+    @Test func `a write needs the level of its type`() throws {
+        let new = RecordType<ObjectKey, String>("new", coding: .exact, level: .level9)
+        let old = try Self.notes.put(key("a"), "")
+        expectEqual(change(old, new.delete(key("a"))).level, .previous)
+        try expectEqual(change(old, new.put(key("a"), "")).level, .level9)
     }
 }

@@ -42,18 +42,16 @@ import Testing
         return Set(grown.keys).subtracting(["events", "timeline"])
     }
 
-    /// Level 6 must keep the growth of `table`, because its members may run 0.3.0 and must all have the same rows.
-    private func expectNoGrowth(of table: String, _ round: (F, Int) throws -> Void) throws {
-        #expect(try growingTables(at: .level6, round).contains(table))
-        try expectEqual(growingTables(at: .newest, round), [])
+    private func expectNoGrowth(_ round: (F, Int) throws -> Void) throws {
+        for level in FeatureLevel.allCases { try expectEqual(growingTables(at: level, round), []) }
     }
 
     @Test func `restarts of an app without tasks`() throws {
-        try expectNoGrowth(of: "specs") { fixture, _ in try fixture.apply(.restartApp(AppChange(app: shop))) }
+        try expectNoGrowth { fixture, _ in try fixture.apply(.restartApp(AppChange(app: shop))) }
     }
 
     @Test func `new values of a config`() throws {
-        try expectNoGrowth(of: "specs") { fixture, number in
+        try expectNoGrowth { fixture, number in
             var web = F.service("web")
             web[.config] = [FileSpec(name: "shop.conf", target: "/conf")]
             var put = PutApp(spec: AppSpec(key: shop, services: [web]))
@@ -64,7 +62,7 @@ import Testing
     }
 
     @Test func `blue-green rollouts that never get a task`() throws {
-        try expectNoGrowth(of: "quiet_generations") { fixture, number in
+        try expectNoGrowth { fixture, number in
             var web = F.service("web", image: "new:\(number)")
             web.update = UpdateRules(mode: .blueGreen)
             try fixture.apply(F.put("shop", [web]))
@@ -72,7 +70,7 @@ import Testing
     }
 
     @Test func `superseded rollouts with new service names`() throws {
-        try expectNoGrowth(of: "services") { fixture, number in
+        try expectNoGrowth { fixture, number in
             try fixture.apply(F.put("shop", [F.service("web\(number)")]))
         }
     }
@@ -96,7 +94,7 @@ import Testing
     }
 
     @Test func `autoscaled services that leave their app`() throws {
-        try expectNoGrowth(of: "autoscalers") { fixture, number in
+        try expectNoGrowth { fixture, number in
             try fixture.apply(F.put("shop", [F.service("web\(number)")]))
             try fixture.endRollout("shop", .succeeded)
             let rule = AutoscaleRequest(min: 1, max: 2, cpuPercent: 70)
@@ -117,7 +115,7 @@ import Testing
     }
 
     @Test func `renames of an app with a delivered alert`() throws {
-        try expectNoGrowth(of: "notify_alerts") { fixture, number in
+        try expectNoGrowth { fixture, number in
             let name = number == 1 ? "shop" : "shop\(number - 1)"
             let target = NotifyTargetRow(
                 name: "t", kind: .webhook, host: "h", sealedURL: "AA==", createdAt: fixture.now, events: [.alerts])

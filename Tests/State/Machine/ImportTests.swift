@@ -285,6 +285,18 @@ import Testing
         try expectEqual(live.refusal(again)?.detail.contains("already has the app `shop`"), true)
     }
 
+    @Test func `a copy does not offer the fixes of the original`() throws {
+        let live = try cluster()
+        let restart = FixAction(.appRestart, Self.shop)
+        try done(F.put("shop", [F.service("web")]), in: live)
+        try live.endRollout("shop", .failed(Reason(.crashLoop, "keeps ending", advice: "\(restart)"), task: nil))
+        let scope = ImportDraft.Scope.copy(apps: ["shop"], secrets: [], from: "default", into: "drill")
+        try done(try stage(try draft(of: live, scope, for: live), in: live), in: live)
+        let copied = try live.state.read { try $0.rollout(app: ObjectKey(namespace: "drill", name: "shop")) }
+        try expectEqual(live.rollout("shop")?.reason?.actions, [restart])
+        expectEqual(copied?.reason?.advice, nil)
+    }
+
     @Test func `the hook of a copy keeps the limits of its author, although its command changes`() throws {
         let live = try cluster()
         var spec = F.service("web")
@@ -350,7 +362,7 @@ import Testing
         #expect(volumes.compactMap(\.data?.fault).isEmpty)
     }
 
-    @Test func `a state of an earlier feature level can be imported`() throws {
+    @Test func `a state of the previous feature level can be imported`() throws {
         let (old, new) = (try F(), try cluster())
         try done(.putVolume(PutVolume(volume: ObjectKey(name: "data"), node: old.node)), in: old)
         try done(F.put("shop", [F.service("web", volumes: ["data"])]), in: old)

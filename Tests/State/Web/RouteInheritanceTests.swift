@@ -12,7 +12,6 @@ import Testing
         var node = StateFixture.node("node1", subnet: "10.210.0.0/24")
         node.version = BuildInfo.version
         try fixture.apply(.putNode(node))
-        try fixture.apply(.raiseLevel(RaiseLevel(level: .level8)))
         for name in ["web", "api"] {
             let spec = AppSpec(key: ObjectKey(name: name), services: [ServiceSpec(name: name, image: "web:1")])
             try fixture.apply(.putApp(PutApp(spec: spec)))

@@ -136,10 +136,9 @@ import Testing
         #expect(try goals().isEmpty)
     }
 
-    @Test func `what stands in front is believed until somebody says otherwise, and no older level knows it`() throws {
+    @Test func `what stands in front is believed until somebody says otherwise`() throws {
         let fixture = try StateFixture()
         let fronts = WebFronts(trustedIps: [try #require(IPSubnet("10.0.0.0/8"))])
-        #expect(try fixture.refusal(.setWebFronts(SetWebFronts(fronts: fronts))) != nil)
         try fixture.rise()
         for (wanted, outcome) in [
             (fronts, .changed), (fronts, .unchanged), (nil, .changed), (WebFronts(), .unchanged),
@@ -310,8 +309,6 @@ import Testing
         let plain = WebCertificateRow(name: "a.example", source: .local, sealed: "AA==", triedAt: fixture.now)
         var row = plain
         (row.sealedOrder, row.renewAt, row.renewalCheckAt) = ("AQ==", fixture.now + 2, fixture.now + 1)
-        expectEqual(Change.putWebCertificate(plain).level, .level5)
-        expectEqual(Change.putWebCertificate(row).level, .level6)
         for stored in [row, plain] {
             try fixture.apply(.putWebCertificate(stored))
             try expectEqual(fixture.state.read { try $0.webCertificates() }, [stored])
