@@ -25,11 +25,12 @@ private func settledCommit(_ socket: String) async throws -> Int {
     _ = try await APIQuestion.text("GET", "/ready", body: nil, socket: socket)
     let rows = try await APIQuestion.ask("GET", "/v1/nodes?consistency=local", body: nil, socket: socket).items
     let view = try await APIQuestion.ask("GET", "/v1/cluster", body: nil, socket: socket)
-    let versions = rows.map { FeatureLevel.known(to: $0["version"].string ?? "") }
-    guard let level = versions.min() else { throw TestFailure("no node is registered") }
-    // Voters are added and the level rises only while all nodes are ready. Release 0.1.0 does not report the level.
+    let versions = rows.map { $0["version"].string ?? "" }
+    guard !versions.isEmpty else { throw TestFailure("no node is registered") }
+    let level = FeatureLevel.allCases.last { versions.allSatisfy($0.isKnown) }
+    // Voters are added and the level rises only while all nodes are ready.
     if rows.allSatisfy({ $0["state"].string == "ready" }) {
-        if let current = view["feature_level"].int, current < level.rawValue {
+        if let level, let current = view["feature_level"].int, current < level.rawValue {
             throw TestFailure("the feature level is \(current), not \(level.rawValue)")
         }
         let voters = rows.count { $0["role"].string == "voter" }

@@ -70,7 +70,7 @@ extension Services {
         Bootstrap(
             core: core, state: state, log: log,
             cluster: identity.joined == nil
-                ? InitializeCluster(clusterID: identity.clusterID, ranges: addresses.ranges) : nil,
+                ? InitializeCluster(clusterID: identity.clusterID, ranges: addresses.ranges, level: .newest) : nil,
             ranges: addresses.isMoving ? addresses.ranges : nil,
             succession: identity.formerClusterID.map {
                 SucceedCluster(clusterID: identity.clusterID, previousClusterID: $0)

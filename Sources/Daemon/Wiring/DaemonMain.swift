@@ -26,6 +26,7 @@ public enum DaemonMain {
         let log = makeLogger(configuration)
         raiseFileLimit()
         umask(0o027)
+        if UpgradeProcess.isTest { try DirectUpgrade.refuse(dataDirectory: configuration.dataDirectory) }
         try await UpgradeProcess.begin(dataDirectory: configuration.dataDirectory, log: log)
         let lock = try DirectoryLock(configuration.dataDirectory)
         if let path = configuration.dockerSocketPath { try SocketFile.requireFree(path) }
@@ -52,6 +53,7 @@ public enum DaemonMain {
         _ log: Logger
     ) async throws -> Bool {
         try IdentityChange.finish(configuration.dataDirectory)
+        try await DirectUpgrade.prepare(NodeDirectory(configuration.dataDirectory, lock: lock), log: log)
         let listed = try configuration.peersFile.map { path in
             try PeerConfiguration.load(path: path, nodeName: configuration.nodeName ?? NodeIdentity.hostName())
         }

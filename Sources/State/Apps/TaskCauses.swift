@@ -2,19 +2,6 @@
 internal import GRDB
 internal import Model
 
-/// The causes of the reasons of tasks, incidents and rollouts.
-enum TaskCauseColumns {
-    static let statements = """
-        ALTER TABLE tasks ADD COLUMN reason_cause TEXT;
-        ALTER TABLE tasks ADD COLUMN reason_subject TEXT;
-        ALTER TABLE task_incidents ADD COLUMN reason_cause TEXT;
-        ALTER TABLE task_incidents ADD COLUMN reason_subject TEXT;
-        ALTER TABLE rollouts ADD COLUMN reason_cause TEXT;
-        ALTER TABLE rollouts ADD COLUMN reason_subject TEXT;
-
-        """
-}
-
 extension Applier {
     /// Completes a reason that was just written to a task's row.
     func recordCause(of reason: Reason?, inTask task: TaskID) throws {

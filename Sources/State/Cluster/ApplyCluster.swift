@@ -8,10 +8,18 @@ extension Applier {
     func initializeCluster(_ change: InitializeCluster) throws -> Applied.Outcome {
         let meta = try StateMachine.meta(db)
         guard meta.clusterID.isEmpty else { return .done(.unchanged) }
+        let level: FeatureLevel? = change.level.flatMap(FeatureLevel.init(rawValue:))
+        // This node would apply the following entries at another level than the other members did.
+        guard level != nil || meta.configuration.membership.members.count < 2 else {
+            throw StateMachine.Failure(
+                description: "another version started this cluster's log, so this one cannot apply it from the first "
+                    + "entry; run the version of the other nodes here until this node has caught up")
+        }
         try db.run(
             "UPDATE meta SET cluster_id = ?, container_range = ?, virtual_range = ? WHERE id = 1",
             [change.clusterID, change.ranges.containers.description, change.ranges.virtual.description])
         note(.cluster, "", "membership", .created, version: meta.configuration.index)
+        if let level, level > meta.level { try raise() }
         return .done(.created)
     }
 
@@ -52,18 +60,16 @@ extension Applier {
         // Judged here, at one position of the log: a node that is let in at the same time is seen, or sees the new level.
         let behind = change.level.oldNodes(among: try view.nodes(), meta.configuration.membership)
         guard behind.isEmpty else { return .refused(LevelGap(change.level, since: meta.level, behind).problem) }
-        for step in Schema.steps where step.level > meta.level && step.level <= change.level {
-            try db.execute(sql: step.statements)
-        }
-        if change.level >= .level7, meta.level < .level7 { try Schema.convertForLevel7(db) }
-        try db.run("UPDATE meta SET schema_version = ? WHERE id = 1", [change.level.rawValue])
-        if change.level >= .level7, meta.level < .level7 { try identifyVolumes() }
-        if change.level >= .level9, meta.level < .level9 { try Level9Migration.run(self) }
+        try raise()
+        return .done(.changed)
+    }
+
+    private func raise() throws {
+        try Schema.raise(self)
         touched.nodes = true
         // What a level adds to them is new to their nodes.
         let living = "SELECT id FROM tasks WHERE state NOT IN ('stopped', 'failed') ORDER BY id"
         touched.tasks = Set(try db.rows(living).map { TaskID($0.text("id")) })
-        return .done(.changed)
     }
 
     // MARK: - Network
@@ -71,7 +77,6 @@ extension Applier {
     func setNetwork(_ change: SetNetwork) throws -> Applied.Outcome {
         let view = StateView(db: db)
         let meta = try view.meta()
-        guard meta.level >= .level5 else { return .refused(LevelGap(.level5, since: meta.level, []).problem) }
         var isChanged = false
         if let port = change.overlayPort, port != (try view.settings()).overlayPort {
             if let refusal = try view.settings().refusalWhileEncrypting { return .refused(refusal) }

@@ -109,7 +109,6 @@ private struct ApplyBatch {
     private var term: UInt64
     private var logTime: Timestamp
     private var eventsCompacted: UInt64
-    private var level: FeatureLevel
 
     /// Old events and requests go at every index divisible by this: at the same indexes on every replica, whatever its
     /// batches are, and not with every command.
@@ -125,7 +124,6 @@ private struct ApplyBatch {
         term = UInt64(bitPattern: row[1])
         logTime = Timestamp(milliseconds: row[2])
         eventsCompacted = UInt64(bitPattern: row[3])
-        level = try StateMachine.level(db)
     }
 
     mutating func apply(
@@ -165,12 +163,10 @@ private struct ApplyBatch {
             return Applied(index: applied, version: index, outcome: outcome)
         }
         applier.begin(index: applied, now: logTime)
-        let edit: ObjectEdit? = level >= .level7 ? command.edit : nil
-        let conflict: Problem? = try edit.flatMap { try ObjectEditTable.refusal(of: $0, db) }
+        let conflict: Problem? = try command.edit.flatMap { try ObjectEditTable.refusal(of: $0, db) }
         let outcome: Applied.Outcome = try conflict.map { .refused($0) } ?? self.outcome(of: command.change)
-        if case .raiseLevel = command.change { level = try StateMachine.level(db) }
         if case .done(let effect) = outcome {
-            if let edit, effect != .unchanged { try ObjectEditTable.record(edit, at: applied, db) }
+            if let edit = command.edit, effect != .unchanged { try ObjectEditTable.record(edit, at: applied, db) }
             if let act = command.act { try applier.audit(carried: act) }
             let events = applier.events.take()
             for event in events { try event.insert(into: db) }
@@ -179,16 +175,16 @@ private struct ApplyBatch {
             touched.events += events
             touched.changes.append(command.change)
         }
-        if let request = command.request, try !mayPass(outcome) {
+        if let request = command.request, !mayPass(outcome) {
             try Requests.remember(db, request: request, index: applied, at: logTime, outcome)
         }
         return Applied(index: applied, outcome: outcome)
     }
 
-    /// Whoever says the same request again after "later" means it anew. Kept so from feature level 5 on.
-    private func mayPass(_ outcome: Applied.Outcome) throws -> Bool {
-        guard case .refused(let problem) = outcome, problem.code == .busy else { return false }
-        return try StateMachine.level(db) >= .level5
+    /// A request that was rejected as `busy` is not remembered, so that the caller can repeat it.
+    private func mayPass(_ outcome: Applied.Outcome) -> Bool {
+        guard case .refused(let problem) = outcome else { return false }
+        return problem.code == .busy
     }
 
     /// A command that fails half way leaves nothing; a refusal is a value, an error stops the node.
@@ -236,8 +232,10 @@ private struct ApplyBatch {
         try Requests.trim(db, index: applied, now: logTime)
         try Applier.forgetExpiredUploads(db, now: logTime)
         try Applier.forgetIdleImports(db, now: logTime)
-        if applied % 4_096 == 0 { try Applier.trimTimeline(db) }
-        if applied % 4_096 == 0, level >= .level7 { try ObjectEditTable.trim(db) }
+        if applied % 4_096 == 0 {
+            try Applier.trimTimeline(db)
+            try ObjectEditTable.trim(db)
+        }
         let through = max(applied - min(applied, StateMachine.eventIndexesKept), try lastSurplusEventIndex())
         guard through > eventsCompacted else { return }
         try db.run("DELETE FROM events WHERE log_index <= ?", [Int64(bitPattern: through)])
@@ -252,7 +250,7 @@ private struct ApplyBatch {
             return try db.row(sql, [Int64(count)])?.index("log_index") ?? 0
         }
         let share = StateMachine.eventsKept / StateMachine.eventIndexesKept * Self.trimIndexes
-        guard level >= .level7, try index(skipping: share) > applied - Self.trimIndexes else { return 0 }
+        guard try index(skipping: share) > applied - Self.trimIndexes else { return 0 }
         return try index(skipping: StateMachine.eventsKept)
     }
 }

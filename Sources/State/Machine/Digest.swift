@@ -7,7 +7,7 @@ internal import Model
 /// SHA-256 over everything replicated, at one applied index: equal on members that applied the same entries.
 ///
 /// Independent of how SQLite lays out the file: tables in the order of the schema, rows in the order of their keys, each
-/// value with its type and length. From feature level 7 on it leaves out text for people (`Prose`).
+/// value with its type and length. It leaves out text for people (`Prose`).
 public struct StateDigest: Hashable, Sendable, CustomStringConvertible {
     /// Applied index it stands for.
     public var index: UInt64
@@ -60,11 +60,10 @@ extension StateDigest {
     init(of db: Database) throws {
         var hash = SHA256()
         var buffer = ValueBuffer()
-        let level = try StateMachine.level(db)
-        for table in Schema.tables(at: level) {
+        for table in Schema.tables(at: try StateMachine.level(db)) {
             buffer.put(text: table.name)
             var selection = "*"
-            if level >= .level7, Prose.columns[table.name] != nil {
+            if Prose.columns[table.name] != nil {
                 let names = try db.makeStatement(sql: "SELECT * FROM \(table.name)").columnNames
                 selection = Prose.selection(of: names, in: table.name)
             }

@@ -12,7 +12,7 @@ public struct OldNode: Hashable, Sendable {
 extension FeatureLevel {
     /// Nodes whose program does not know this level, by name, and members of which nothing is known. Pure.
     public func oldNodes(among nodes: [NodeRow], _ membership: Membership) -> [OldNode] {
-        let old = nodes.filter { Self.known(to: $0.version) < self }.map { OldNode(name: $0.name, version: $0.version) }
+        let old = nodes.filter { !isKnown(to: $0.version) }.map { OldNode(name: $0.name, version: $0.version) }
         let known = Set(nodes.map(\.member))
         let silent = membership.members.filter { !known.contains($0) }.sorted().map { OldNode(name: "member \($0)") }
         return old.sorted { $0.name < $1.name } + silent
@@ -43,12 +43,14 @@ public struct LevelGap: Sendable {
                 ?? "\(node.name) has not reported its version"
         }
         let reasons = old + away.map { "`\($0)` is not responding" }
-        let hint =
+        let advice: Hint =
             if !behind.isEmpty {
-                "upgrade those nodes to \(wanted.release) or later; the feature level rises "
-                    + "automatically once all nodes are upgraded"
+                """
+                upgrade those nodes to \(wanted.release) or later; the feature level rises automatically once all nodes \
+                are upgraded
+                """
             } else if let first = away.first {
-                "start the unreachable node, or remove it: hivemind node rm \(first)"
+                "start the unreachable node, or remove it: \(FixAction(.nodeRemove, [first]))"
             } else {
                 "try again in a few seconds: the feature level is about to rise"
             }
@@ -57,7 +59,7 @@ public struct LevelGap: Sendable {
             "this operation requires feature level \(wanted.rawValue), but the cluster is at "
                 + "level \(present.rawValue)"
                 + (reasons.isEmpty ? "" : ": \(reasons.joined(separator: ", "))"),
-            hint: hint)
+            advice: advice)
     }
 
     /// For a machine that wants to join.

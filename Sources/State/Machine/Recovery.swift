@@ -59,12 +59,10 @@ extension StateMachine {
             if let authority {
                 for table in ["authorities", "join_tokens", "certificates"] { try db.run("DELETE FROM \(table)") }
                 // What opens them went with the old authority.
-                if try StateMachine.level(db) >= .level5 {
-                    for table in ["registry_logins", "secret_versions", "web_certificates", "hub_tokens"] {
-                        try db.run("DELETE FROM \(table)")
-                    }
-                }
-                if try StateMachine.level(db) >= .level6 { try db.run("DELETE FROM web_certificate_renewals") }
+                let sealed: [String] = [
+                    "registry_logins", "secret_versions", "web_certificates", "hub_tokens", "web_certificate_renewals",
+                ]
+                for table in sealed { try db.run("DELETE FROM \(table)") }
                 try db.run(
                     "INSERT INTO authorities VALUES (?, ?, ?, ?, ?)",
                     [

@@ -35,6 +35,8 @@ public final class StateMachine: Sendable {
 
     /// Opens or creates the file at `path`; nil keeps the state in memory (simulation, tests).
     ///
+    /// It converts the state of an old release in place. Check a node's own file with `OldNodeState` first.
+    ///
     /// - Parameter initialMembership: stands at index 0 of a cluster made new. A state that holds any entry or membership
     ///   keeps its own; a node that joins begins with none and learns it from the log.
     /// - Throws: `Failure` when the file is damaged or was written by a newer version.
@@ -63,25 +65,11 @@ public final class StateMachine: Sendable {
             database = try DatabaseQueue(configuration: configuration)
         }
         try database.write { db in
-            let exists = try Bool.fetchOne(
-                db, sql: "SELECT EXISTS (SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = 'meta')")
-            if exists != true {
-                try db.execute(sql: Schema.steps[0].statements)
-                try db.execute(
-                    sql: "INSERT INTO meta VALUES (1, ?, '', '', 0, ?, ?, 0, 0, 0, 0, ?, 0, ?)",
-                    arguments: [
-                        FeatureLevel.first.rawValue, AddressRanges.standard.containers.description,
-                        AddressRanges.standard.virtual.description, Data(Membership(voters: []).encoded()),
-                        MetaRow.downAfterStandard,
-                    ])
-            }
-            do { try db.execute(sql: Schema.completion(at: try StateMachine.level(db))) } catch let error
-                as UnknownLevel
-            {
+            if try db.tableExists("meta") { try StateMigration.migrate(db) } else { try Schema.create(db) }
+            do { _ = try StateMachine.level(db) } catch let error as UnknownLevel {
                 throw Failure(description: "the state was written with \(error); install the version that wrote it")
             }
             let meta = try StateMachine.meta(db)
-            if meta.level >= .level7 { try Schema.convertForLevel7(db) }
             if meta.appliedIndex == 0, meta.configuration.membership.members.isEmpty {
                 try StateMachine.write(ConfigurationPoint(index: 0, membership: initialMembership), db)
             }
@@ -115,7 +103,7 @@ public final class StateMachine: Sendable {
             let containers = IPv4Subnet(row.text("container_range")),
             let virtual = IPv4Subnet(row.text("virtual_range")),
             let membership = Membership(decoding: Array(row["membership"] as Data)),
-            let level = FeatureLevel(rawValue: row.integer("schema_version"))
+            let level = FeatureLevel(logged: row.integer("schema_version"))
         else { throw CorruptRow("meta", "no row, level, ranges or membership") }
         return MetaRow(
             level: level,

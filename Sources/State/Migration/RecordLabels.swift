@@ -37,10 +37,8 @@ extension RecordLabel {
 }
 
 extension FeatureRecordTable {
-    /// Adds and fills the columns of level 7, unless they exist. SQL alone cannot repeat an `ADD COLUMN`.
+    /// Adds and fills the columns of level 7.
     static func addLabels(_ db: Database) throws {
-        let column = "SELECT 1 FROM pragma_table_info('feature_records') WHERE name = 'namespace'"
-        guard try db.row(column) == nil else { return }
         try db.execute(
             sql: """
                 ALTER TABLE feature_records ADD COLUMN namespace TEXT;

@@ -4,12 +4,10 @@ internal import Model
 
 /// A namespace has a tenant when a token that is bound to it may write there.
 enum TenantTable {
-    /// Finds the tenants of an upgraded cluster, and adds nothing when it runs again.
     static let statements = """
         CREATE TABLE IF NOT EXISTS tenant_namespaces (
             namespace TEXT PRIMARY KEY
         ) STRICT, WITHOUT ROWID;
-        INSERT OR IGNORE INTO tenant_namespaces \(ofTokens);
         """
 
     static let tables = [("tenant_namespaces", "namespace")]

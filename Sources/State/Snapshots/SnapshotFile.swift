@@ -31,7 +31,9 @@ enum SnapshotFile {
                     throw SnapshotError(.damaged, "snapshot `\(path)` failed its integrity check: \(verdict)")
                 }
             }
-            do { _ = try StateMachine.level(db) } catch let error as StateMachine.UnknownLevel {
+            let level: Int = try StateMigration.storedLevel(db)
+            guard SnapshotManifest.reads(schema: level) else {
+                let error: StateMachine.UnknownLevel = StateMachine.UnknownLevel(number: level)
                 throw SnapshotError(
                     .newer, "snapshot `\(path)` has \(error)", hint: "install the version that wrote it")
             }

@@ -44,9 +44,10 @@ extension StateMachine {
             try db.execute(sql: "PRAGMA synchronous = FULL")
             defer { db.restoreSynchronous() }
             try source.read { try $0.backup(to: db) }
-            // As when a file is opened: a build that was never released may have written it.
-            try db.execute(sql: Schema.completion(at: try StateMachine.level(db)))
-            if try StateMachine.level(db) >= .level7 { try Schema.convertForLevel7(db) }
+            try db.inTransaction {
+                try StateMigration.migrate(db)
+                return .commit
+            }
             return try StateMachine.meta(db).snapshotMeta
         }
     }

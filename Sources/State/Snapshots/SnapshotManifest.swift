@@ -8,8 +8,10 @@ internal import RaftLog
 public struct SnapshotManifest: Hashable, Sendable {
     public static let format = 1
     /// Those of the states this build reads, for people.
-    public static var schemas: String { "\(FeatureLevel.first.rawValue) to \(FeatureLevel.newest.rawValue)" }
-    public static func reads(schema: Int) -> Bool { FeatureLevel(rawValue: schema) != nil }
+    public static var schemas: String { "\(StateMigration.oldestLevel) to \(FeatureLevel.newest.rawValue)" }
+    public static func reads(schema: Int) -> Bool {
+        (StateMigration.oldestLevel...FeatureLevel.newest.rawValue).contains(schema)
+    }
     /// Of an encoded manifest; one with the most members and removed ids has 70 KiB.
     public static let encodedBytesMax = 256 << 10
 
@@ -38,6 +40,12 @@ public struct SnapshotManifest: Hashable, Sendable {
     }
 
     public var meta: SnapshotMeta { SnapshotMeta(position: position, configuration: configuration) }
+
+    /// Whether a node that installs this snapshot and applies the following entries gets that state.
+    /// Neither a recovery nor a migration is an entry of the log.
+    public func continues(_ state: MetaRow) -> Bool {
+        clusterID == state.clusterID && !StateMigration.isOld(level: schemaVersion)
+    }
 
     /// Unique to the content, and in the order of the log.
     public var name: String {

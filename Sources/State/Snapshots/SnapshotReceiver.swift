@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 internal import RaftLog
 
 /// Receives one snapshot into a store, chunk by chunk in order. What arrived survives a restart: a receiver made later for
@@ -39,6 +40,14 @@ public final class SnapshotReceiver {
                 "the snapshot has schema \(manifest.schemaVersion), but this version reads "
                     + "\(SnapshotManifest.schemas)",
                 hint: "install the version that wrote it")
+        }
+        guard !StateMigration.isOld(level: manifest.schemaVersion) else {
+            throw SnapshotError(
+                .foreign,
+                "the snapshot has feature level \(manifest.schemaVersion), and this version can follow a cluster only "
+                    + "from level \(FeatureLevel.previous.rawValue)",
+                hint: "upgrade the other nodes, or renew their snapshots: run `hivemind cluster backup export FILE` "
+                    + "on a voter")
         }
         guard manifest.bytes > 0, manifest.bytes <= bytesMax else {
             throw SnapshotError(.tooLarge, "the snapshot of \(manifest.bytes) bytes exceeds the limit of \(bytesMax)")

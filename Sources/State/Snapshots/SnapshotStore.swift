@@ -101,7 +101,7 @@ public final class SnapshotStore: Sendable {
     ) throws(SnapshotError) -> SnapshotManifest {
         try snapshotCall(path) {
             let before = try state.read { try $0.meta() }
-            if let newest, newest.meta == before.snapshotMeta, newest.clusterID == before.clusterID { return newest }
+            if let newest, newest.meta == before.snapshotMeta, newest.continues(before) { return newest }
             let needed = try state.fileBytes() * copies
             let free = try freeBytes()
             guard free > needed else {

@@ -26,7 +26,6 @@ enum AuditTable {
         CREATE INDEX IF NOT EXISTS audit_records_by_share ON audit_records (share, log_index, sub);
 
         """
-    static let addressColumn: String = "ALTER TABLE audit_records ADD COLUMN address TEXT;"
     static let tables = [(name: "audit_records", key: "log_index, sub")]
 
     static let recordsMax = 100_000

@@ -21,14 +21,14 @@ import Testing
     @Test func `members are asked first, few at a time, and everybody in the end`() {
         let nodes = (1...30).map { Self.node($0) }
         let membership = Membership(voters: [20, 21, 22])
-        let first = Succession.asked(nodes, membership, own: "n22", round: 0)
+        let first = SuccessorSearch.asked(nodes, membership, own: "n22", round: 0)
         expectEqual(Array(first.prefix(2)), ["192.0.2.20:4483", "192.0.2.21:4483"])
-        expectEqual(first.count, Succession.askedMax)
+        expectEqual(first.count, SuccessorSearch.askedMax)
         var asked: Set<String> = []
-        for round in 0..<8 { asked.formUnion(Succession.asked(nodes, membership, own: "n22", round: round)) }
+        for round in 0..<8 { asked.formUnion(SuccessorSearch.asked(nodes, membership, own: "n22", round: round)) }
         expectEqual(asked.count, 29)
         #expect(!asked.contains("192.0.2.22:4483"))
-        expectEqual(Succession.asked(Array(nodes.prefix(3)), membership, own: "n1", round: 7).count, 2)
+        expectEqual(SuccessorSearch.asked(Array(nodes.prefix(3)), membership, own: "n1", round: 7).count, 2)
     }
 
     @Test func `a certificate of the cluster before is its node's, and nobody else's`() {

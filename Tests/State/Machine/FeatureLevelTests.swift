@@ -19,27 +19,36 @@ import Testing
     }
 
     @Test(arguments: [
-        ("0.1.0", FeatureLevel.level4), ("0.1.9", .level4), ("0.2.0", .level5), ("0.2.0-rc1", .level5),
-        ("0.2.9", .level5), ("0.3.0", .level6), ("0.3.9", .level6), ("0.4.0", .level7), ("0.5.0", .level8),
-        ("0.6.0", .level9), ("0.10.0", .newest), ("1.0.0", .newest), ("test", .level4), ("", .level4),
+        ("0.4.9", FeatureLevel?.none), ("0.5.0", .previous), ("0.5.0-rc1", .previous), ("0.5.9", .previous),
+        ("0.6.0", .level9), ("0.10.0", .newest), ("1.0.0", .newest), ("test", nil), ("", nil),
     ])
-    func `a program's version says what it knows`(version: String, level: FeatureLevel) {
-        expectEqual(FeatureLevel.known(to: version), level)
+    func `a program's version says what it knows`(version: String, level: FeatureLevel?) {
+        expectEqual(FeatureLevel.allCases.last { $0.isKnown(to: version) }, level)
     }
 
-    @Test func `every level has its tables and its release, and this program knows the newest`() {
-        expectEqual(FeatureLevel.known(to: BuildInfo.version), .newest)
-        expectEqual(FeatureLevel.allCases.map(\.rawValue), Array(4..<4 + FeatureLevel.allCases.count))
-        expectEqual(FeatureLevel.allCases.last, .newest)
-        expectEqual(FeatureLevel.allCases.first, .first)
+    @Test func `this program runs its own level and that of the previous release`() {
+        #expect(FeatureLevel.newest.isKnown(to: BuildInfo.version))
+        expectEqual(FeatureLevel.allCases, [.previous, .newest])
+        expectEqual(FeatureLevel.previous.release, Released.versions.last)
+    }
+
+    @Test func `a new cluster has the newest level from its first command on`() throws {
+        let fixture = try F(withNode: false)
+        try fixture.apply(.initializeCluster(InitializeCluster(clusterID: "c", ranges: .standard, level: .newest)))
+        try expectEqual(fixture.state.read { try $0.meta() }.level, .newest)
+        // Each start of a standalone node repeats the command, also during a rolling upgrade.
+        let upgraded = try F()
+        try upgraded.apply(.initializeCluster(InitializeCluster(clusterID: "c", ranges: .standard)))
+        try upgraded.apply(.initializeCluster(InitializeCluster(clusterID: "c", ranges: .standard, level: .newest)))
+        try expectEqual(upgraded.state.read { try $0.meta() }.level, .previous)
     }
 
     @Test func `a node with an older program, or one nobody knows, keeps the level where it is`() throws {
         let fixture = try F(withNode: false)
         try fixture.apply(.putNode(Self.node("a", 1, version: BuildInfo.version)))
-        try fixture.apply(.putNode(Self.node("b", 2, version: "0.1.0")))
+        try fixture.apply(.putNode(Self.node("b", 2, version: "0.5.0")))
         let refusal = try #require(try fixture.refusal(Self.raise))
-        #expect(refusal.detail.contains("`b` runs 0.1.0") && !refusal.detail.contains("`a`"))
+        #expect(refusal.detail.contains("`b` runs 0.5.0") && !refusal.detail.contains("`a`"))
         expectEqual(refusal.hint?.contains(FeatureLevel.newest.release), true)
         try fixture.apply(.putNode(Self.node("b", 2, version: BuildInfo.version)))
         try fixture.adopt(Membership(voters: [1, 2, 3]))
@@ -59,7 +68,8 @@ import Testing
         func admit(_ name: String, _ version: String) throws -> Problem? {
             try fixture.refusal(.admitNode(AdmitNode(token: "t", node: Self.node(name, 0, version: version))))
         }
-        try expectEqual(admit("b", "0.1.0"), nil, "the cluster is as 0.1.0 knows it")
+        try expectEqual(admit("b", "0.4.0")?.hint?.contains("install 0.5.0"), true)
+        try expectEqual(admit("b", "0.5.0"), nil)
         let node = try #require(try fixture.state.read { try $0.node("b") })
         var upgraded = node
         upgraded.version = BuildInfo.version
@@ -71,11 +81,8 @@ import Testing
         try expectEqual(admit("c", BuildInfo.version), nil)
     }
 
-    @Test func `what a level brought is refused below it and unknown to programs before`() throws {
+    @Test func `a rise to the level of a later version cannot be decoded`() throws {
         let fixture = try F()
-        let change = Change.setNetwork(SetNetwork(overlayPort: 4_790))
-        expectEqual(change.level, .level5)
-        try expectEqual(fixture.refusal(change)?.detail.contains("feature level 5"), true)
         // As a later program writes it.
         var bytes = try Command(at: fixture.now, change: Self.raise).encoded()
         let text = String(decoding: bytes, as: UTF8.self)
@@ -132,7 +139,7 @@ import Testing
             _ = try opened.apply(fixture.log)
             try expectEqual(opened.digest(), fixture.state.digest(), "cut at \(cut)")
         }
-        #expect(found == found.sorted() && Set(found) == [.first, .newest], "\(found)")
+        #expect(found == found.sorted() && Set(found) == [.previous, .newest], "\(found)")
     }
 
     @Test func `the ranges of a node that is alone change before it has apps, and not after`() throws {

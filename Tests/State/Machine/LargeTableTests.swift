@@ -36,18 +36,4 @@ import Testing
         let read = try bytesReadByThisThread() - before
         #expect(read > 4_096 && read < 900_000)
     }
-
-    @Test func `the indexes of level 6 keep their columns and order`() async throws {
-        let fixture = try StateFixture(withNode: false)
-        let columns = """
-            SELECT m.name, c.seqno, c.name, c."desc", instr(m.sql, 'WHERE') > 0
-            FROM sqlite_master m, pragma_index_xinfo(m.name) c WHERE m.type = 'index'
-            """
-        try fixture.apply(.raiseLevel(RaiseLevel(level: .level6)))
-        let before = try await fixture.state.query(columns).rows
-        try fixture.apply(.raiseLevel(RaiseLevel(level: .level7)))
-        let after = try await fixture.state.query(columns).rows
-        #expect(before.count > 40)
-        expectEqual(before.filter { !after.contains($0) }, [])
-    }
 }

@@ -18,35 +18,24 @@ package enum UpgradePlan {
         case taken
     }
 
-    package static let manualSteps: String =
-        "upgrade such nodes by hand, one at a time and the leader last: run `apt install ./PACKAGE.deb` or the "
-        + "archive's install.sh there, and wait until `hivemind node ls` shows the node as ready"
-
-    package static func supportsUpgrades(_ version: String) -> Bool { FeatureLevel.known(to: version) >= .level6 }
-
     /// Rejects a cluster that waiting would not make ready for an upgrade.
     package static func check(_ view: UpgradeView) throws(Problem) {
-        if let node = view.nodes.first(where: { $0.report == nil && !supportsUpgrades($0.version) }) {
-            throw Problem(
-                .conflict, "node `\(node.name)` runs \(node.version), and `cluster upgrade` needs 0.3.0 or later",
-                hint: manualSteps)
-        }
         if let node = view.nodes.first(where: { $0.state == "down" }) {
             throw Problem(
                 .conflict, "node `\(node.name)` is down, and an upgrade needs all nodes",
-                hint: "start its daemon, or remove it: hivemind node rm \(node.name)")
+                advice: "start its daemon, or remove it: \(FixAction(.nodeRemove, [node.name]))")
         }
     }
 
     /// Rejects a version that could not open the cluster's state.
     package static func check(version: String, against level: FeatureLevel) throws(Problem) {
-        guard FeatureLevel.known(to: version) < level else { return }
+        guard !level.isKnown(to: version) else { return }
         throw Problem(
             .conflict, "version \(version) is older than the cluster's feature level \(level.rawValue) allows",
             hint: "use a package of \(level.release) or later")
     }
 
-    /// A pre-release, such as `0.3.1-rc1`, is older than its release.
+    /// A pre-release, such as `1.2.0-rc1`, is older than its release.
     package static func isDowngrade(from current: String, to version: String) -> Bool {
         func rank(_ text: String) -> [Int] {
             let release: Substring = text.prefix { $0 == "." || $0.isNumber }

@@ -17,6 +17,9 @@ package struct ClusterRecover: DaemonVerb {
             Members from a peer list are rejected: empty their data directories and add
             them again. If the recovery is interrupted, run it again.
 
+            It also upgrades a cluster that is too old for a rolling upgrade: stop all
+            daemons, install this version, run it on one node, and start all daemons.
+
             Examples:
               hivemind cluster recover --dry-run
               sudo hivemind cluster recover --yes

@@ -4,7 +4,7 @@ internal import Model
 internal import Raft
 package import Replication
 
-/// Calls between nodes about their addresses. Nodes before 0.3.0 reject them.
+/// Calls between nodes about their addresses.
 package enum AddressCall: NodeCall {
     /// Connect to these ports of an address that the caller wants to move to, and expect the nonce there.
     case probeAddress(KnockCall)

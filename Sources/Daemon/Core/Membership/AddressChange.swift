@@ -43,7 +43,6 @@ package struct AddressChange: Sendable {
         let mappedTo: IPv4Address? = HostAddresses.usualNATTarget(of: address)
         do throws(Problem) {
             try rules.check(address, isForced: false, isMapped: mappedTo != nil)
-            try rules.checkVersions([:], isForced: false)
             try checkEncryption(address, encrypt: nil)
         } catch {
             throw DaemonError(
@@ -83,10 +82,7 @@ package struct AddressChange: Sendable {
                 if case .failed? = probes[path.node] { probes[path.node] = .reached }
             }
         }
-        if isNew || !moved.isEmpty {
-            try rules.checkVersions(probes, isForced: isForced)
-            if !isForced { try rules.checkReachability(of: address, probes) }
-        }
+        if isNew || !moved.isEmpty, !isForced { try rules.checkReachability(of: address, probes) }
         try write(address, mappedTo: mappedTo, movedPeers: moved)
         if isNew || !moved.isEmpty { membership.restart() }
         let responding: [MemberID] = others.filter { probes[$0.id] != .noResponse }.map(\.member) + [identity.member]
@@ -197,9 +193,6 @@ package struct AddressChange: Sendable {
                 let answer: AddressCall.Answer = try await calls.ask(call, of: node, deadline: probeDeadline)
                 guard let closed = answer.closed?.min(by: { $0.key < $1.key }) else { return .reached }
                 result = .failed(port: closed.key, reason: closed.value)
-            } catch let problem as Problem where problem.code != .busy {
-                // The node has responded, but cannot decode the call.
-                return .unsupported
             } catch {
                 continue
             }

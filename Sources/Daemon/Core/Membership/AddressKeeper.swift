@@ -51,10 +51,7 @@ package struct AddressKeeper: Service {
             return try await correctOwnRow(try await state.read { [identity] in try $0.node(identity.id) })
         }
         let (nodes, meta) = try await roster.current()
-        // Older nodes would log a warning for each call. A hint is newer than the version in the state.
-        let others: [NodeRow] = nodes.filter { (node: NodeRow) -> Bool in
-            node.id != identity.id && (FeatureLevel.known(to: node.version) >= .level6 || hints[node.member] != nil)
-        }
+        let others: [NodeRow] = nodes.filter { $0.id != identity.id }
         let members: Membership = meta.configuration.membership
         guard core.status.consensus.leader != nil else {
             // The leader may have moved, too. Any node that it is connected to knows its address.

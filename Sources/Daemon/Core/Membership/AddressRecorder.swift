@@ -54,10 +54,8 @@ package struct AddressRecorder: NodeLoop {
     package mutating func round() async throws -> Wake {
         guard ContinuousClock.now >= nextLook, core.consensus.status.leader != nil else { return .onTimer }
         let id: NodeID = identity.id
-        let (level, row, old) = try await state.read {
-            (try $0.meta().level, try $0.node(id), try $0.get(NodeAddresses.records, id))
-        }
-        guard level >= .level8, let row else { return .onWrite }
+        let (row, old) = try await state.read { (try $0.node(id), try $0.get(NodeAddresses.records, id)) }
+        guard let row else { return .onWrite }
         let before: NodeAddresses = old?.value ?? NodeAddresses()
         var record: NodeAddresses = before
         record.detectedPublic = detectPublic().filter { $0.description != row.address }

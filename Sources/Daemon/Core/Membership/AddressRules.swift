@@ -8,8 +8,6 @@ package struct AddressRules: Sendable {
     package enum Probe: Hashable, Sendable {
         case reached
         case failed(port: Int, reason: String)
-        /// The node runs a version before 0.3.0.
-        case unsupported
         case noResponse
     }
 
@@ -68,24 +66,6 @@ package struct AddressRules: Sendable {
 
     private func clusterRange(of address: IPv4Address) -> IPv4Subnet? {
         [ranges.containers, ranges.virtual].first { $0.contains(address) }
-    }
-
-    /// An older node would keep dialling the old address, and cut this node off.
-    /// - Parameters:
-    ///   - probes: a node without an entry counts as not responding.
-    ///   - isForced: ignores the nodes that do not respond.
-    package func checkVersions(_ probes: [NodeID: Probe], isForced: Bool) throws(Problem) {
-        // A response is more recent than the version in the state.
-        let old: [NodeRow] = others.filter { (node: NodeRow) -> Bool in
-            let probe: Probe = probes[node.id] ?? .noResponse
-            guard probe == .noResponse else { return probe == .unsupported }
-            return !isForced && FeatureLevel.known(to: node.version) < .level6
-        }
-        guard !old.isEmpty else { return }
-        let names: String = old.map { "`\($0.name)` runs \($0.version)" }.sorted().joined(separator: ", ")
-        throw Problem(
-            .conflict, "an address change needs version \(FeatureLevel.level6.release) on all nodes, but \(names)",
-            hint: "upgrade or remove those nodes first")
     }
 
     /// Nodes that are down do not prevent the change, as long as one node has confirmed the address.

@@ -4,7 +4,7 @@ package import Model
 package import Replication
 internal import Store
 
-/// The calls with which a running cluster turns on encryption. From feature level 8 on.
+/// The calls with which a running cluster turns on encryption.
 package enum EncryptionCall: NodeCall {
     /// Whether the node could encrypt. It changes nothing.
     case encryptionCheck

@@ -65,10 +65,8 @@ package struct JoinApplication: Codable, Sendable, CustomStringConvertible, Cust
     package var pin: String
     package var cpuMillis: Int
     package var memoryBytes: Int64
-    /// What a leader of 0.1.0 compares with its own version, letting in its equal alone. Every later program goes along
-    /// with a cluster of that level, so it names that one here, and itself in `program`.
     package var version: String
-    /// Nil from 0.1.0.
+    /// The previous release sends its real version here.
     package var program: String?
     /// PEM request for a certificate.
     package var request: String
@@ -80,7 +78,7 @@ package struct JoinApplication: Codable, Sendable, CustomStringConvertible, Cust
     package init(
         tokenId: String, secret: String, node: NodeID, name: String, address: String, peerAddress: String,
         apiAddress: String, pin: String, cpuMillis: Int, memoryBytes: Int64,
-        version: String = FeatureLevel.first.release, program: String? = nil, request: String, now: Int64
+        version: String = BuildInfo.version, request: String, now: Int64
     ) {
         self.tokenId = tokenId
         self.secret = secret
@@ -93,7 +91,6 @@ package struct JoinApplication: Codable, Sendable, CustomStringConvertible, Cust
         self.cpuMillis = cpuMillis
         self.memoryBytes = memoryBytes
         self.version = version
-        self.program = program
         self.request = request
         self.now = now
     }
@@ -108,7 +105,7 @@ package struct JoinWelcome: Codable, Sendable {
     package var member: MemberID
     package var subnet: IPv4Subnet
     package var ranges: AddressRanges
-    /// Of the overlay; nil from 0.1.0, which has the standard one.
+    /// Of the overlay; nil is the standard one.
     package var overlayPort: UInt16?
     /// Nodes encrypt what containers say to those of others. Nil: they do not.
     package var isEncrypted: Bool?

@@ -154,7 +154,7 @@ package final class LeaderDuties: Service {
     ///   - version: of the machine's program.
     ///   - level: of the cluster.
     package static func versionFinding(_ version: String, _ level: FeatureLevel) -> JoinFinding? {
-        guard FeatureLevel.known(to: version) < level else { return nil }
+        guard !level.isKnown(to: version) else { return nil }
         let problem = LevelGap.refusal(ofMachineWith: version, level)
         return JoinFinding(.version, problem.code, problem.detail, hint: problem.hint)
     }
@@ -195,7 +195,7 @@ package final class LeaderDuties: Service {
             peerAddress: application.peerAddress, apiAddress: application.apiAddress,
             subnet: AddressRanges.standard.containers, pin: NodeRow.Pin(rawValue: application.pin) ?? .auto,
             cpuMillis: application.cpuMillis, memoryBytes: application.memoryBytes, version: version)
-        try await add(node, application, level)
+        try await add(node, application)
         let (row, meta, nodes, settings) = try await state.read { view in
             (try view.node(application.node), try view.meta(), try view.nodes(), try view.settings())
         }
@@ -208,7 +208,7 @@ package final class LeaderDuties: Service {
     }
 
     /// The record comes first: a node that has the row but not the record may have no way to the new node.
-    private func add(_ node: NodeRow, _ application: JoinApplication, _ level: FeatureLevel) async throws {
+    private func add(_ node: NodeRow, _ application: JoinApplication) async throws {
         func propose(_ change: Change) async throws {
             try await core.propose(change, as: .duty("membership"), deadline: Self.callDeadline)
         }
@@ -222,7 +222,7 @@ package final class LeaderDuties: Service {
             return (try view.joinToken(application.tokenId), ids.contains(node.id), orphans)
         }
         // The admission rejects the other cases, which must not write anything.
-        guard level >= .level8, let given = application.addresses, !isKnown, let token,
+        guard let given = application.addresses, !isKnown, let token,
             token.expiresAt > Clock.now(), token.usesLeft ?? 1 > 0
         else { return try await propose(admission) }
         var record = NodeAddresses()
@@ -471,7 +471,9 @@ package final class LeaderDuties: Service {
                     && Clock.now() - meta.succeededAt < detector.limits.massMilliseconds
                 return detector.judge(nodes, isYoung: isYoung, at: Clock.monotonic())
             }
-            let items: [SetLiveness.Item] = sparingRestarts(judged ?? [], nodes)
+            let items: [SetLiveness.Item] = sparingRestarts(judged ?? [], nodes).filter { item in
+                !nodes.contains { $0.id == item.node && DirectUpgrade.isAwaited($0, meta, now: Clock.now()) }
+            }
             guard !items.isEmpty else { return }
             for item in items {
                 log.notice(

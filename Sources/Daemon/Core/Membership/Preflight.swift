@@ -11,13 +11,13 @@ package struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, Cu
     package var secret = ""
     package var name: String
     /// As in `JoinApplication`.
-    package var version = FeatureLevel.first.release
+    package var version: String = BuildInfo.version
     package var program: String?
     /// Of its clock, in milliseconds since 1970.
     package var now: Int64
     /// Nil asks only what needs no ways between the machines.
     package var knock: KnockCall?
-    /// Replaces `knock` with a call for each node that is to take part, by name. Nodes before 0.5.0 ignore it.
+    /// Replaces `knock` with a call for each node that is to take part, by name.
     package var knocks: [String: KnockCall]?
 
     package var description: String { "join check from `\(name)` with join token \(tokenId)" }
@@ -31,7 +31,6 @@ package struct PreflightAnswer: Codable, Sendable {
         package var address: String
         package var peerAddress: String
         package var apiAddress: String
-        /// Nodes before 0.5.0 leave out these two.
         package var id: NodeID?
         package var local: [IPv4Address]?
 
@@ -60,7 +59,7 @@ package struct PreflightAnswer: Codable, Sendable {
 
     package var findings: [JoinFinding]
     package var ranges: AddressRanges
-    /// Of the overlay; nil from 0.1.0, which has the standard one.
+    /// Of the overlay; nil is the standard one.
     package var overlayPort: UInt16?
     /// UDP, of what nodes encrypt for one another; nil: they do not.
     var encryptionPort: UInt16?
@@ -69,8 +68,10 @@ package struct PreflightAnswer: Codable, Sendable {
     package var knocks: [String: KnockAnswer]
     /// The address from which the request came. It differs from the machine's own behind NAT.
     package var seenAs: IPv4Address?
-    /// In bytes, the smallest of all nodes. Nil below feature level 8, where all nodes need the same MTU.
+    /// In bytes, the smallest of all nodes. Nil if no node has recorded its addresses.
     package var mtu: Int?
+    /// The previous release leaves it out.
+    package var featureLevel: Int?
 
     package init(
         findings: [JoinFinding], ranges: AddressRanges, overlayPort: UInt16? = nil, encryptionPort: UInt16? = nil,
@@ -126,7 +127,7 @@ package struct Preflight: Sendable {
     }
 
     var question: PreflightQuestion {
-        PreflightQuestion(name: name, program: BuildInfo.version, now: Clock.now().milliseconds)
+        PreflightQuestion(name: name, now: Clock.now().milliseconds)
     }
 
     /// - Parameter address: nil if the given one is invalid. Connections are not tested then.
@@ -136,6 +137,9 @@ package struct Preflight: Sendable {
         let answer: PreflightAnswer
         do { answer = try await joining.locate(question) } catch {
             return Report(findings: [Self.finding(of: error)], joining: joining)
+        }
+        if let finding = DirectUpgrade.objection(toJoining: answer) {
+            return Report(findings: [finding], joining: joining)
         }
         findings += answer.findings
         do {
@@ -243,10 +247,8 @@ package struct Preflight: Sendable {
                     .mtu, .conflict,
                     "small packets arrive, but packets of the full MTU are dropped between this machine and "
                         + list(Array(Set(outWhole + backWhole))),
-                    hint: answer.mtu == nil
-                        ? "set the same MTU on all interfaces, no larger than the network between them supports: ip "
-                            + "link set DEV mtu N"
-                        : "lower the MTU of this machine's interface to what the network supports: ip link set DEV mtu N"
+                    hint:
+                        "lower the MTU of this machine's interface to what the network supports: ip link set DEV mtu N"
                 ))
         }
         return findings

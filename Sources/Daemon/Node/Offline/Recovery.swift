@@ -35,6 +35,8 @@ public struct RecoveryReport: Encodable, Sendable {
         public var index: UInt64
         public var removed: [UInt64]
         public var backup: String
+        /// After the conversion of an old state: why changes at the end of the log were rejected.
+        public var rejected: [String]
     }
 }
 
@@ -71,7 +73,8 @@ public enum Recovery {
         var generator = SystemRandomNumberGenerator()
         let clusterID = IdentifierMaker.make(using: &generator)
         try directory.requireFree(
-            directory.bytes(of: NodeDirectory.stateNames + [ClusterFiles.directoryName]),
+            directory.bytes(of: NodeDirectory.stateNames + [ClusterFiles.directoryName])
+                + (survivor.old == nil ? 0 : OldNodeState.conversionBytes(in: directory)),
             to: "back up `\(directory.path)`")
         let backup = "before-\(clusterID)"
         try directory.copy(NodeDirectory.stateNames + [ClusterFiles.directoryName], to: backup)
@@ -86,7 +89,9 @@ public enum Recovery {
 private struct Survivor {
     let directory: NodeDirectory
     let identity: NodeFile
-    let state: StateMachine
+    /// Set if an old release stored the state. `state` is then a copy, until `recover` converts the file.
+    let old: OldNodeState?
+    var state: StateMachine
     let log: LogFile
     let meta: MetaRow
     let plan: NodeDirectory.Plan?
@@ -110,10 +115,16 @@ private struct Survivor {
             )
         }
         do {
-            state = try StateMachine(path: directory.path + "/state.sqlite")
+            old = try OldNodeState(dataDirectory: directory.path)
+            state = try old?.preview ?? StateMachine(path: directory.path + "/state.sqlite")
             let store = try SnapshotStore(path: directory.path + "/snapshots")
             // As the daemon does at its start: what a crash interrupted is finished first.
             let pending = try store.pendingInstall()
+            guard old == nil || pending == nil else {
+                throw Problem(
+                    .conflict, "node `\(identity.name)` was stopped while it installed a snapshot",
+                    hint: "choose another node, or run the old version on this one until it has finished")
+            }
             var meta = try state.read { try $0.meta() }
             if let snapshot = pending ?? (meta.appliedIndex == 0 ? store.newest : nil) {
                 try state.install(snapshot, from: store)
@@ -152,7 +163,7 @@ private struct Survivor {
     }
 
     /// - Throws: `conflict` when there is nothing to recover, or not with this node.
-    func checkWanted() throws(Problem) {
+    func checkWanted() throws {
         let membership = configuration.membership
         guard membership.contains(identity.memberId) else {
             throw Problem(
@@ -163,7 +174,8 @@ private struct Survivor {
                 hint: "use a surviving node that was a member; run the command with `--dry-run` on each node to "
                     + "see its state")
         }
-        guard membership.voters != [identity.memberId] else {
+        // The other nodes of an old cluster need a recovery to drop their states, even if they do not vote.
+        guard try membership.voters != [identity.memberId] || old?.isAlone() == false else {
             throw Problem(
                 .conflict, "node `\(identity.name)` is the only voter of its cluster, so it needs no recovery",
                 hint: "start the daemon: hivemind daemon --data-dir \(directory.path)")
@@ -203,6 +215,8 @@ private struct Survivor {
             try log.sync()
         }
         // 2. The state: of another cluster from now on.
+        var rejected: [Problem] = []
+        if let old { (state, rejected) = try old.convert(applying: log) }
         try state.beginCluster(id: plan.clusterId)
         _ = try state.checkpoint()
         // 3. The node, and with it everything.
@@ -217,6 +231,6 @@ private struct Survivor {
         try directory.finish()
         return RecoveryReport.Result(
             clusterId: plan.clusterId, term: log.hardState.term, index: point.index,
-            removed: point.membership.removed, backup: plan.backup)
+            removed: point.membership.removed, backup: plan.backup, rejected: rejected.map(\.detail))
     }
 }

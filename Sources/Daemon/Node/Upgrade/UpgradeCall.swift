@@ -3,7 +3,7 @@ internal import FeatureAPI
 internal import FoundationEssentials
 internal import Replication
 
-/// The calls of an upgrade. Nodes of 0.2.0 and older do not know them.
+/// The calls of an upgrade.
 enum UpgradeCall: NodeCall {
     struct Answer: Codable, Sendable {
         var report: UpgradeReport?
@@ -29,6 +29,5 @@ enum UpgradeCall: NodeCall {
     /// Keeps a file that a client uploaded for `runUpgrade`. A node accepts both calls only from itself.
     case addPackage(upload: String, sha256: String?)
     case runUpgrade(request: UpgradeRequest)
-    /// Nodes of 0.3.0 do not know this call.
     case cancelUpgrade
 }

@@ -36,6 +36,9 @@ package enum UpgradeProcess {
     /// Whether the node's services stop for an upgrade.
     package static var isLeaving: Bool { leaving.load(ordering: .relaxed) }
 
+    /// Whether the running program has started this one to test it. Valid only before `begin`.
+    package static var isTest: Bool { getenv(checkVariable) != nil || getenv(trialVariable) != nil }
+
     static var arguments: [String] { Array(CommandLine.arguments.dropFirst()) }
     static var childEnvironment: [String: String] {
         ProcessInfo.processInfo.environment.filter { $0.key != "NOTIFY_SOCKET" }

@@ -158,11 +158,11 @@ package struct UpgradeRoutes: Sendable {
         }
     }
 
-    /// The answers of the nodes that support upgrades and respond in time.
+    /// The answers of the nodes that respond in time.
     private func askAll(_ call: UpgradeCall, deadline: Duration) async throws -> [NodeID: UpgradeCall.Answer] {
-        let (nodes, level) = try await backend.state.read { (try $0.nodes(), try $0.meta().level) }
+        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
         return await withTaskGroup(of: (NodeID, UpgradeCall.Answer?).self) { group in
-            for node in nodes where level >= .level6 || UpgradePlan.supportsUpgrades(node.version) {
+            for node in nodes {
                 group.addTask { (node.id, try? await backend.calls.ask(call, ofAny: node, deadline: deadline)) }
             }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }

@@ -5,7 +5,7 @@ internal import Console
 internal import FeatureAPI
 internal import Model
 
-/// Performs the steps of an upgrade through the API, which also works with nodes of version 0.3.0.
+/// Performs the steps of an upgrade through the API.
 struct UpgradeRun: UpgradeSteps {
     let client: Client
     let output: Output
@@ -32,13 +32,7 @@ struct UpgradeRun: UpgradeSteps {
     }
 
     func status() async throws -> UpgradeView {
-        do { return try await client.call(UpgradeAPI.status, timeout: .seconds(10)).value } catch let error as CLIError
-            where error.exit == .notFound
-        {
-            throw CLIError(
-                .conflict, "this node runs 0.2.0 or older, and `cluster upgrade` needs 0.3.0 or later",
-                hint: UpgradePlan.manualSteps)
-        }
+        try await client.call(UpgradeAPI.status, timeout: .seconds(10)).value
     }
 
     func begin() async throws { _ = try await client.send(UpgradeAPI.begin, body: lock) }

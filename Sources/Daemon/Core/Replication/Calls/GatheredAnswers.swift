@@ -16,10 +16,7 @@ extension NodeCalls {
             case .success(let answer)?:
                 if let value = part(answer) { values.append(value) }
             case .failure(let error)?: silent.append(SilentNode(node: node.name, why: failureText(error)))
-            case nil:
-                // Older nodes would not understand it, and nobody is asked while there may be one.
-                let first = FeatureLevel.level5.release
-                silent.append(SilentNode(node: node.name, why: "requires version \(first) or later on all nodes"))
+            case nil: silent.append(SilentNode(node: node.name, why: "the node has left the cluster"))
             }
         }
         return (values, silent)

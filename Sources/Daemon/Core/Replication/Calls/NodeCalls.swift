@@ -150,33 +150,16 @@ package final class NodeCalls: Sendable {
             ? try await carryOut(call, for: node.member) : try await ask(call, of: node, deadline: deadline)
     }
 
-    /// Asks all other nodes at the same time something that nodes of 0.1.0 do not understand; asks none while there may
-    /// be such a node. Nodes that are down fail at once.
+    /// Asks all other nodes at the same time. Nodes that are down fail immediately.
     /// - Parameter chosen: only these; nil for all.
     package func askOthers<Call: NodeCall>(
         _ call: Call, among chosen: Set<NodeID>? = nil, deadline: Duration
     ) async throws -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
-        func unasked(
-            _ nodes: [NodeRow], _ why: any Error
-        ) -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
-            nodes.map { node in (node: node, answer: .failure(why)) }
-        }
-        let end = ContinuousClock.now + deadline
-        var others: [NodeRow]
-        while true {
-            let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
-            others = nodes.filter { $0.id != own && chosen?.contains($0.id) ?? true }
-            if meta.level >= .level5 || others.isEmpty { break }
-            guard LevelPlan.gap(to: .level5, meta, nodes).isClosing else { return [] }
-            // All know it, and the level says so in a moment.
-            guard ContinuousClock.now < end else {
-                return unasked(others, Problem(.busy, "the cluster's feature level is about to rise"))
-            }
-            try await Task.sleep(for: .milliseconds(50))
-        }
-        let there = others.filter { $0.liveness != .down }
-        return await answers(to: call, of: there, deadline: deadline)
-            + unasked(others.filter { $0.liveness == .down }, PeerError(.notConnected, "the node is down"))
+        let nodes: [NodeRow] = try await state.read { try $0.nodes() }
+        let others: [NodeRow] = nodes.filter { $0.id != own && chosen?.contains($0.id) ?? true }
+        let failure: Result<Call.Answer, any Error> = .failure(PeerError(.notConnected, "the node is down"))
+        return await answers(to: call, of: others.filter { $0.liveness != .down }, deadline: deadline)
+            + others.filter { $0.liveness == .down }.map { ($0, failure) }
     }
 
     /// Asks the given nodes at the same time, also those that are down.

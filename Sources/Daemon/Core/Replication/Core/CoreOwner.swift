@@ -288,6 +288,7 @@ package final class CoreOwner: Sendable {
                 snapshot: { [transfers] in transfers.want($0) },
                 fail: { [self] in fail($0) }))
         snapshots.start()
+        snapshots.replaceOutdated()
         stateOwner.start()
         consensus.start()
     }

@@ -30,8 +30,7 @@ extension CoreOwner {
     /// calls this directly, once the change has passed its guards.
     ///
     /// - Parameter request: id of the request; a change with the same id takes effect once.
-    /// - Parameter act: the audit record to store with the change; only from feature level 6 on.
-    /// - Parameter edit: only from feature level 7 on.
+    /// - Parameter act: the audit record to store with the change.
     /// - Returns: the entry that took effect, and what it did.
     /// - Throws: `Problem`: what the state refuses, and `busy`, `no_space` and `no_leader`, are certainly without effect;
     ///   `timeout` may still take effect.
@@ -46,10 +45,10 @@ extension CoreOwner {
             throw Problem(.busy, "too many requests are queued on this node", hint: "try again in a moment")
         }
         if let problem = try await refusalForSpace(of: change) { throw problem }
-        if change.level > .first { try await require(change.level) }
+        if change.level > .previous { try await require(change.level) }
         let start = Clock.monotonic()
         let end = start + Int64(deadline / .milliseconds(1))
-        var command = Command(request: request, at: Clock.now(), change: try await fitted(change))
+        var command = Command(request: request, at: Clock.now(), change: change)
         command.act = act
         command.edit = edit
         var payload = try command.encoded()
@@ -93,13 +92,6 @@ extension CoreOwner {
             }
             try await Task.sleep(for: .milliseconds(Self.retryMilliseconds))
         }
-    }
-
-    /// Below level 7, a command has the bytes that 0.3.0 would write. If the level rises before it is applied, the state
-    /// machine labels its records as the migration does.
-    private func fitted(_ change: Change) async throws -> Change {
-        guard let plain = change.withoutRecordLabels else { return change }
-        return try await state.read { try $0.meta().level } < .level7 ? plain : change
     }
 
     /// A removal is taken as long as it can be written at all: it is what makes room again.

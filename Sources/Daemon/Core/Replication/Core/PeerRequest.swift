@@ -24,9 +24,9 @@ package enum PeerRequest: Hashable, Sendable {
     case current
     /// What was your whole state at this index? Answered with 32 bytes, or with nothing when that is not known.
     case digestOf(index: UInt64)
-    /// A piece of an image's layer. From feature level 5 on.
+    /// A piece of an image's layer.
     case blob(BlobRequest)
-    /// Bytes into or out of a container. From feature level 5 on.
+    /// Bytes into or out of a container.
     case session(SessionTraffic)
 
     package func encoded() -> [UInt8] {

@@ -97,6 +97,21 @@ package final class SnapshotWorker: Sendable {
         return manifest
     }
 
+    /// A node that loses its state's file starts from its newest snapshot, or from the first entry. Either must lead to
+    /// the state that it had, which old snapshots and old logs do not.
+    func replaceOutdated() {
+        put { [self] in
+            do {
+                let meta: MetaRow = try state.read { try $0.meta() }
+                let isOutdated: Bool =
+                    store.newest.map { StateMigration.isOld(level: $0.schemaVersion) } ?? (meta.level < .newest)
+                if isOutdated, meta.appliedIndex > 0 { _ = try take() }
+            } catch {
+                log.warning("cannot replace an outdated snapshot", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
     /// On the thread: the state as it is now, ready to be read.
     package func fresh() throws -> SnapshotReader {
         try store.reader(of: try take(into: store, copies: Self.roomCopies).name)
@@ -190,7 +205,8 @@ extension SnapshotWorker {
     ) async throws -> (SnapshotSource, SnapshotMeta) {
         let reader = try await run { [self] in
             var newest = store.newest
-            if isCurrent
+            let meta: MetaRow = try state.read { try $0.meta() }
+            if isCurrent || newest?.continues(meta) != true
                 || newest.map({ $0.position.index < logBase || $0.position.index + Self.ageMax < applied }) ?? true
             {
                 newest = try take()

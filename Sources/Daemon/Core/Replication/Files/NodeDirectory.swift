@@ -10,7 +10,7 @@ internal import Store
 /// A data directory in the hands of an offline verb: no daemon can start on it meanwhile.
 package final class NodeDirectory {
     package let path: String
-    private let lock: FileLock
+    private let lock: AnyObject
 
     /// Written durably before an offline verb changes anything, removed when all of it is done. Run again, the verb goes
     /// on with what is in it; a daemon refuses to start beside it.
@@ -53,6 +53,12 @@ package final class NodeDirectory {
             throw Problem(
                 .conflict, "a running daemon is using `\(path)`", hint: "stop the daemon first")
         }
+    }
+
+    /// For the daemon that has the lock.
+    package init(_ path: String, lock: DirectoryLock) {
+        self.path = path
+        self.lock = lock
     }
 
     package static func text(_ status: Int32) -> String { String(cString: strerror(status)) }

@@ -8,7 +8,7 @@ package import Raft
 package struct NodeFile: Codable, Hashable {
     package var id: NodeID
     package var name: String
-    /// The machine's name when the node took it for its own; nil when somebody chose another, and from 0.1.0.
+    /// The machine's name when the node took it for its own; nil when a user chose another, and in old files.
     package var host: String?
     package var clusterId: String
     package var memberId: MemberID

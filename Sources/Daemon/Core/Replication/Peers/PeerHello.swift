@@ -8,7 +8,7 @@ package enum StreamKind: UInt8, Sendable, CaseIterable, CustomStringConvertible 
     case raft = 1
     case snapshot = 2
     case forward = 3
-    /// Layers of images. From feature level 5 on.
+    /// Layers of images.
     case blobs = 4
 
     package var description: String {
@@ -37,7 +37,7 @@ package struct Hello: Hashable, Sendable {
     /// Made with the sender's data directory: another one under the same id has forgotten its promises.
     var incarnation: UInt64
     package var clusterID: String
-    /// Where the sender listens. Nil from nodes before 0.3.0, and in a cluster with a static peer list.
+    /// Where the sender listens. Nil in a cluster with a static peer list.
     var address: PeerAddress?
 
     package func encode(into writer: inout ByteWriter) {

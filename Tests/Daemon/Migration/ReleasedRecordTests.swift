@@ -84,15 +84,12 @@ import VolumeData
         ]
     }
 
-    /// A state that stored the record at the level of its release, and then rose to the newest level.
-    private func upgraded(with sample: Sample, from level: FeatureLevel) throws -> StateMachine {
+    /// A state with the record as its release wrote it. A record without a label gets that of the migration.
+    private func upgraded(with sample: Sample, from version: String) throws -> StateMachine {
         var item = ChangeRecords.Item(
             kind: sample.kind, name: sample.name, value: sample.value, sealed: sample.sealed, condition: .none)
-        if level >= .level7 { item.label = RecordLabel(namespace: sample.namespace, owner: sample.owner) }
-        let changes: [Change] = [
-            .raiseLevel(RaiseLevel(level: level)), .changeRecords(ChangeRecords([item])),
-            .raiseLevel(RaiseLevel(level: .newest)),
-        ]
+        if version != "0.3.0" { item.label = RecordLabel(namespace: sample.namespace, owner: sample.owner) }
+        let changes: [Change] = [.changeRecords(ChangeRecords([item])), .raiseLevel(RaiseLevel(level: .newest))]
         let state = try StateMachine(path: nil)
         _ = try state.apply(
             changes.enumerated().map {
@@ -111,7 +108,7 @@ import VolumeData
         expectEqual(Set(samples.map(\.kind)).count, kinds)
         for sample in samples {
             let id = RecordID(kind: sample.kind, name: sample.name)
-            let state = try upgraded(with: sample, from: .known(to: version))
+            let state = try upgraded(with: sample, from: version)
             let (items, pruning) = try await state.read { view in
                 (try rewriters.compactMap { try $0(id, view) }, try view.auditPruning())
             }

@@ -13,7 +13,7 @@ enum LargeTables {
     ]
     private static let option: String = ", WITHOUT ROWID"
 
-    /// Keeps all columns, rows and indexes. It skips tables that already have rowids.
+    /// Keeps all columns, rows and indexes.
     static func addRowIDs(_ db: Database) throws {
         for table in try db.rows("SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name") {
             let (name, definition) = (table.text("name"), table.text("sql"))
