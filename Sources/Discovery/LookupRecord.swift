@@ -76,9 +76,6 @@ struct LookupRecord: Sendable {
         var lookups = NameLookups()
         lookups.upstreamFailures = failures
         lookups.failuresInRow = now > failedAt + Self.memory ? 0 : failuresInRow
-        // Nodes of 0.3.0 ask for these.
-        lookups.misses = misses.filter { $0.isBare && now <= $0.at + Self.memory }
-            .map { NameLookups.Miss(app: $0.app, name: $0.name) }
         return lookups
     }
 

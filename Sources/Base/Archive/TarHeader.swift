@@ -27,8 +27,8 @@ struct TarHeader: Hashable {
 
     /// Enough for the deepest tree that `TarWriter` writes.
     static let pathBytesMax = 256 << 10
-    /// The name in the ustar header of a sparse file; the pax header has the real one. A reader that does not know sparse files,
-    /// such as version 0.2.0, rejects the `..` instead of extracting the map and the data as a file.
+    /// The name in the ustar header of a sparse file; the pax header has the real one. A reader that does not know
+    /// sparse files rejects the `..` instead of extracting the map and the data as a file.
     private static let sparseName = Array("GNUSparseFile.0/../sparse-file-needs-hivemind-0.3".utf8)
 
     /// Where the content goes in the file.

@@ -48,7 +48,7 @@ public struct TarWriter {
     /// - Parameters:
     ///   - root: a directory that is `/` for paths and the links in them.
     ///   - pass: of all that is in `root`.
-    ///   - sparse: leaves holes out, in GNU tar's format 1.0. Version 0.2.0 and BusyBox cannot read that.
+    ///   - sparse: leaves holes out, in GNU tar's format 1.0. BusyBox cannot read that.
     public static func write(
         _ path: String, in root: Int32, _ pass: Pass? = nil, sparse: Bool = false, to output: @escaping Output
     ) throws(ArchiveError) {

@@ -75,7 +75,6 @@ struct OverlayDevice: Hashable, Sendable {
             )
             : NetworkError(
                 .invalid,
-                // Released wording: `doctor` of 0.2.0 looks for "is an address of `lo` only".
                 "\(address) is an address of `lo` only, so other nodes cannot reach it",
                 hint: "use the address of another network interface: hivemind node set-address ADDRESS"
             )

@@ -225,9 +225,12 @@ actor WebProxy {
         }
         configuration.table.targets.removeAll { $0.address == target.address }
         let why = alert.split(separator: "]:", maxSplits: 1).last ?? alert
+        let create = FixAction(
+            .routeCreate, ["\(target.address)"], namespace: target.namespace, options: [("app", target.spec.app)],
+            needsInput: true)
         let reason = Reason(
             .networkFailed, "cannot serve route `\(target.address)`:\(why.prefix(300))",
-            hint: "correct the route: hivemind route create \(target.address) --app \(target.spec.app)")
+            advice: "correct the route: \(create)")
         return WebObstacle(domain: target.address.domain, reason: reason)
     }
 

@@ -69,7 +69,7 @@ public struct ContainerHalt: Sendable {
         Int32(annotations[ContainerLabel.stopSignal].flatMap(Signal.number) ?? Signal.terminate)
     }
 
-    /// Containers of 0.1.0 do not say: they get the default.
+    /// An old container without the annotation gets the default.
     static func grace(_ annotations: [String: String]) -> Duration {
         .milliseconds(annotations[ContainerLabel.stopTimeout].flatMap(Int.init) ?? 10_000)
     }

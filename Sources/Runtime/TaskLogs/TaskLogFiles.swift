@@ -39,7 +39,7 @@ struct TaskLogDirectory {
 
     func isCut(attempt: Int) -> Bool { access(cutMark(attempt: attempt), F_OK) == 0 }
 
-    /// How many lines of an attempt its writer has deleted; nil for none, 0 where it did not count: that of 0.1.0 does not.
+    /// How many lines of an attempt its writer has deleted; nil for none, 0 for an old writer that did not count.
     func cutLines(attempt: Int) -> Int64? {
         let mark = open(cutMark(attempt: attempt), O_RDONLY | O_CLOEXEC)
         guard mark >= 0 else { return nil }
@@ -77,7 +77,7 @@ struct TaskLogDirectory {
         // Its logs are gone.
         guard directory >= 0 else { return true }
         defer { close(directory) }
-        // The writers share the lock, except those of 0.1.0.
+        // The writers share the lock.
         return FileLock.acquire(directory, within: .milliseconds(milliseconds)) || errno != EWOULDBLOCK
     }
 

@@ -42,7 +42,7 @@ package struct ScannerSettings: Hashable, Codable, Sendable {
 
     package var isOffline: Bool { databaseVolume != nil || database?.hasPrefix("/") == true }
 
-    /// Version 0.3.0 stored the default without its digest. An offline scanner has no network, and its image may have
+    /// Old settings have the default without its digest. An offline scanner has no network, and its image may have
     /// been imported under that tag.
     package var pinnedImage: String {
         guard let image, image != Self.defaultTag || isOffline else { return Self.defaultImage }

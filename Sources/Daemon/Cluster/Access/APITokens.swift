@@ -54,7 +54,6 @@ package struct APITokens: Sendable {
         let without = try Problem.at("without", Self.rights(request.without ?? [], role))
         let life = try Problem.at("ttl", Self.apiTokenLife(request.ttl))
         let period: Int64? = try Problem.at("rotate", Self.rotationPeriod(request.rotate, life: life))
-        if period != nil { try await backend.core.require(.level6) }
         var generator = SystemRandomNumberGenerator()
         func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
         let (authorities, nodes) = try await backend.state.read { (try $0.authorities(), try $0.nodes()) }

@@ -75,7 +75,6 @@ extension APITokens {
     private func changeRotation(
         of id: String, _ change: (TokenRotation) async throws -> TokenRotation
     ) async throws -> APITokenView {
-        try await backend.core.require(.level6)
         let (view, index) = try await backend.updateRecords(of: "token \(id)") { () -> (ChangeRecords?, APITokenView) in
             let (found, record) = try await backend.state.read {
                 (try $0.apiToken(id) ?? $0.sessionToken(id), try $0.get(TokenRotation.records, id))

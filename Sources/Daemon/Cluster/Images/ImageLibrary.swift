@@ -145,7 +145,7 @@ package struct ImageLibrary: Sendable {
                 hint: "delete or change \(users.count == 1 ? "that app" : "those apps") first")
         }
         if let job = jobs.first(where: { needs($0.spec) }) {
-            throw Problem(.imageInUse, "image `\(reference)` is used by \(job.text)", hint: job.hint)
+            throw Problem(.imageInUse, "image `\(reference)` is used by \(job.text)", advice: job.advice)
         }
         do { try await backend.effects.runtime.removeImage(reference) } catch {
             throw backend.problem(for: error, absent: .notFound)

@@ -29,8 +29,6 @@ package struct Registries: Sendable {
     {
         let login = RegistryLogin(username: request.username, secret: request.password)
         try Self.check(login)
-        // Checked before the registry is asked: a cluster that cannot store the login needs no answer.
-        try await backend.core.require(.level5)
         if request.keepsValid == true { try await requireNoValidLogin(for: registry) }
         do { try await backend.effects.runtime.check(login, for: registry) } catch { throw backend.problem(for: error) }
         var row = RegistryLoginRow(

@@ -62,13 +62,10 @@ extension NetworkPolicies {
         ).index
     }
 
-    /// Below feature level 6 the state does not know who made a rule, and a tenant's change is written like any other.
     func writePolicy(
         _ change: Change, asTenant tenants: TenantPolicyChange?
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
-        guard let tenants, try await backend.state.read({ try $0.meta().level }) >= .level6 else {
-            return try await backend.write(change)
-        }
+        guard let tenants else { return try await backend.write(change) }
         return try await backend.write(.changeTenantPolicy(tenants))
     }
 

@@ -46,7 +46,7 @@ package struct EncryptionPlan: Sendable {
         let waiting = reports.filter { $0.value != .ready }.sorted { $0.key < $1.key }
         var fault: Reason?
         for case (let node, .failed(let reason)) in waiting.reversed() {
-            fault = Reason(reason.code, "node `\(node)`: \(reason.message)", hint: reason.hint)
+            fault = Reason(reason.code, "node `\(node)`: \(reason.message)", advice: reason.advice)
         }
         guard stage == .testing else {
             if waiting.contains(where: { $0.value != .silent }) { since = now }

@@ -43,7 +43,6 @@ package struct EncryptionSwitch: Controller {
         guard backend.membership.cluster?.isFixed != true else {
             throw Problem(.conflict, "a cluster with a fixed list of peers has no overlay network to encrypt")
         }
-        try await backend.core.require(.level8)
         let answers = await backend.calls.answers(
             to: EncryptionCall.encryptionCheck, of: nodes, deadline: Self.checkLimit)
         let faults: [(node: String, reason: Reason)] = answers.compactMap { node, answer in
@@ -54,7 +53,8 @@ package struct EncryptionSwitch: Controller {
                     node.name,
                     Reason(
                         .networkFailed, "it does not respond: \(failureText(error))",
-                        hint: "start the node, or remove it: hivemind node rm \(node.name)")
+                        advice: "start the node, or remove it if it is gone: \(FixAction(.nodeRemove, [node.name]))"
+                    )
                 )
             }
         }
@@ -63,7 +63,7 @@ package struct EncryptionSwitch: Controller {
         throw Problem(
             .conflict,
             "cannot turn on encryption, and nothing was changed: node `\(first.node)`: \(first.reason.message)"
-                + (others.isEmpty ? "" : " (the check also failed on \(others))"), hint: first.reason.hint
+                + (others.isEmpty ? "" : " (the check also failed on \(others))"), advice: first.reason.advice
         ).at("encrypt")
     }
 
@@ -92,7 +92,7 @@ package struct EncryptionSwitch: Controller {
         memory = progress
         switch action {
         case .wait, .test: return .after(.milliseconds(500))
-        case .report(let reason): throw Problem(.conflict, reason.message, hint: reason.hint)
+        case .report(let reason): throw Problem(.conflict, reason.message, advice: reason.advice)
         case .take(let step):
             try await backend.write(.setNetwork(SetNetwork(step)))
             memory = nil

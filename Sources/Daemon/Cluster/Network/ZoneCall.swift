@@ -5,7 +5,7 @@ package import Model
 internal import Replication
 internal import Store
 
-/// Calls about a node's DNS server for the cluster domain. From feature level 8 on.
+/// Calls about a node's DNS server for the cluster domain.
 package enum ZoneCall: NodeCall {
     case zoneStatus
     /// Whether it could listen on port 53 of this public address.
@@ -27,7 +27,6 @@ package enum ZoneCall: NodeCall {
 
     /// Rejects `serve_dns` if port 53 is taken on a node. A node that does not respond now is reported by `doctor` later.
     static func checkPorts(_ backend: NodeBackend) async throws {
-        try await backend.core.require(.level8)
         let entries = try await backend.state.read { view in
             try view.clusterDomain()?.servesDNS == true ? [] : try ZonePlan(domain: "", view).entries
         }

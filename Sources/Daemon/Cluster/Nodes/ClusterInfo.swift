@@ -100,7 +100,6 @@ package struct ClusterInfo: Sendable {
                 hint: "use a port from 1 to 65535, for example 4790"
             ).at("overlay_port")
         }
-        try await backend.core.require(.level5)
         guard try await backend.state.read({ try $0.settings().overlayPort }) != port else { return }
         let wanted = PublishedPort(hostPort: port, containerPort: port, protocol: .udp)
         // A node that does not answer now says in its status, once it is back, that the port is taken.

@@ -29,7 +29,6 @@ package struct ClusterSetup: Sendable {
         let known = try await backend.state.read { try $0.settings().isEncrypted }
         let isEncrypted = request.encrypt ?? (known || address.needsEncryption)
         if isEncrypted {
-            try await backend.core.require(.level5)
             if let problem = try await backend.effects.networking.problemOfEncryption() {
                 throw address.needsEncryption ? EncryptionRule.explain(problem, at: address) : problem
             }
@@ -101,7 +100,6 @@ package struct ClusterSetup: Sendable {
     /// The node keeps this record current later, but the first machine may join before that.
     private func recordAddresses(_ address: IPv4Address, local: IPv4Address) async throws {
         guard let mtu = HostAddresses.mtu(of: [local], isBehindNAT: address != local) else { return }
-        try await backend.core.require(.level8)
         let id: NodeID = backend.identity.id
         try await backend.updateRecords(of: "the addresses of this node") {
             let old = try await backend.state.read { try $0.get(NodeAddresses.records, id) }
@@ -204,7 +202,7 @@ package struct ClusterSetup: Sendable {
             tokenId: "", secret: "", node: id, name: backend.identity.name, address: joined.advertise,
             peerAddress: "\(PeerAddress(host: joined.advertise, port: joined.peerPort))",
             apiAddress: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", pin: pin.rawValue,
-            cpuMillis: row.cpuMillis, memoryBytes: row.memoryBytes, program: BuildInfo.version,
+            cpuMillis: row.cpuMillis, memoryBytes: row.memoryBytes,
             request: try own.request.serializeAsPEM().pemString, now: Clock.now().milliseconds)
         application.addresses = placement.record.mtu == nil ? nil : placement.record
         let welcome = try await report.joining.apply(application)

@@ -100,8 +100,8 @@ package struct Nodes: Sendable {
     /// Why containers cannot have devices of a node. Nothing when it does not answer.
     private func hiddenDevices(of node: NodeID) async -> [Reason] {
         do {
-            let (row, level) = try await backend.state.read { (try $0.node(node), try $0.meta().level) }
-            guard let row, level >= .level5, row.liveness == .ready else { return [] }
+            let row: NodeRow? = try await backend.state.read { try $0.node(node) }
+            guard let row, row.liveness == .ready else { return [] }
             return try await backend.calls.ask(TaskCall.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles
                 ?? []
         } catch {

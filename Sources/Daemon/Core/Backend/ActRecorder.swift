@@ -6,8 +6,7 @@ package import Replication
 package import Store
 internal import Synchronization
 
-/// Stores the audit records that no command carries: those of sessions, images and refusals, and all of them below
-/// feature level 6.
+/// Stores the audit records that no command carries: those of sessions, images and refusals.
 package final class ActRecorder: NodeLoop {
     /// In one entry of the log.
     static let actsMax = 200
@@ -18,26 +17,15 @@ package final class ActRecorder: NodeLoop {
     private static let deadline = Duration.seconds(2)
 
     private let core: CoreOwner
-    private let state: StateMachine
     private let pending: PendingActs
     private let log: Logger
     private let waiting = Mutex<[String: [Act]]>([:])
     private let hasLeft = Atomic<Bool>(false)
-    private let hasAuditTable = Atomic<Bool>(false)
 
     package init(core: CoreOwner, state: StateMachine, log: Logger) {
         self.core = core
-        self.state = state
         self.log = log
         pending = PendingActs(path: state.path.map { "\($0).audit" }, log: log)
-    }
-
-    /// Whether commands may carry audit records. A level never falls, so the state is read only until it is true.
-    func isCarried() async throws -> Bool {
-        if hasAuditTable.load(ordering: .relaxed) { return true }
-        let isReached = try await state.read { try $0.meta().level >= .level6 }
-        if isReached { hasAuditTable.store(true, ordering: .relaxed) }
-        return isReached
     }
 
     /// For refusals and the cluster's own actions, which are written a second's worth at a time.
@@ -89,15 +77,12 @@ package final class ActRecorder: NodeLoop {
     }
 
     private func flush() async {
-        var acts = waiting.withLock { acts in
+        let acts = waiting.withLock { acts in
             defer { acts = [:] }
             return acts.values.flatMap { $0 }.sorted { $0.at < $1.at }
         }
         guard !hasLeft.load(ordering: .relaxed) else { return }
         await pending.drain { await self.store([$0.act], id: $0.id) }
-        guard !acts.isEmpty else { return }
-        // The timeline of an older cluster has no shares, so refusals would push other records out.
-        if (try? await isCarried()) != true { acts.removeAll { $0.refusal != nil } }
         for start in stride(from: 0, to: acts.count, by: Self.actsMax) {
             guard await store(Array(acts[start...].prefix(Self.actsMax)), id: nil) else { return }
         }
@@ -106,7 +91,6 @@ package final class ActRecorder: NodeLoop {
     /// - Parameter id: makes a second attempt harmless.
     private func store(_ acts: [Act], id: String?) async -> Bool {
         do {
-            guard try await state.read({ try $0.meta().level >= .level5 }) else { return false }
             try await core.propose(
                 .recordActs(RecordActs(acts: acts)), as: .duty("audit"), request: id, deadline: Self.deadline)
             return true

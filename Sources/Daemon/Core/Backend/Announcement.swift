@@ -12,7 +12,7 @@ package import Store
 package struct Announcement: Hashable, Codable, Sendable {
     /// The events of one log entry, by a random name.
     static let records: RecordType<String, [Announcement]> = RecordType(
-        "event", coding: .snakeCase, level: .level6, limits: RecordLimits(keepNewest: 1000))
+        "event", coding: .snakeCase, limits: RecordLimits(keepNewest: 1000))
 
     /// One of `EventView.kinds`.
     package var kind: String

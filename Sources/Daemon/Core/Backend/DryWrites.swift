@@ -9,7 +9,7 @@ extension NodeBackend {
     /// - Throws: `Problem`, as the write would.
     package func tried(_ change: Change, _ run: DryRun) async throws -> DryRun.Ended {
         if let problem = try await core.refusalForSpace(of: change) { throw problem }
-        if change.level > .first { try await core.require(change.level) }
+        if change.level > .previous { try await core.require(change.level) }
         try await catchUp()
         let result: Result<[DryRunView.Item], any Error> = await CPUShare.value { [state = state] in
             Result { try state.dryRun(change, without: run.gone, now: Clock.now()) }

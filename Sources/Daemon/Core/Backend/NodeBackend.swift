@@ -149,10 +149,8 @@ package final class NodeBackend: Sendable {
         // Work without a grant has all permissions, so grants come first. `GrantSweeper` deletes those of a rejected change.
         if !grants.isEmpty { try await writePrerequisite(.changeRecords(ChangeRecords(grants))) }
         for serviceOperator in serviceOperators { try await serviceOperator.provide(for: change, self) }
-        var act = context?.carried
-        if act != nil, try await !acts.isCarried() { act = nil }
-        var edit: ObjectEdit? = context?.edit
-        if edit != nil, try await state.read({ try $0.meta().level < .level7 }) { edit = nil }
+        let act = context?.carried
+        let edit: ObjectEdit? = context?.edit
         let isLimited = try RequestContext.required()?.caller.namespace != nil
         // Without a leader, the write fails soon and with that reason.
         let slot = isLimited && leaderlessMilliseconds == nil ? try await CPUShare.current?.takeWriteSlot() : nil
@@ -185,12 +183,6 @@ package final class NodeBackend: Sendable {
         guard core.status.isCaughtUp, core.status.isAdopted else { return false }
         // Until a new node has registered itself, it rejects `cluster init` and whatever needs a feature level.
         return (try? await state.read { try $0.nodes().isEmpty }) == false
-    }
-
-    /// Waits if the level is about to rise, as in a node's first second.
-    package func hasLevel7() async throws -> Bool {
-        do { try await core.require(.level7) } catch is Problem { return false }
-        return true
     }
 
     /// Waits until what is read here afterwards is as current as asked. Nothing to wait for with `.local`.

@@ -20,21 +20,14 @@ package struct ReleaseStatus: Hashable, Sendable {
 /// The parts of a release that take effect after its rollout. The operation of a deploy waits for them.
 package final class ReleaseChecks: Sendable {
     private let features = Mutex<[@Sendable (ObjectKey) async throws -> ReleaseStatus]>([])
-    /// By operation. Only below feature level 7.
-    private let lateRoutes = Mutex<[String: ReleaseStatus]>([:])
 
     /// Lets a feature report on the objects that it writes after an app's rollout.
     package func register(_ check: @escaping @Sendable (ObjectKey) async throws -> ReleaseStatus) {
         features.withLock { $0.append(check) }
     }
 
-    /// - Parameter status: nil once the routes are written.
-    package func setLateRoutes(of operation: String, to status: ReleaseStatus?) {
-        lateRoutes.withLock { $0[operation] = status }
-    }
-
-    package func statuses(of app: ObjectKey, operation: String) async throws -> [ReleaseStatus] {
-        var parts = [lateRoutes.withLock { $0[operation] } ?? ReleaseStatus()]
+    package func statuses(of app: ObjectKey) async throws -> [ReleaseStatus] {
+        var parts: [ReleaseStatus] = []
         for check in features.withLock({ $0 }) { parts.append(try await check(app)) }
         return parts
     }

@@ -43,7 +43,7 @@ extension NodeBackend: APINode {
 extension TokenRotation {
     /// By the token's ID.
     package static let records: RecordType<String, TokenRotation> = RecordType(
-        APITokenRow.rotationKind, coding: .snakeCase, level: .level6, owner: { .apiToken($0) })
+        APITokenRow.rotationKind, coding: .snakeCase, owner: { .apiToken($0) })
 }
 
 extension TaskIdentities: TaskAuthenticator {

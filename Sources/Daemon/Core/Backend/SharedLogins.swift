@@ -47,7 +47,7 @@ package struct SharedLogins: SharedLoginReader {
     private static let countMaxPerHolder: Int = 100
     /// By the hash of the cookie or of the link's code. `SetDomain` deletes them when the name is no longer served.
     static let records: RecordType<String, Entry> = RecordType(
-        "ui_login", coding: .snakeCase, level: .level8, limits: RecordLimits(perNamespace: 200, perCluster: 10_000))
+        "ui_login", coding: .snakeCase, limits: RecordLimits(perNamespace: 200, perCluster: 10_000))
 
     private let backend: NodeBackend
 

@@ -5,8 +5,8 @@ internal import Replication
 
 extension Reason {
     init(failure error: any Error) {
-        let hint = (error as? Problem)?.hint ?? (error as? any ReasonError)?.reason.hint
-        self.init(.waiting, String(failureText(error).prefix(1000)), hint: hint)
+        let advice: Hint? = (error as? Problem)?.advice ?? (error as? any ReasonError)?.reason.advice
+        self.init(.waiting, String(failureText(error).prefix(1000)), advice: advice)
     }
 }
 

@@ -110,10 +110,11 @@ package final class GivenFiles: Sendable {
     }
 
     private static func gone(_ kind: String, _ name: ObjectKey, _ version: UInt64) -> AgentError {
-        AgentError(
+        let set: Hint = kind == "secret" ? "\(FixAction(.secretSet, name))" : "hivemind config set \(name.argument)"
+        return AgentError(
             reason: Reason(
                 .secretUnavailable, "version ID \(version) of \(kind) `\(name)` no longer exists",
-                hint: "set it again: hivemind \(kind) set \(name.name)",
+                advice: "set it again: \(set)",
                 cause: kind == "secret" ? Problem.Cause.secretUnusable : .configUnusable, subject: name.name))
     }
 

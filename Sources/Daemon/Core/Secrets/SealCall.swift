@@ -5,9 +5,9 @@ package import Replication
 
 /// Calls to a node that holds the cluster's key, to encrypt or decrypt something.
 package enum SealCall: NodeCall {
-    /// Logins of registries, for any node of the cluster. From feature level 5 on.
+    /// Logins of registries, for any node of the cluster.
     case login(LoginCall)
-    /// A secret of one of the sender's tasks. From feature level 5 on.
+    /// A secret of one of the sender's tasks.
     case secret(SecretCall)
 
     package struct Answer: Codable, Sendable {

@@ -65,8 +65,8 @@ package struct SecretResponder: Sendable {
             throw Problem(.conflict, "this node does not have the cluster key")
         }
         guard let bytes = SecretBytes(base64: Secret(try key.open(row.sealedData))) else {
-            throw DaemonError(
-                "secret `\(row.key)` is corrupt", hint: "set it again: hivemind secret set \(row.key.argument)")
+            throw Problem(
+                .internal, "secret `\(row.key)` is corrupt", advice: "set it again: \(FixAction(.secretSet, row.key))")
         }
         return bytes
     }

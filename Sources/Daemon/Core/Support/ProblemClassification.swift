@@ -9,7 +9,7 @@ extension Problem {
         let isAbsent =
             [.imageNotFound, .nodeDown].contains(reason.code)
             || reason.code == .mountSourceMissing && absent == .notFound
-        self = isAbsent ? Problem(absent, reason.message, hint: reason.hint) : Problem(reason)
+        self = isAbsent ? Problem(absent, reason.message, advice: reason.advice) : Problem(reason)
         let known = error as? any ReasonError
         registry = known?.registryWithoutLogin
         cause = known?.problemCause
@@ -37,6 +37,6 @@ extension Problem {
             case .commandNotFound, .commandNotExecutable, .userNotFound, .mountSourceMissing: .invalidSpec
             default: .internal
             }
-        self.init(code, reason.message, hint: reason.hint)
+        self.init(code, reason.message, advice: reason.advice)
     }
 }

@@ -19,7 +19,7 @@ extension ContainerdRuntime: DeviceFinding {}
 package struct DeviceWatcher: Service {
     /// Two looks and the way through the log stay below half a minute.
     package static let interval = Duration.seconds(10)
-    /// Until the state knows this node and its feature level keeps devices.
+    /// Until the state knows this node.
     static let firstInterval = Duration.seconds(1)
 
     package let node: NodeID
@@ -51,10 +51,10 @@ package struct DeviceWatcher: Service {
 
     /// - Returns: whether the state can know of devices.
     private func look(_ sightings: inout DeviceSightings) async throws -> Bool {
-        let (level, row, known) = try await state.read { view in
-            (try view.meta().level, try view.node(node), try view.devices(of: node)[node] ?? [])
+        let (row, known) = try await state.read { view in
+            (try view.node(node), try view.devices(of: node)[node] ?? [])
         }
-        guard level >= .level5, let row else { return false }
+        guard let row else { return false }
         let devices = sightings.next(await runtime.devices(), known: known)
         guard devices != known || row.platform != NodePlatform.own else { return true }
         let report = RecordDevices(node: node, devices: devices, platform: NodePlatform.own)

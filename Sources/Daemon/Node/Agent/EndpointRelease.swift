@@ -57,11 +57,6 @@ package final class EndpointRelease: Service {
     private func isReleased(_ index: UInt64) async -> Bool {
         do {
             return try await duties?.ask(.isReleased(index), deadline: Self.questionDeadline).isReleased ?? true
-        } catch let problem as Problem where problem.code == .internal {
-            // A leader of an earlier version does not know the question.
-            log.warning(
-                "the leader cannot confirm that endpoints are out of service", metadata: ["error": "\(problem.detail)"])
-            return true
         } catch {
             log.debug("cannot check whether endpoints are out of service", metadata: ["error": "\(error)"])
             return false

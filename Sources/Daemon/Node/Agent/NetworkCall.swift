@@ -13,12 +13,10 @@ package enum NetworkCall: NodeCall {
     case probe
     /// What stands in the way of its containers' traffic, as it knows.
     case obstacles
-    /// Those of these ports another program listens on there. From feature level 5 on.
+    /// Those of these ports another program listens on there.
     case portsInUse([PublishedPort])
     /// To which of these addresses of tasks there are open connections, as far as it sees them.
     case connected([IPv4Address])
-    /// What its name server was asked in vain.
-    case lookups
 
     package struct Answer: Codable, Sendable {
         package var addresses: [TaskID: IPv4Address]?
@@ -27,12 +25,10 @@ package enum NetworkCall: NodeCall {
         package var trial: TrafficTrial?
         package var ports: [PublishedPort]?
         package var connected: [IPv4Address]?
-        package var lookups: NameLookups?
 
         package init(
             addresses: [TaskID: IPv4Address]? = nil, paths: [PathDiagnosis]? = nil, obstacles: [Reason]? = nil,
-            trial: TrafficTrial? = nil, ports: [PublishedPort]? = nil, connected: [IPv4Address]? = nil,
-            lookups: NameLookups? = nil
+            trial: TrafficTrial? = nil, ports: [PublishedPort]? = nil, connected: [IPv4Address]? = nil
         ) {
             self.addresses = addresses
             self.paths = paths
@@ -40,7 +36,6 @@ package enum NetworkCall: NodeCall {
             self.trial = trial
             self.ports = ports
             self.connected = connected
-            self.lookups = lookups
         }
     }
 }
@@ -52,13 +47,12 @@ extension NetworkCall {
     private static let trialLimit = Duration.milliseconds(500)
 
     package static func register(
-        with calls: NodeCalls, networking: any Networking, names: any NameService, repair: NetworkRepair
+        with calls: NodeCalls, networking: any Networking, repair: NetworkRepair
     ) {
         calls.register(Self.self) { [own = calls.own, state = calls.state] call, _ in
             switch call {
             case .addresses: return Answer(addresses: try await networking.addresses())
             case .obstacles: return Answer(obstacles: repair.obstacles)
-            case .lookups: return Answer(lookups: names.lookups())
             case .probe:
                 async let trial = networking.tryTraffic(within: trialLimit)
                 let remotes = try await state.read { try $0.remoteNodes(of: own) }

@@ -6,11 +6,11 @@ package import Secrets
 
 /// Calls about a node's containers and devices.
 package enum TaskCall: NodeCall {
-    /// Why containers cannot have devices that it has. From feature level 5 on.
+    /// Why containers cannot have devices that it has.
     case hiddenDevices
-    /// A signal for a container of a task there. From feature level 5 on.
+    /// A signal for a container of a task there.
     case signal(SignalCall)
-    /// What these tasks use there, measured for a second. From feature level 5 on, as what follows.
+    /// What these tasks use there, measured for a second.
     case usage(Set<TaskID>)
     case processes(TaskID)
 

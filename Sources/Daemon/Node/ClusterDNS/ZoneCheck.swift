@@ -37,7 +37,7 @@ package struct ZoneCheck: Sendable {
         return try await faults(plan).map {
             Finding(
                 "dns_delegation", Finding.Object("domain", name: plan.domain), $0.message,
-                severity: $0.isError ? .error : .warning, fix: $0.hint)
+                severity: $0.isError ? .error : .warning, fix: Hint(text: $0.hint))
         }
     }
 

@@ -14,7 +14,7 @@ package struct BuildCaches: Sendable {
         package var lastUse: Timestamp
         package var isBuilding: Bool = false
 
-        /// Nil for a cache of release 0.3.0, and for one whose deletion was interrupted.
+        /// Nil for an old cache whose name has no namespace, and for one whose deletion was interrupted.
         package var namespace: String? { name.firstIndex(of: "_").map { String(name[..<$0]) } }
         package var key: String { String(name.drop { $0 != "_" }.dropFirst()) }
     }

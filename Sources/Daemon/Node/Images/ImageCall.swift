@@ -7,13 +7,13 @@ package import Replication
 
 /// Calls about a node's images and disk space.
 package enum ImageCall: NodeCall {
-    /// What it has under this full reference. From feature level 5 on.
+    /// What it has under this full reference.
     case image(String)
-    /// Images on their way there. From feature level 5 on.
+    /// Images on their way there.
     case pulls
     case disk
-    /// Lists the node's unused data. A node of 0.4.0 ignores `withCaches`, and does not send it.
-    case leftovers(withVolumes: Bool, withCaches: Bool?)
+    /// Lists the node's unused data.
+    case leftovers(withVolumes: Bool, withCaches: Bool)
     /// Removes those of these images that nobody needs.
     case removeImages(Set<String>, all: Bool?)
     /// Removes these build caches, given with their sizes. Only for a node that has listed them.
@@ -23,7 +23,7 @@ package enum ImageCall: NodeCall {
         package var image: HeldImage?
         /// Of an image that the node has resolved, but does not have.
         package var manifest: Data?
-        /// The image is still arriving, and its owner may already copy its blobs. A node of 0.4.0 does not send it.
+        /// The image is still arriving, and its owner may already copy its blobs.
         package var isArrivalReadable: Bool?
         package var pulls: [PullProgress]?
         package var disk: NodeDiskView?
@@ -61,7 +61,7 @@ extension ImageCall {
             case .pulls: Answer(pulls: await runtime.pulls())
             case .disk: Answer(disk: try await disk.view())
             case .leftovers(let withVolumes, let withCaches):
-                Answer(leftovers: try await disk.leftovers(withVolumes: withVolumes, withCaches: withCaches == true))
+                Answer(leftovers: try await disk.leftovers(withVolumes: withVolumes, withCaches: withCaches))
             case .removeCaches(let sizes): Answer(leftovers: await disk.remove(caches: sizes))
             case .removeImages(let names, let all):
                 Answer(leftovers: try await disk.prune(images: names, all: all == true))

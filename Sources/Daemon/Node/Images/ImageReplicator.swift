@@ -91,7 +91,7 @@ package struct ImageReplicator: Service {
         try await disk.state.read { view -> Situation in
             var new: Situation = old
             new.index = try view.meta().appliedIndex
-            guard new.index != old.index, try view.meta().level >= .level6 else { return old }
+            guard new.index != old.index else { return old }
             new.nodes = Set(
                 try view.nodes().filter { $0.id != disk.own && $0.liveness != .down && $0.availability != .drained }
                     .filter { $0.platform ?? NodePlatform.own == NodePlatform.own }.map(\.id))

@@ -122,7 +122,7 @@ package struct NodeDisk: Sendable {
         return try await remove(images: names.subtracting(kept.map(\.name))) + kept + Self.partialPulls(bytes, on: node)
     }
 
-    /// Listed as an image, because released clients know no other kind. No real image can have this name.
+    /// Listed as an image, because clients of 0.5.0 know no other kind. No real image can have this name.
     private static func partialPulls(_ bytes: Int64, on node: String) -> [LeftoverView] {
         bytes > 0 ? [LeftoverView(.image, name: "<interrupted pulls>", node: node, sizeBytes: bytes)] : []
     }

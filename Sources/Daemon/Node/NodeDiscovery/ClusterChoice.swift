@@ -5,7 +5,7 @@ internal import Model
 /// Decides which of the discovered nodes belong to the cluster of a join token. Pure.
 enum ClusterChoice {
     enum Identity: Hashable, Sendable {
-        /// The node proved that the token's CA issued its certificate. Version 0.2.0 reports no cluster ID.
+        /// The node proved that the token's CA issued its certificate. A standalone node reports no cluster ID.
         case matching(cluster: String?)
         case otherAuthority
         case failed(String)
@@ -33,11 +33,9 @@ enum ClusterChoice {
         }
         guard clusters.count <= 1 else {
             let found: [String] = clusters.map { "\(name($0.key)) at \(list($0.value, separator: ", "))" }
-            // Old nodes report no ID, so they look like another cluster than the upgraded nodes.
-            let cause: String = clusters.keys.contains(nil) ? "after a restore or during an upgrade" : "after a restore"
             throw Problem(
                 .conflict,
-                "\(clusters.count) clusters have the CA of the token, as happens \(cause): "
+                "\(clusters.count) clusters have the CA of the token, as happens after a restore: "
                     + list(found.sorted(), separator: "; "),
                 hint: "choose one with --cluster-id ID; `hivemind cluster status` on a member shows its ID")
         }
@@ -56,7 +54,7 @@ enum ClusterChoice {
     }
 
     private static func name(_ id: String?) -> String {
-        id.map { "cluster \(Validation.shown($0))" } ?? "a cluster of version 0.2.0"
+        id.map { "cluster \(Validation.shown($0))" } ?? "no cluster"
     }
 
     private static func list(_ items: [String], separator: String) -> String {

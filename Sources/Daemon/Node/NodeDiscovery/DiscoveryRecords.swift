@@ -6,7 +6,7 @@ internal import Store
 /// The feature record with the cluster's discovery settings.
 struct DiscoverySettings: Hashable, Codable, Sendable {
     static let record: RecordType<NoKey, DiscoverySettings> = RecordType(
-        "discovery", namePrefix: "settings", coding: .exact, level: .level6)
+        "discovery", namePrefix: "settings", coding: .exact)
 
     var mdns: Bool = false
     var metadata: MetadataSource?
@@ -19,7 +19,7 @@ struct DiscoverySettings: Hashable, Codable, Sendable {
 /// The feature record in which a node reports the effect of the settings. Its name is the node's ID.
 struct DiscoveryStatus: Hashable, Codable, Sendable {
     static let records: RecordType<NodeID, DiscoveryStatus> = RecordType(
-        "discovery_node", coding: .exact, level: .level6, owner: { .node($0) })
+        "discovery_node", coding: .exact, owner: { .node($0) })
 
     /// The version of the settings that the node has applied.
     var version: UInt64 = 0

@@ -38,7 +38,6 @@ package enum DiscoveryRoutes {
         guard patch.node == nil || patch.mdns == nil else {
             throw Problem(.badRequest, "mDNS is a setting of the whole cluster", hint: "do not name a node")
         }
-        try await backend.core.require(.level6)
         _ = try await backend.readBarrier(.linearizable)
         let item: ChangeRecords.Item = try await backend.state.read { try changed(by: patch, $0) }
         return try await backend.write(.changeRecords(ChangeRecords([item]))).index

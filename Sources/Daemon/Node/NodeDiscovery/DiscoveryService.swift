@@ -55,7 +55,7 @@ package actor DiscoveryService: NodeLoop {
             backend.log.info("set node labels from the metadata service", metadata: ["labels": "\(labels)"])
         }
         guard status != stored else { return }
-        // Below level 7, a removed node leaves its record behind.
+        // An old record has no owner, so it outlives its node.
         let stale: [ChangeRecords.Item] = try await backend.state.read { view in
             let removed: Set<NodeID> = Set(try view.removedNodes().map(\.id))
             return try view.keys(DiscoveryStatus.records).filter(removed.contains).prefix(50)

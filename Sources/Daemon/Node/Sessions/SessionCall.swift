@@ -8,7 +8,7 @@ internal import Workers
 
 /// Calls that open and control sessions in a node's containers.
 package enum SessionCall: NodeCall {
-    /// Opens a session into a container there. From feature level 5 on, like all of it.
+    /// Opens a session into a container there.
     case openSession(SessionSpec)
     case session(UInt64, SessionOrder)
 

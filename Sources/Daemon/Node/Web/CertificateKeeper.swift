@@ -96,8 +96,8 @@ package struct CertificateKeeper: Controller {
             let (routes, known) = (try view.servedRoutes(), try view.webCertificates())
             guard !routes.isEmpty || !known.isEmpty else { return (CertificatePlan.Step?.none, known) }
             let given = try view.givenCertificates()
-            let (level, acme, zone) = (try view.meta().level, try view.acme(), try view.servedZone())
-            return (CertificatePlan.next(routes, known, acme, given: given, level: level, zone: zone, now: now), known)
+            let (acme, zone) = (try view.acme(), try view.servedZone())
+            return (CertificatePlan.next(routes, known, acme, given: given, zone: zone, now: now), known)
         }
     }
 
@@ -217,9 +217,7 @@ package struct CertificateKeeper: Controller {
         try await settle(account, fault: nil)
     }
 
-    /// Below feature level 6 the state has no place for it, and the order lasts only as long as its attempt.
     private func save(_ order: ACMEClient.PendingOrder, for row: WebCertificateRow) async throws {
-        guard try await state.read({ try $0.meta().level }) >= .level6 else { return }
         let sealed = try await seal.seal(Secret(String(decoding: try JSON.encodeExact(order), as: UTF8.self)))
         try await update(row) { $0.sealedOrder = sealed }
     }

@@ -13,13 +13,13 @@ package enum WebCall: NodeCall {
     case webState
     /// How many requests of these routes its web proxy has passed on until this moment.
     case forwarded(Set<WebAddress>)
-    /// The requests and 5xx answers of every route that has had a request. Older nodes reject this call and are not counted.
+    /// The requests and 5xx answers of every route that has had a request.
     case routeErrors
 
     package struct Answer: Codable, Sendable {
         package var secret: SecretBytes?
         package var web: [WebObstacle]?
-        /// The proxy serves the state up to this index. Nodes of 0.4.0 leave it out.
+        /// The proxy serves the state up to this index.
         package var webIndex: UInt64?
         package var forwarded: [ForwardedCount]?
         package var errors: [RouteErrors.Count]?

@@ -21,7 +21,7 @@ public enum BuildCache {
 
     public static func root(in dataDirectory: String) -> String { "\(dataDirectory)/build-cache" }
 
-    /// The name of a cache's directory. Those of release 0.3.0 have no underscore.
+    /// The name of a cache's directory. Old ones have no underscore.
     public static func name(key: String, namespace: String) -> String { "\(namespace)_\(key)" }
 
     /// Protects a cache from `remove` until `endUse`.

@@ -6,8 +6,7 @@ internal import Model
 struct GroupPlace: Sendable {
     /// Of the daemon alone, below `/hivemind`: daemons of one machine may have one name, and then also tasks of the same ids.
     let own: String
-    /// Below it version 0.1.0 had them. What it began runs there to its end.
-    private let node: String
+    let node: String
     private let files: TaskFiles
 
     /// - Parameter dataDirectory: what no other daemon has; it must be there.
@@ -24,15 +23,13 @@ struct GroupPlace: Sendable {
     }
 
     /// Those that may have groups of containers.
-    var groups: [String] { ["/hivemind/\(own)", "/hivemind/\(node)"] }
+    var groups: [String] { ["/hivemind/\(own)", sharedGroup] }
 
     /// - Parameter exists: whether there is such a group.
     /// - Returns: the group a container is in, or would be.
     func group(of container: ContainerID, exists: (String) -> Bool) -> String {
         let group = OCISpec.cgroupPath(node: own, container: container)
-        if exists(group) || !has(container) { return group }
-        let earlier = OCISpec.cgroupPath(node: node, container: container)
-        return exists(earlier) ? earlier : group
+        return exists(group) ? group : oldGroup(of: container, exists: exists) ?? group
     }
 
     /// Whether the container is one of this daemon, which what stands in a shared group does not say.

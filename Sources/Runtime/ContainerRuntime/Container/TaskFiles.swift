@@ -15,7 +15,7 @@ struct TaskFiles: Sendable {
     func directory(_ id: ContainerID) -> String { "\(root)/\(id.raw)" }
 
     /// The directory of the files in `names`. Programs such as docker-gen read their container's id from this path in
-    /// `/proc/self/mountinfo`. It is outside `directory`, which version 0.3.0 must be able to remove after a downgrade.
+    /// `/proc/self/mountinfo`. It is outside `directory`, and running containers have it mounted there.
     static func etcDirectory(of task: TaskID, beside directory: String) -> String {
         "\(directory)\(etcSuffix)/docker/containers/\(DockerIdentity.id(of: task.pod.raw))"
     }
@@ -74,7 +74,7 @@ struct TaskFiles: Sendable {
         try Self.write(text, to: "\(directory(id))/\(Self.readiness)")
     }
 
-    /// That of a container made by 0.1.0 is that it runs.
+    /// An old container without the file is ready once it runs.
     func readiness(of id: ContainerID) -> Readiness {
         guard let data = FileManager.default.contents(atPath: "\(directory(id))/\(Self.readiness)"),
             let found = try? JSON.decodeExact(Readiness.self, from: data)
@@ -105,7 +105,7 @@ struct TaskFiles: Sendable {
             // Another removal of the same container may have been faster.
             if access(etc, F_OK) == 0 { throw RuntimeError(.internal, "cannot remove `\(etc)`: \(error)") }
         }
-        // Version 0.3.0 wrote the files in `names` here.
+        // Old containers have the files in `names` here.
         for name in Self.names + [Self.readiness, Self.logSizeName, Self.nextHookName] {
             unlink("\(directory)/\(name)")
         }

@@ -121,8 +121,8 @@ private final class BuiltBlob: Sendable {
     }
 
     private static func fault(_ digest: String) -> ImageError {
-        ImageError(
-            .imageInvalid, "blob \(digest) of the built image is missing or damaged",
-            hint: "free the build cache with `hivemind system prune`, and build again")
+        var error = ImageError(.imageInvalid, "blob \(digest) of the built image is missing or damaged")
+        error.reason.advice = "free the build cache with `\(FixAction(.systemPrune))`, and build again"
+        return error
     }
 }

@@ -60,7 +60,6 @@ struct ImageArchive: Sendable {
         } else if tar.entries["manifest.json"] != nil {
             images = try Self.legacyImages(tar)
         } else {
-            // Released wording: `image import` of 0.2.0 looks for "the archive has neither ".
             var error = TarArchive.invalid("has neither index.json (OCI layout) nor manifest.json (docker save)")
             error.problemCause = .notImageArchive
             throw error

@@ -4,7 +4,7 @@ internal import Model
 
 /// Labels of the names whose image came from an archive. Pure.
 enum ImportLabel {
-    /// Read from an archive on this node, and when: no registry is asked what the name means. 0.1.0 wrote `true`.
+    /// Read from an archive on this node, and when: no registry is asked what the name means. Old labels say `true`.
     static let here = "hivemind.imported"
     /// Taken from a node where it was so; its value is the time there.
     static let elsewhere = "hivemind.imported-elsewhere"

@@ -281,7 +281,6 @@ final class TarArchive: Sendable {
     }
 
     static func invalid(_ what: String, hint: String? = nil) -> ImageError {
-        // Released wording: `image import` of 0.2.0 looks for the prefix "the archive ".
         ImageError(
             .imageInvalid, "the archive \(what)",
             hint: hint ?? "create the archive with `docker save` or `skopeo copy`"

@@ -59,7 +59,7 @@ struct RegistryRefusal {
         let isRefused = [401, 403].contains(status) && visitor.user ?? visitor.refusedUser != nil
         let isLimited = status == 429 && visitor.user == nil
         if isRefused || isLimited, mirror == nil, visitor.missing == nil {
-            // `registryWithoutLogin` would make released clients replace a stored login, and then delete it.
+            // `registryWithoutLogin` would make the CLI replace a stored login, and then delete it.
             error.reason.cause = .registryLogin
             error.reason.subject =
                 ScopedName(owner: reference.owner, name: RegistryName.canonical(registry)).description

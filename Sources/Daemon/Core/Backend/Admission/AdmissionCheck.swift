@@ -13,9 +13,7 @@ extension NodeBackend {
         let impact = change.impact
         guard let start = impact.start, let namespace = impact.namespace, !Self.isStartingOwnJob else { return }
         // A follower may not have applied the newest policy yet.
-        if !core.status.consensus.isReady, try await state.read({ try $0.meta().level >= .level6 }) {
-            try await catchUp()
-        }
+        if !core.status.consensus.isReady { try await catchUp() }
         // Most clusters have no policy, and the shared reader finds that out at a fraction of the cost.
         guard try await reader.read({ try $0.span(AdmissionPolicy.records).count > 0 }) else { return }
         let started: [ServiceSpec] = try await state.read { view in
@@ -41,7 +39,7 @@ extension NodeBackend {
         let isRecorded: Bool = try await state.read { view in
             let check: AdmissionCheck = AdmissionCheck(view)
             try check.enforce(in: namespace, context) { [AdmissionRequest(installing: weights)] }
-            return try view.meta().level < .level6 || check.license(of: source) == license
+            return try check.license(of: source) == license
         }
         guard !isRecorded, DryRun.current == nil else { return }
         let item: ChangeRecords.Item = try AdmissionCheck.License.records.put(

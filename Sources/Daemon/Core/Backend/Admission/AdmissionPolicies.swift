@@ -36,7 +36,6 @@ package struct AdmissionPolicies: Sendable {
     }
 
     package func planAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> AdmissionChange {
-        try await backend.core.require(.level6)
         try await backend.catchUp()
         return try await backend.state.read { view in
             let all: [AdmissionPolicy] = try view.list(AdmissionPolicy.records).map(\.value)

@@ -39,7 +39,7 @@ enum SizeGuard {
     static func check(_ deployed: [ServiceSpec], _ access: ChangeImpact.Access, in namespace: String, _ view: StateView)
         throws
     {
-        guard !deployed.isEmpty, try view.meta().level >= .level6 else { return }
+        guard !deployed.isEmpty else { return }
         var (app, cron): (ObjectKey?, ObjectKey?) = (nil, nil)
         switch access {
         case .deployApp(let key, _), .rollBackApp(let key): app = key
@@ -61,7 +61,7 @@ enum SizeGuard {
 
     /// For scaling, and for the maximum of an autoscaling rule.
     static func check(replicas: Int, of service: String, in app: ObjectKey, _ view: StateView) throws {
-        guard replicas > 1, try view.meta().level >= .level6 else { return }
+        guard replicas > 1 else { return }
         var services = try view.services(of: app).filter { !$0.removed }.map(\.spec)
         guard let index = services.firstIndex(where: { $0.name == service }) else { return }
         services[index].replicas = min(replicas, Validation.replicasMax)

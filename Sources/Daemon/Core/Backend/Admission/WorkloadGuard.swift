@@ -70,7 +70,7 @@ extension NodeBackend {
                     .forbidden, "\(caller) may not give an image a name with a digest",
                     hint: "name the image with a tag, such as web:1")
             }
-            // Previews and the projects of version 0.4.0 run images of these names.
+            // Previews and older deploys of projects run images of these names.
             if name.hasPrefix("git.hive.internal/"), projectPrefix.map({ name.hasPrefix($0) }) != true {
                 throw Problem(
                     .forbidden, "image names in `git.hive.internal/` are reserved for the builds of projects",

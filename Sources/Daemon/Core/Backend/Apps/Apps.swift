@@ -58,7 +58,8 @@ package struct Apps: Sendable {
             guard try state.livingTasks(node: node.id).contains(where: { $0.app == key }) else { continue }
             return Reason(
                 .nodeLost, "the deletion waits for node `\(node.name)`, which is down and has a task of the app",
-                hint: "start that node, or remove it if it is permanently lost: hivemind node rm \(node.name)")
+                advice:
+                    "start that node, or remove it if it is permanently lost: \(FixAction(.nodeRemove, [node.name]))")
         }
         return nil
     }
@@ -154,11 +155,11 @@ package struct Apps: Sendable {
         }
         return Problem(
             .notFound, "no app `\(key)`",
-            hint: "a job has that name: use its id `\(job.key.name)`, or run `hivemind job logs \(key.name)`")
+            advice: "a job has that name: use its id `\(job.key.name)`, or run `\(FixAction(.jobLogs, key))`")
     }
 
     package static func unknownApp(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no app `\(key)`", hint: "run `hivemind app ls` to list the apps")
+        Problem(.notFound, "no app `\(key)`", hint: "run `hivemind app ls\(key.namespaceFlag)` to list the apps")
     }
 }
 

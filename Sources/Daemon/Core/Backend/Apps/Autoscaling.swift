@@ -26,9 +26,10 @@ package struct Autoscaling: Sendable {
     package func autoscale(_ key: ObjectKey, _ rule: AutoscaleRequest) async throws -> AutoscaleView {
         let service = try await scaledService(of: key, named: rule.service)
         if rule.memoryPercent != nil, service.spec.resources.memoryBytes == nil {
+            let named: FixAction.Options = rule.service.map { [("service", $0)] } ?? []
             throw Problem(
                 .badRequest, "cannot autoscale on memory: service `\(service.name)` has no memory limit",
-                hint: "set a limit: hivemind app update \(key.name) --memory 256m"
+                advice: "set a limit: \(FixAction(.appUpdate, key, options: named + [("memory", "256m")]))"
             ).at("memory_percent")
         }
         var rule = rule
@@ -82,9 +83,12 @@ package struct Autoscaling: Sendable {
     private func requireRoute(to service: ServiceRow) async throws {
         let key = service.app
         guard try await !backend.state.read({ try WebPlan.hasRoute(to: service, $0) }) else { return }
+        let create = FixAction(
+            .routeCreate, ["DOMAIN"], namespace: key.namespace, options: [("app", key.name)], label: "Add a route",
+            needsInput: true)
         throw Problem(
             .badRequest, "cannot autoscale on requests: service `\(service.name)` of app `\(key)` has no route",
-            hint: "hivemind route create shop.example.com --app \(key.name)"
+            advice: "\(create)"
         ).at("requests_per_second")
     }
 

@@ -26,7 +26,9 @@ package struct Configs: Sendable {
 
     package func config(_ key: ObjectKey) async throws -> ConfigView {
         guard let config = try await backend.reader.read({ try $0.config(key) }) else {
-            throw Problem(.notFound, "no config `\(key)`", hint: "run `hivemind config ls` to list the configs")
+            throw Problem(
+                .notFound, "no config `\(key)`",
+                hint: "run `hivemind config ls\(key.namespaceFlag)` to list the configs")
         }
         return config
     }

@@ -20,13 +20,13 @@ package struct QueueReader: Sendable {
     package func read(_ command: [String], in task: TaskID?, of service: String, _ app: ObjectKey) async
         -> QueueAnswer.Reading
     {
-        var answer = QueueAnswer(command, in: "\(app.name)/\(service)")
+        var answer = QueueAnswer(command, in: "\(app.name)/\(service)", namespace: app.namespace)
         guard let task else { return answer.absent(service) }
         do {
             try await backend.permit(running: CoreWork(app, .autoscale(service: nil, command: command)))
         } catch {
             let problem = error as? Problem
-            return .fault(Reason(.stopped, problem?.detail ?? failureText(error), hint: problem?.hint))
+            return .fault(Reason(.stopped, problem?.detail ?? failureText(error), advice: problem?.advice))
         }
         answer.filter = await backend.seal.filter(for: task, withVariables: true)
         do {

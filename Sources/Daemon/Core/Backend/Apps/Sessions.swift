@@ -14,7 +14,7 @@ extension Tasks {
     package func openSession(_ purpose: SessionPurpose, in id: TaskID, sparse: Bool? = nil) async throws
         -> any ContainerSession
     {
-        let (task, nodes, meta) = try await backend.state.read { (try $0.task(id.pod), try $0.nodes(), try $0.meta()) }
+        let (task, nodes) = try await backend.state.read { (try $0.task(id.pod), try $0.nodes()) }
         guard let task, (id.memberIndex ?? -1) < task.spec.otherContainers.count else {
             throw Problem(.notFound, "no task `\(id)`", hint: "run `hivemind ps --all` to list the tasks")
         }
@@ -48,7 +48,6 @@ extension Tasks {
         guard let node = nodes.first(where: { $0.id == task.node }) else {
             throw Problem(.notFound, "the node of task `\(id)` of app `\(task.app.name)` was removed from the cluster")
         }
-        guard meta.level >= .level5 else { throw LevelPlan.gap(to: .level5, meta, nodes).problem }
         return try await RemoteSession.open(
             SessionCall.openSession(spec), on: node, of: "task `\(id)` of app `\(task.app.name)`", backend.calls)
     }

@@ -12,7 +12,7 @@ extension Tasks {
     /// - Parameter signal: a normalised name.
     /// - Throws: `conflict` when it does not run.
     package func signal(_ id: TaskID, _ signal: String) async throws {
-        let (task, nodes, meta) = try await backend.state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
+        let (task, nodes) = try await backend.state.read { (try $0.task(id), try $0.nodes()) }
         guard let task else {
             throw Problem(.notFound, "no task `\(id)`", hint: "run `hivemind ps --all` to list the tasks")
         }
@@ -24,10 +24,6 @@ extension Tasks {
                 "task `\(id)` of app `\(task.app.name)` is not running: its state is "
                     + "\(task.status.state.rawValue)",
                 hint: "run `hivemind why task \(id)` to see the cause")
-        }
-        // Nodes of 0.1.0 do not know the question.
-        if node.id != backend.identity.id, meta.level < .level5 {
-            throw LevelPlan.gap(to: .level5, meta, nodes).problem
         }
         let answer: TaskCall.Answer
         do {
@@ -45,7 +41,7 @@ extension Tasks {
         guard answer.isSignalled == true else {
             throw Problem(
                 .conflict, "task `\(id)` of app `\(task.app.name)` has just exited",
-                hint: "hivemind ps \(task.app.name) --all")
+                hint: "hivemind ps \(task.app.argument) --all")
         }
     }
 }

@@ -31,7 +31,9 @@ package struct Tasks: Sendable {
     package func service(_ key: ObjectKey, app: String?) async throws -> ServiceView {
         let matches = try await services(namespace: key.namespace, app: app).items.filter { $0.name == key.name }
         guard let first = matches.first else {
-            throw Problem(.notFound, "no service `\(key)`", hint: "run `hivemind service ls` to list the services")
+            throw Problem(
+                .notFound, "no service `\(key)`",
+                hint: "run `hivemind service ls\(key.namespaceFlag)` to list the services")
         }
         guard matches.count == 1 else {
             throw Problem(

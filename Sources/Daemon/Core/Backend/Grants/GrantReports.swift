@@ -13,7 +13,6 @@ package struct GrantReports: Sendable {
 
     package func grantViews(namespace: String?) async throws -> ItemList<GrantView> {
         try await backend.list { view in
-            guard try view.meta().level >= .level7 else { return [] }
             var seen: Set<GrantView> = []
             return try backend.grants.work(in: view, namespace: namespace).map {
                 try backend.grants.report(on: $0, in: view)
@@ -28,7 +27,6 @@ package struct GrantReports: Sendable {
     /// One alert for each object whose work is paused or has lost its user.
     package func grantAlerts() async throws -> [Alert] {
         try await backend.state.read { view in
-            guard try view.meta().level >= .level7 else { return [] }
             var alerts: [String: Alert] = [:]
             for item in try backend.grants.alertingWork(in: view)
             where item.work.grant != nil && item.work.ending != .continuesSilently {
@@ -36,7 +34,7 @@ package struct GrantReports: Sendable {
                 let (kind, key) = (item.work.kind, item.work.key)
                 let alert = Alert(
                     rule: AlertRule.grantEnded.rawValue, kind: "grant", namespace: key.namespace,
-                    name: "\(kind)/\(key.name)", message: reason.message, hint: reason.hint)
+                    name: "\(kind)/\(key.name)", message: reason.message, advice: reason.advice)
                 if alerts[alert.id] == nil { alerts[alert.id] = alert }
             }
             return alerts.values.sorted { $0.id < $1.id }
@@ -52,7 +50,6 @@ package struct GrantReports: Sendable {
                 .badRequest, "unknown kind of stored work \(Validation.shown(wanted.kind))",
                 hint: "use one of \(backend.grants.kinds.joined(separator: ", "))")
         }
-        try await backend.core.require(.level7)
         try await backend.updateRecords(of: "the grant") { () -> (ChangeRecords?, Void) in
             (try await backend.state.read { try backend.grants.takeOver(wanted, in: namespace, by: caller, $0) }, ())
         }
@@ -65,7 +62,6 @@ package struct GrantReports: Sendable {
 extension Grants {
     /// The paused schedules that these services declare, and the paused backups of their volumes.
     package func pausedWork(of services: [ServiceRow], in view: StateView) throws -> [Finding] {
-        guard try view.meta().level >= .level7 else { return [] }
         let cache = WorkloadCache(view)
         return try Set(services.map(\.app.namespace)).sorted().flatMap {
             try CoreWork.existing(in: view, namespace: $0)
@@ -91,7 +87,7 @@ extension Grants {
 
     /// The paused ones among the schedules, backups and autoscaling commands of these objects.
     package func paused(_ names: Set<String>, in namespace: String, _ view: StateView) throws -> [GrantView] {
-        guard !names.isEmpty, try view.meta().level >= .level7 else { return [] }
+        guard !names.isEmpty else { return [] }
         let cache = WorkloadCache(view)
         return try CoreWork.existing(in: view, namespace: namespace).filter { names.contains($0.key.name) }
             .map { try report(on: try $0.item(in: view, cache), in: view) }.filter { $0.state == .paused }
@@ -112,7 +108,7 @@ extension Grants {
         func result(_ state: GrantView.State, _ message: String?) -> GrantView {
             GrantView(
                 kind: work.kind, key: work.key, part: work.part, storedBy: work.grant?.name, state: state,
-                reason: message.map { Reason(.waiting, $0, hint: work.takeOverHint) })
+                reason: message.map { Reason(.waiting, $0, advice: work.takeOverHint) })
         }
         guard let grant = work.grant else {
             return result(.unlimited, "\(work.text) was stored by an earlier version and runs with full permissions")
@@ -127,11 +123,12 @@ extension Grants {
     {
         let items = try work(in: view, namespace: namespace, kind: wanted.kind)
             .filter { wanted.selects($0.work.key.name, $0.work.part) }
-        guard !items.isEmpty, let grant = try grant(of: caller, in: view) else {
+        guard !items.isEmpty else {
             throw Problem(
                 .notFound, "namespace `\(namespace)` has no such \(wanted.kind): \(Validation.shown(wanted.name))",
-                hint: "run `hivemind auth grant ls` to list the stored work")
+                hint: "run `hivemind auth grant ls\(ObjectKey.flag(namespace: namespace))` to list the stored work")
         }
+        let grant: StoredGrant = try grant(of: caller, in: view)
         var seen: Set<RecordID> = []
         for item in items {
             try item.judge(caller)

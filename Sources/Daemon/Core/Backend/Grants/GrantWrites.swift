@@ -68,8 +68,8 @@ extension Grants {
     fileprivate func records(for impact: ChangeImpact, by context: RequestContext, in view: StateView) throws
         -> [ChangeRecords.Item]
     {
-        guard let own = try grant(of: context.caller, in: view) else { return [] }
-        let sender = try context.sender.flatMap { try grant(of: $0, in: view) } ?? own
+        let own: StoredGrant = try grant(of: context.caller, in: view)
+        let sender = try context.sender.map { try grant(of: $0, in: view) } ?? own
         let cache = WorkloadCache(view)
         var used: Set<ObjectPart>?
         var backups: [CoreWork]?
@@ -122,7 +122,6 @@ extension Grants {
     fileprivate func warnOfPausedBackups(
         _ impact: ChangeImpact, of app: ObjectKey, _ context: RequestContext, in view: StateView
     ) throws {
-        guard try view.meta().level >= .level7 else { return }
         let (services, declared) = (try impact.deployedServices(in: view), try impact.storedWork(in: view))
         for row in try view.volumeBackups() where row.volume.namespace == app.namespace && !row.rule.isOfCluster {
             let backup = CoreWork(row.volume, .backup(row.rule))
@@ -135,7 +134,8 @@ extension Grants {
                 (try? Authorization.judge(holder, to: "", affecting: "", users)) == nil
             else { continue }
             context.warn(
-                "this release pauses \(work.text), because `\(holder.label)` stored it and could not deploy the release; \(work.takeOverHint)"
+                "this release pauses \(work.text), because `\(holder.label)` stored it and could not deploy the release; "
+                    + work.takeOverHint.text
             )
         }
     }
@@ -148,15 +148,15 @@ extension Grants {
         let fact = "\(item.work.text) keeps the permissions of `\(grant.name)`, who stored it"
         let holder = try resolve(grant, in: view, now: Clock.now()).caller
         // The backups of per-replica volumes are listed, and taken over, under each volume or under their database.
-        func hint(_ work: StoredWork) -> String {
+        func hint(_ work: StoredWork) -> Hint {
             ReplicaVolumes.isOwn(work.key.name)
                 ? "review it, then take it over under its name in `hivemind auth grant ls --namespace \(work.key.namespace)`"
                 : work.takeOverHint
         }
         do { try item.judge(holder) } catch let problem as Problem where problem.code == .forbidden {
-            throw Problem(.conflict, "\(fact): \(problem.detail)", hint: hint(listed.work(grant: grant)))
+            throw Problem(.conflict, "\(fact): \(problem.detail)", advice: hint(listed.work(grant: grant)))
         }
-        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(hint(item.work))") }
+        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(hint(item.work).text)") }
     }
 }
 

@@ -30,9 +30,7 @@ package final class Grants: Sendable {
     }
 
     /// The grant to store with a caller's work.
-    /// - Returns: nil below feature level 7, where older nodes would ignore or drop it.
-    package func grant(of caller: Caller, in view: StateView) throws -> StoredGrant? {
-        guard try view.meta().level >= .level7 else { return nil }
+    package func grant(of caller: Caller, in view: StateView) throws -> StoredGrant {
         var grant = caller.grant ?? StoredGrant(kind: caller.kind.rawValue, name: caller.label, role: caller.role)
         (grant.role, grant.namespace) = (caller.role, caller.namespace)
         grant.without = caller.without.isEmpty ? nil : caller.without
@@ -86,13 +84,13 @@ package final class Grants: Sendable {
         if let end = found.end, work.ending == .pauses {
             throw Problem(
                 .forbidden, "\(work.text) is paused, because `\(grant.name)` stored it and \(end)",
-                hint: work.takeOverHint)
+                advice: work.takeOverHint)
         }
         // An issuer may have limited the grant to another namespace than the work's.
         if grant.namespace == nil, let own = found.caller.namespace, own != work.key.namespace, work.ending == .pauses {
             throw Problem(
                 .forbidden, "\(work.text) is paused, because `\(grant.name)` stored it and is now limited to `\(own)`",
-                hint: work.takeOverHint)
+                advice: work.takeOverHint)
         }
         return found.caller
     }
@@ -104,7 +102,7 @@ package final class Grants: Sendable {
         do { try item.judge(caller) } catch let problem as Problem where problem.code == .forbidden {
             throw Problem(
                 .forbidden, "\(item.work.text) is paused, because `\(caller.label)` stored it: \(problem.detail)",
-                hint: item.work.takeOverHint)
+                advice: item.work.takeOverHint)
         }
     }
 
@@ -137,7 +135,7 @@ extension NodeBackend {
     }
 
     /// The grant to store with the work of the running request.
-    /// - Returns: nil for the leader and for a duty, and below feature level 7.
+    /// - Returns: nil for the leader and for a duty.
     package func currentGrant() async throws -> StoredGrant? {
         guard let caller = try RequestContext.required()?.caller else { return nil }
         return try await state.read { [grants] in try grants.grant(of: caller, in: $0) }

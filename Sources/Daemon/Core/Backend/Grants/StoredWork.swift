@@ -20,7 +20,7 @@ package struct StoredWork: Hashable, Sendable {
     package var key: ObjectKey
     /// Tells apart the work of one object, such as the targets of a volume's backups.
     package var part: String?
-    /// Nil for work that was stored below feature level 7. It has all permissions.
+    /// Nil for old work that was stored without a grant. It has all permissions.
     package var grant: StoredGrant?
     package var ending: Ending
 
@@ -36,16 +36,10 @@ package struct StoredWork: Hashable, Sendable {
     package var text: String { "\(kind) `\(key.name)`" + (part.map { " (\($0))" } ?? "") }
 
     /// The hint of every error and alert about this work's grant.
-    package var takeOverHint: String {
-        let selection = part.map { " --part \(Self.quoted($0))" } ?? ""
-        return
-            "review it, then take it over: hivemind auth grant take \(kind)/\(key.name)\(selection)\(key.namespaceFlag)"
-    }
-
-    /// A tenant chooses the part, and an admin pastes the command into a shell.
-    private static func quoted(_ text: String) -> String {
-        let isPlain = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/:._-".contains($0)) }
-        return isPlain ? text : "'" + text.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
+    package var takeOverHint: Hint {
+        let options: FixAction.Options = part.map { [("part", $0)] } ?? []
+        let take = FixAction(.authGrantTake, ["\(kind)/\(key.name)"], namespace: key.namespace, options: options)
+        return "review it, then take it over: \(take)"
     }
 }
 

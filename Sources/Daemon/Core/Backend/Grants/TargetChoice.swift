@@ -37,7 +37,7 @@ package struct TargetChoice: Sendable {
         let known = try view.backupPlaces(namespace: volume.namespace)
         let saved = VolumeRecovery.access(to: place, given: given, for: volume, known: known)
         access = saved
-        guard place.hasPrefix(BucketPlace.scheme), try view.meta().level >= .level7 else { return }
+        guard place.hasPrefix(BucketPlace.scheme) else { return }
 
         func author(_ volume: ObjectKey, _ place: String, _ access: BucketAccess?) throws -> StoredGrant? {
             try access.flatMap { try view.get(StoredGrant.records, Self.key(volume, place, $0))?.value }

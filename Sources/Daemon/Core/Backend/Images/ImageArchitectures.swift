@@ -4,7 +4,7 @@ internal import Store
 
 /// Decides which architectures a spec records for its images, so that the scheduler skips nodes that cannot run them. Pure.
 struct ArchitectureChoice: Sendable {
-    /// The architectures of the cluster's nodes; empty below feature level 7.
+    /// The architectures of the cluster's nodes.
     var nodes: Set<String>
 
     var isMixed: Bool { nodes.count > 1 }
@@ -17,7 +17,7 @@ struct ArchitectureChoice: Sendable {
         var chosen: ServiceSpec = service
         chosen.setArchitectures { container in
             let same: ServiceSpec? = before.first { $0.imageDigest != nil && $0.imageDigest == container.imageDigest }
-            // An app of an older version gets a new release only if its placement depends on it.
+            // An app without recorded architectures gets a new release only if its placement depends on it.
             if let same, container.imageArchitectures == nil || !isMixed { return same.imageArchitectures }
             // If no node can run the image, its first task fails with that reason instead of waiting for a node.
             guard let found = container.imageArchitectures, !nodes.isDisjoint(with: found) else { return nil }
@@ -30,7 +30,6 @@ struct ArchitectureChoice: Sendable {
 extension ImageChoice {
     func architectureChoice() async throws -> ArchitectureChoice {
         try await backend.reader.read { view in
-            guard try view.meta().level >= .level7 else { return ArchitectureChoice(nodes: []) }
             // A new node reports its platform only after a second.
             let platforms: [String] = try view.nodes().compactMap(\.platform) + [NodePlatform.own]
             return ArchitectureChoice(nodes: Set(platforms.map(NodePlatform.architecture(of:))))

@@ -92,11 +92,6 @@ package struct ImageChoice: Sendable {
                 declared: declared[sent.name], present: running.first { $0.name == sent.name }?.mounts ?? [],
                 app: key.name, formerly: former)
         }
-        if chosen.spec.services.contains(where: { $0.mounts.contains { $0.fromImage != nil } }),
-            try await !backend.hasLevel7()
-        {
-            for index in spec.services.indices { chosen.spec.services[index].forgetMountOrigins() }
-        }
         let architectures: ArchitectureChoice = try await architectureChoice()
         for (index, service) in chosen.spec.services.enumerated() {
             let old = running.first { $0.name == service.name }

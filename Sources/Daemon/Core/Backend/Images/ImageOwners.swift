@@ -36,13 +36,12 @@ extension ImageChoice {
                 hint: "omit the namespace: an app automatically uses the images of its own namespace")
         }
         let isBound = RequestContext.current?.caller.namespace != nil
-        let hasOwners = try await hasImageOwners(waits: isBound)
         let running = present.flatMap(\.containers)
         func kept(_ container: ServiceSpec) -> ServiceSpec? {
             guard let digest = container.imageDigest else { return nil }
             return running.first { $0.image == container.image && $0.imageDigest == digest }
         }
-        let open = hasOwners ? services.flatMap(\.containers).filter { kept($0) == nil }.map(\.image) : []
+        let open = services.flatMap(\.containers).filter { kept($0) == nil }.map(\.image)
         let supplies = try await ImageQuestions.answers(to: open) { image in
             try await supply(of: image, in: namespace, lender: Self.lender, isBound: isBound)
         }
@@ -101,15 +100,6 @@ extension ImageChoice {
             .conflict,
             "a limited token may have stored image `\(ScopedName(image).name)`, and its registry does not confirm it",
             hint: "name the image by its digest, or use --pull always when the registry is reachable")
-    }
-
-    /// Below feature level 6 all images and logins belong to the cluster.
-    /// - Parameter waits: for a level that is about to rise, as in a node's first second.
-    package func hasImageOwners(waits: Bool) async throws -> Bool {
-        if try await backend.acts.isCarried() { return true }
-        guard waits else { return false }
-        do { try await backend.core.require(.level6) } catch is Problem { return false }
-        return true
     }
 
     private func supply(of image: String, in namespace: String, lender: String?, isBound: Bool) async throws

@@ -6,7 +6,7 @@ package import Store
 package struct UpdateRecord: Hashable, Codable, Sendable {
     /// By app and service.
     package static let records: RecordType<ObjectPart, UpdateRecord> = RecordType(
-        "auto_update", coding: .snakeCase, level: .level8)
+        "auto_update", coding: .snakeCase)
 
     /// The schedule that `checkedAt` refers to.
     package var schedule: String

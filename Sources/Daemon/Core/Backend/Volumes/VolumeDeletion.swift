@@ -23,12 +23,12 @@ package struct VolumeDeletion: Sendable {
             }
             throw Problem(
                 .volumeInUse, "\(problem.detail), and \(loss.fault == nil ? "its node is gone" : "its data is lost")",
-                hint: recovery.hint)
+                advice: recovery.advice)
         }
         if let loss, loss.isNodeDown {
             throw Problem(
                 .timeout, "volume `\(key)` will be deleted when node `\(loss.nodeName)` is up again",
-                hint: "if the node is permanently gone: hivemind node rm \(loss.nodeName)")
+                advice: "if the node is permanently gone: \(FixAction(.nodeRemove, [loss.nodeName]))")
         }
         // The name is free again once the data is gone.
         let deadline = ContinuousClock.now + .seconds(30)

@@ -8,7 +8,7 @@ package import Store
 /// Why a volume exists. Its name cannot tell: a user, an image and two Compose projects can all arrive at `shop-db-data`.
 package struct VolumeOrigin: Codable, Hashable, Sendable {
     static let records: RecordType<ObjectKey, VolumeOrigin> = RecordType(
-        "volume_origin", coding: .snakeCase, level: .level7, owner: { .volume($0) })
+        "volume_origin", coding: .snakeCase, owner: { .volume($0) })
 
     /// The volume's creation time, so that the record does not apply to a later volume of the same name.
     var createdAt: Timestamp
@@ -27,30 +27,21 @@ extension AppSpec {
 }
 
 extension ServiceSpec {
-    fileprivate var isOfComposeFile: Bool { standalone == nil && labels["com.docker.compose.project"] != nil }
+    var isOfComposeFile: Bool { standalone == nil && labels["com.docker.compose.project"] != nil }
 }
 
 extension StateView {
-    /// A volume without a record, such as one of version 0.3.0, belongs to a project that mounts it and is named like it.
     package func origin(of volume: VolumeRow) throws -> VolumeOrigin {
-        if let recorded = try recordedOrigin(of: volume) { return recorded }
-        let projects = try volume.users.filter { volume.key.name.hasPrefix("\($0)-") }.compactMap { name -> AppRow? in
-            let key = ObjectKey(namespace: volume.key.namespace, name: name)
-            return try services(of: key).contains(where: \.spec.isOfComposeFile) ? try app(key) : nil
-        }
-        let owner =
-            projects.first { $0.createdAt == volume.createdAt }
-            ?? projects.max { $0.key.name.count < $1.key.name.count }
-        return VolumeOrigin(createdAt: volume.createdAt, project: owner?.key.name)
+        try recordedOrigin(of: volume) ?? inferredOrigin(of: volume)
     }
 
-    private func recordedOrigin(of volume: VolumeRow) throws -> VolumeOrigin? {
+    func recordedOrigin(of volume: VolumeRow) throws -> VolumeOrigin? {
         let origin = try get(VolumeOrigin.records, volume.key)?.value
         return origin?.createdAt == volume.createdAt ? origin : nil
     }
 
     /// The existing volumes of these names, which may be templates such as `data-{replica}`.
-    private func volumes(named names: Set<String>, in namespace: String) throws -> [VolumeRow] {
+    func volumes(named names: Set<String>, in namespace: String) throws -> [VolumeRow] {
         guard names.contains(where: ReplicaVolumes.isOwn) else {
             return try names.sorted().compactMap { try volume(ObjectKey(namespace: namespace, name: $0)) }
         }
@@ -103,17 +94,6 @@ extension StateView {
         return origins
     }
 
-    /// The volumes that a project owns only by mounting them. That evidence ends with its app.
-    package func unrecordedOrigins(of app: ObjectKey) throws -> [ObjectKey: VolumeOrigin] {
-        let specs = try services(of: app).map(\.spec).filter(\.isOfComposeFile)
-        var origins: [ObjectKey: VolumeOrigin] = [:]
-        for row in try volumes(named: Set(specs.flatMap(\.volumeNames)), in: app.namespace)
-        where try recordedOrigin(of: row) == nil {
-            let origin = try origin(of: row)
-            if origin.project == app.name { origins[row.key] = origin }
-        }
-        return origins
-    }
 }
 
 /// Checks and records which project owns the volumes of a deploy.
@@ -147,7 +127,7 @@ package struct VolumeOwners: Sendable {
         await record(origins)
     }
 
-    /// A failure, as below feature level 7, is only logged: the app has changed, and `rm --volumes` keeps a volume without a record.
+    /// A failure is only logged: the app has changed, and `rm --volumes` keeps a volume without a record.
     package func record(_ origins: [ObjectKey: VolumeOrigin]) async {
         guard let namespace = origins.keys.first?.namespace else { return }
         do {

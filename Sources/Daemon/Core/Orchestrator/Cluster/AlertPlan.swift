@@ -128,7 +128,7 @@ public struct AlertPlan: Sendable {
                     rule: "certificate_old", kind: "node", name: name,
                     message: "the certificate of node `\(name)` expires at \(row.shown.notAfter) and has not been "
                         + "renewed",
-                    hint: "hivemind security certs renew \(name)"))
+                    advice: "\(FixAction(.renewCertificates, [name]))"))
         }
         let isKnown: Bool = troubled.isComplete(at: meta.appliedIndex, now: now)
         let pictures: [AppPicture] =
@@ -142,7 +142,7 @@ public struct AlertPlan: Sendable {
         }
         if !isKnown { (troubled.examined, troubled.keys) = ((meta.appliedIndex, now), keys) }
         alerts += try ofScheduledWork(state, now: now)
-        if meta.level >= .level6 { alerts += try VolumeRecovery.alerts(state, now: now) }
+        alerts += try VolumeRecovery.alerts(state, now: now)
         return alerts.sorted { $0.id < $1.id }
     }
 
@@ -177,10 +177,10 @@ public struct AlertPlan: Sendable {
                     rule: "schedule_failed", kind: "cron", namespace: cron.key.namespace, name: cron.key.name,
                     message:
                         "the last run of schedule `\(cron.key)` failed: \(job.reason?.message ?? "unknown reason")",
-                    hint: "hivemind job logs \(id)\(cron.key.namespaceFlag)"))
+                    advice: "\(FixAction(.jobLogs, job.key))"))
         }
         alerts += try VolumeBackupPlan.alerts(state, now: now)
-        if try state.meta().level >= .level7 { alerts += try BackupTestPlan.alerts(state) }
+        alerts += try BackupTestPlan.alerts(state)
         return alerts.sorted { $0.id < $1.id }
     }
 
@@ -212,7 +212,7 @@ public struct AlertPlan: Sendable {
         func alert(_ rule: String, _ message: String, _ hint: String) -> Alert {
             Alert(
                 rule: rule, kind: "app", namespace: key.namespace, name: key.name, message: message,
-                hint: hint + key.namespaceFlag)
+                hint: hint)
         }
         var alerts: [Alert] = []
         let wanted = picture.tasks.filter { $0.goal == .run }

@@ -48,7 +48,7 @@ public struct CertificatePlan: Hashable, Sendable {
     /// - Returns: the one that is most urgent; nil when all is well.
     public static func next(
         _ routes: [WebRouteRow], _ certificates: [WebCertificateRow], _ acme: ACMESettings?,
-        given: [GivenCertificate] = [], level: FeatureLevel = .level5, zone: String? = nil, now: Timestamp
+        given: [GivenCertificate] = [], zone: String? = nil, now: Timestamp
     ) -> Step? {
         let known = Dictionary(certificates.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         let domains = Set(
@@ -88,7 +88,6 @@ public struct CertificatePlan: Hashable, Sendable {
             let isOpen = mayTry(account, now: now) && now - account.triedAt >= accountMilliseconds
             return isOpen ? .ask(domain: domain, acme) : nil
         }
-        guard level >= .level6 else { return nil }
         for domain in domains {
             guard let row = known[domain], row.source == .acme, row.renewalCheckAt ?? now <= now else { continue }
             return .checkRenewal(domain: domain, acme)
@@ -232,7 +231,7 @@ public struct CertificatePlan: Hashable, Sendable {
         for (domain, pair) in shown {
             guard let end = pair.certificate.endsAt else { continue }
             guard end - now < min(alertMilliseconds, life(of: pair.certificate, end) / 6) else { continue }
-            var hint = "hivemind route check '\(pair.route.address)'"
+            var hint = "hivemind route check '\(pair.route.address)'\(pair.route.app.namespaceFlag)"
             if pair.certificate.source == .given, let secret = pair.route.spec.certificate {
                 hint = "cat fullchain.pem privkey.pem | hivemind secret set \(secret)\(pair.route.app.namespaceFlag)"
             }

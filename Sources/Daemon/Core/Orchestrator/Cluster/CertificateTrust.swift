@@ -25,7 +25,7 @@ public enum CertificateTrust {
         let message: String = "browsers do not trust the certificate of `\(domain)`"
         // Without settings, the question is whether the usual CA would issue one.
         if let refusal = CertificatePlan.refusal(of: domain, by: acme ?? ACMESettings(), zone: zone) {
-            return Reason(.waiting, "\(message): \(refusal.message)", hint: refusal.hint)
+            return Reason(.waiting, "\(message): \(refusal.message)", advice: refusal.advice)
         }
         guard acme != nil else {
             return Reason(

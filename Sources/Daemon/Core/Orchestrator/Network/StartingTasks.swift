@@ -25,7 +25,7 @@ enum StartingTasks {
     static func ownNames(
         of service: ServiceRow, among tasks: [TaskRow], silent: [NodeID: NodeRow.Liveness]
     ) -> [TaskID: OwnNames] {
-        // Other apps keep the released answer, which is the virtual IP.
+        // Other apps get the virtual IP.
         guard service.spec.labels["com.docker.compose.project"] != nil else { return [:] }
         // A scheduled or one-off run resolves names in another app, where a service may have the run's name.
         guard followsDocker(service.spec), RunOf(service.spec) == nil else { return [:] }

@@ -97,10 +97,9 @@ public struct WebPlan: Hashable, Sendable {
         return plan
     }
 
-    /// Whether the spans of routes have a destination. Nodes before level 6 cannot read trace IDs in access logs.
+    /// Whether the spans of routes have a destination.
     public static func exportsTraces(_ state: StateView) throws -> Bool {
-        guard try state.logTargets().contains(where: \.isForTraces) else { return false }
-        return try state.meta().level >= FeatureLevel.level6
+        try state.logTargets().contains(where: \.isForTraces)
     }
 
     /// What is known of one goal of a route.

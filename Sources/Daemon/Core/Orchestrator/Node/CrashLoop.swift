@@ -59,7 +59,7 @@ public struct CrashLoop: Hashable, Sendable {
             .crashLoop,
             "service `\(task.service)` is in a crash loop (\(plural(task.status.restarts, "restart")))"
                 + (cause.map { ": \($0.message)" } ?? ""),
-            hint: (cause?.code == .outOfMemory ? cause?.hint : nil)
+            advice: (cause?.code == .outOfMemory ? cause?.advice : nil)
                 ?? "check its logs: hivemind logs \(task.app.name)/\(task.service) --previous\(namespace)"
         ).quoting(cause)
     }

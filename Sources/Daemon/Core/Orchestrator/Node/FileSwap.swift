@@ -43,7 +43,7 @@ struct FileSwap: Hashable, Sendable {
         isUnderWay = false
         notBefore = now + Self.retryMilliseconds
         trouble = Reason(
-            reason.code, "cannot update its config and secret files yet: \(reason.message)", hint: reason.hint)
+            reason.code, "cannot update its config and secret files yet: \(reason.message)", advice: reason.advice)
     }
 
     mutating func clockWasSetBack(by milliseconds: Int64) { notBefore = notBefore.map { $0 + -milliseconds } }

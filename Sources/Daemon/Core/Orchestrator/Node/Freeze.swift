@@ -44,7 +44,7 @@ struct Freeze: Hashable, Sendable {
         isUnderWay = false
         retryAt = now + Self.retryMilliseconds
         trouble = Reason(
-            reason.code, "it cannot be \(frozen ? "paused" : "resumed") yet: \(reason.message)", hint: reason.hint)
+            reason.code, "it cannot be \(frozen ? "paused" : "resumed") yet: \(reason.message)", advice: reason.advice)
     }
 
     /// What a look at the node says; an answer that is on its way is newer.

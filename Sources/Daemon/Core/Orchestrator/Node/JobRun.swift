@@ -138,7 +138,7 @@ enum JobRun {
         if task.status.reason?.code == .nodeDrained {
             return Reason(
                 .nodeDrained, "it was stopped while starting because its node was drained; its progress is unknown",
-                hint: "hivemind job retry \(picture.app.key.argument)")
+                advice: "\(FixAction(.jobRetry, picture.app.key))")
         }
         let reason: Reason =
             task.hasEnded || picture.silent[task.node] == nil
@@ -146,7 +146,7 @@ enum JobRun {
             : Reason(
                 .nodeLost,
                 "its node\(picture.silent[task.node].map { " `\($0)`" } ?? "") went down; its progress is unknown",
-                hint: "hivemind job retry \(picture.app.key.argument)")
+                advice: "\(FixAction(.jobRetry, picture.app.key))")
         return reason
     }
 }

@@ -477,23 +477,11 @@ public struct NodeCore {
         }
         // One batch at a time: what changes meanwhile goes with the next.
         guard !own.values.contains(.reports), leadership.hasLeader else { return }
-        let reports: [TaskReport] = try readableByAll(output.reports)
-        let news = Array(reports.filter { reported[$0.task] != $0 }.prefix(Self.reportsPerEntry))
+        let news = Array(output.reports.filter { reported[$0.task] != $0 }.prefix(Self.reportsPerEntry))
         guard !news.isEmpty else { return }
         for report in news { reported[report.task] = report }
         try propose(
             [proposition(.reports, .recordTasks(RecordTasks(reports: news)))], now: now, &effects)
     }
 
-    /// The same reports, with `waiting` for codes that the cluster's feature level does not have. Nobody has to ask for
-    /// anything new to get one: a container may be frozen from outside.
-    private func readableByAll(_ reports: [TaskReport]) throws -> [TaskReport] {
-        var readable: [TaskReport] = reports
-        for index in reports.indices {
-            guard let code = reports[index].status.reason?.code, code.level > FeatureLevel.first else { continue }
-            let meta: MetaRow = try state.read { try $0.meta() }
-            if meta.level < code.level { readable[index].status.reason?.code = Reason.Code.waiting }
-        }
-        return readable
-    }
 }

@@ -195,7 +195,7 @@ extension NodeReconciler {
         guard reason.has(.removalFailed) else { return reason }
         // Display only: cuts off the note that `cleanFailed` added.
         let end = reason.message.firstRange(of: trouble)?.lowerBound ?? reason.message.endIndex
-        return Reason(reason.code, String(reason.message[..<end]), hint: reason.hint, subject: reason.subject)
+        return Reason(reason.code, String(reason.message[..<end]), advice: reason.advice, subject: reason.subject)
     }
 
     private mutating func probed(_ container: ContainerID, _ result: ProbeResult, now: Timestamp) -> [Action] {
@@ -283,8 +283,10 @@ extension NodeReconciler {
         func cut(_ text: String) -> String {
             text.count > reasonCharactersMax ? text.prefix(reasonCharactersMax) + "…" : text
         }
-        return Reason(
-            reason.code, cut(reason.message), hint: reason.hint.map(cut), cause: reason.cause, subject: reason.subject)
+        var short: Reason = reason
+        short.message = cut(reason.message)
+        short.hint = reason.hint.map(cut)
+        return short
     }
 
     private static func seconds(_ milliseconds: Int64) -> String {

@@ -32,7 +32,7 @@ extension NodeReconciler {
         func named(_ reason: Reason) -> Reason {
             let kind = role == .initial ? "init container" : "container"
             return Reason(
-                reason.code, "\(kind) `\(name)`: \(reason.message)", hint: reason.hint,
+                reason.code, "\(kind) `\(name)`: \(reason.message)", advice: reason.advice,
                 cause: reason.cause == .pulling ? .pulling : role == .initial ? .initContainer : nil
             ).quoting(reason)
         }

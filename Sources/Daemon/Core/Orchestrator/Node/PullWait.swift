@@ -39,6 +39,6 @@ struct PullWait: Sendable {
             return reason
         }
         let message = "\(reason.message); the pull continues after \(bytesMax >> 10) KiB"
-        return Reason(reason.code, message, hint: reason.hint, cause: .pulling)
+        return Reason(reason.code, message, advice: reason.advice, cause: .pulling)
     }
 }

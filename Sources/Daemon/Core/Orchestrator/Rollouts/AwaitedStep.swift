@@ -37,7 +37,7 @@ extension Rollout {
         let cause = slow.status.reason.map { ": \($0.message)" } ?? ""
         return Reason(
             slow.status.reason?.code ?? .waiting,
-            "task \(slow.id) of \(slow.owner) is not ready yet\(cause)", hint: slow.status.reason?.hint)
+            "task \(slow.id) of \(slow.owner) is not ready yet\(cause)", advice: slow.status.reason?.advice)
     }
 
     private func awaitedCommand(before rollout: RolloutRow) -> Reason {

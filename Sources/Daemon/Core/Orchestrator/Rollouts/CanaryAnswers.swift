@@ -60,7 +60,7 @@ public struct CanaryAnswers: Sendable {
         guard let fault = Self.fault(of: new, besides: old) else { return nil }
         let reason = Reason(
             .rolledBack, "the canary of service `\(service.name)` \(fault)",
-            hint: "check its requests: hivemind route logs")
+            hint: "check its requests: hivemind route logs\(service.app.namespaceFlag)")
         return rollout.end(running, reason, rollout.fresh(service).first)
     }
 

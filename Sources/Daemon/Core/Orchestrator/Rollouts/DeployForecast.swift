@@ -140,7 +140,7 @@ private struct Maker {
     }
 
     /// Whose place a new task has taken: that of the oldest one of another release, which gives its number away first; of those
-    /// that only move, that with the highest number; of those without numbers, as below feature level 5, the youngest.
+    /// that only move, that with the highest number; of those without numbers, the youngest.
     /// - Parameter leaving: not empty.
     private func followed(among leaving: [TaskRow], _ service: ServiceRow) -> Int {
         func rank(_ place: Int) -> (Int, UInt64) { (leaving[place].status.ready ? 1 : 0, leaving[place].sequence) }

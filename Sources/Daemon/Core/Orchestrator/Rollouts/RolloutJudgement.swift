@@ -53,7 +53,7 @@ extension Rollout {
             var detail = cause.map { ": \($0.message)" } ?? ""
             if let stuck, picture.services.count > 1 { detail = ": service `\(stuck.service)` is not ready\(detail)" }
             let seconds = deadline(of: rollout) / 1000
-            let reason = Reason(.deadlineExceeded, "no progress for \(seconds) s\(detail)", hint: cause?.hint)
+            let reason = Reason(.deadlineExceeded, "no progress for \(seconds) s\(detail)", advice: cause?.advice)
             judgement.change = end(rollout, reason.quoting(cause), stuck)
         }
         return judgement
@@ -137,8 +137,8 @@ extension Rollout {
         return Failure(
             reason: Reason(
                 .crashLoop, "task \(task.id) of \(task.owner) keeps crashing: \(cause)",
-                hint: task.status.reason?.code == .outOfMemory
-                    ? task.status.reason?.hint
+                advice: task.status.reason?.code == .outOfMemory
+                    ? task.status.reason?.advice
                     : "check its logs: hivemind app logs \(picture.app.key.argument) --task \(task.id)"
             ).quoting(last), task: task)
     }

@@ -39,7 +39,7 @@ struct DeviceChoice {
                     : "run `hivemind node ls -o wide` to list the devices; nodes read them from the CDI "
                         + "specifications in /etc/cdi")
         }
-        let hint = "reserve less (--gpus, --reserve-device), scale something down, or add a node"
+        let hint: Hint = "reserve less (--gpus, --reserve-device), scale something down, or \(PlacementRefusal.addNode)"
         for name in (wanted.names ?? []).map({ "\(wanted.kind)=\($0)" }) {
             guard let device = all.first(where: { $0.names.contains(name) }) else {
                 return Reason(
@@ -50,14 +50,14 @@ struct DeviceChoice {
                 let user: String =
                     owner.app.namespace == namespace
                     ? "service `\(owner.service)` of app `\(owner.app)`" : "an app of another namespace"
-                return Reason(.deviceShort, "device \(name) is in use by \(user)", hint: hint)
+                return Reason(.deviceShort, "device \(name) is in use by \(user)", advice: hint)
             }
         }
         let number = wanted.count.map(String.init) ?? "all"
         return Reason(
             .deviceShort,
             "not enough \(wanted.kind) devices: \(number) requested, \(all.count(where: isFree)) of \(all.count) free",
-            hint: hint)
+            advice: hint)
     }
 }
 

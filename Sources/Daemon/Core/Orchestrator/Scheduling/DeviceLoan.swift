@@ -30,8 +30,9 @@ struct DeviceLoan: Hashable, Sendable {
     static func reason(_ job: ObjectKey) -> Reason {
         Reason(
             .deviceLent, "its device is lent to job `\(job.name)`",
-            hint: "it restarts automatically when that job finishes; to cancel the job: hivemind job cancel "
-                + job.argument, subject: job.name)
+            advice:
+                "it restarts automatically when that job finishes; to cancel the job: \(FixAction(.jobCancel, job))",
+            subject: job.name)
     }
 
     /// - Complexity: most often one look at the tasks that have devices.

@@ -6,17 +6,21 @@ enum PlacementRefusal {
     /// So many nodes are named one by one; more are told in groups.
     static let namedMax = 4
 
+    /// Has an action for the web UI's button. Its command is not printed, because it is only one way to join.
+    static let addNode: Hint = Hint(
+        text: "add a node", actions: [FixAction(.nodeAdd, ["root@ADDRESS"], needsInput: true)])
+
     static func cpu(want: Int, free: Int, of total: Int) -> Reason {
         Reason(
             .cpuShort, "not enough CPU: \(cores(want)) requested, \(cores(max(0, free))) of \(cores(total)) free",
-            hint: "reserve less (--reserve-cpu), scale something down, or add a node")
+            advice: "reserve less (--reserve-cpu), scale something down, or \(addNode)")
     }
 
     static func memory(want: Int64, free: Int64, of total: Int64) -> Reason {
         Reason(
             .memoryShort,
             "not enough memory: \(mebibytes(want)) requested, \(mebibytes(max(0, free))) of \(mebibytes(total)) free",
-            hint: "reserve less (--reserve-memory), scale something down, or add a node")
+            advice: "reserve less (--reserve-memory), scale something down, or \(addNode)")
     }
 
     /// One sentence for all nodes; its code is that of the only kind of refusal, else `no_node`.
@@ -42,7 +46,7 @@ enum PlacementRefusal {
         return Reason(
             codes.count == 1 ? first.reason.code : .noNode,
             "none of the \(refusals.count) nodes can run it: \(shown)\(rest)",
-            hint: (chosen + refusals).lazy.compactMap(\.reason.hint).first
+            advice: (chosen + refusals).lazy.compactMap(\.reason.advice).first
         ).quoting(refusals.first { $0.reason.code == .volumeElsewhere }?.reason)
     }
 

@@ -16,13 +16,15 @@ public struct QueueAnswer: Sendable {
     package var filter: SecretFilter = SecretFilter()
     private let command: String
     private let place: String
+    private let namespaceFlag: String
     private var output: [UInt8] = []
     private var errors: [UInt8] = []
 
     /// - Parameter place: the service whose container it runs in, as `shop/redis`.
-    public init(_ command: [String], in place: String) {
+    public init(_ command: [String], in place: String, namespace: String = ObjectKey.defaultNamespace) {
         self.command = Self.shown(command)
         self.place = place
+        namespaceFlag = ObjectKey.flag(namespace: namespace)
     }
 
     /// Only the program, because the arguments may hold a password.
@@ -56,7 +58,7 @@ public struct QueueAnswer: Sendable {
         let reason = Reason(
             .waiting,
             "cannot run the autoscaling command `\(command)`: service `\(service)` has no ready container",
-            hint: "run `hivemind ps` to list the running tasks")
+            hint: "run `hivemind ps\(namespaceFlag)` to list the running tasks")
         return .fault(reason)
     }
 
@@ -72,7 +74,7 @@ public struct QueueAnswer: Sendable {
         .fault(
             Reason(
                 code, "the autoscaling command `\(command)` \(what)",
-                hint: "the replica count is unchanged; test the command: hivemind shell \(place)"))
+                hint: "the replica count is unchanged; test the command: hivemind shell \(place)\(namespaceFlag)"))
     }
 
     private func quoted(_ line: String) -> String {

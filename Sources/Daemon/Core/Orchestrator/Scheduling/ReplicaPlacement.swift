@@ -53,19 +53,19 @@ extension Scheduler {
         for volume in want.volumes {
             guard let home = volumes[volume] else { continue }
             guard let position = positions[home] else {
+                let alternative: String = standbys.contains(volume) ? "" : ", or --empty to start without data"
                 return Reason(
                     .volumeElsewhere,
                     "replica \(number) is waiting for its volume `\(volume.name)`, whose data was lost"
                         + (home == .noData ? "" : " with its node"),
-                    hint: recovery(of: volume)
-                        + (standbys.contains(volume) ? "" : ", or --empty to start without data"),
+                    advice: "\(recovery(of: volume))\(alternative)",
                     cause: .volumeLost, subject: volume.name)
             }
             return refusal(of: position, want).map { reason in
                 Reason(
                     reason.code,
                     "replica \(number) is waiting for node `\(nodes[position].name)`, which has its volume "
-                        + "`\(volume.name)` (\(reason.message))", hint: reason.hint, cause: .volumeUnavailable,
+                        + "`\(volume.name)` (\(reason.message))", advice: reason.advice, cause: .volumeUnavailable,
                     subject: volume.name)
             }
         }

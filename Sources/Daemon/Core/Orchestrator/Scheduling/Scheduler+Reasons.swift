@@ -29,9 +29,9 @@ extension Scheduler {
     }
 
     /// A standby may be newer than the backup, or be failing over.
-    func recovery(of volume: ObjectKey) -> String {
+    func recovery(of volume: ObjectKey) -> Hint {
         standbys.contains(volume)
-            ? VolumeRecovery.command("info", volume, "") : VolumeRecovery.command("restore", volume, "--from latest")
+            ? "hivemind volume info \(volume.argument)" : "\(VolumeRecovery.restoreLatest(volume))"
     }
 
     func refusal(of position: Int, _ want: Want) -> Reason? {
@@ -44,9 +44,9 @@ extension Scheduler {
         case .down:
             return Reason(
                 .nodeDown, "is down",
-                hint: "start its daemon, or if the node is permanently lost: hivemind node rm \(node.name)")
-        case .cordoned: return Reason(.nodeCordoned, "is cordoned", hint: "hivemind node uncordon \(node.name)")
-        case .drained: return Reason(.nodeCordoned, "is drained", hint: "hivemind node uncordon \(node.name)")
+                advice: "start its daemon, or if the node is permanently lost: \(FixAction(.nodeRemove, [node.name]))")
+        case .cordoned: return Reason(.nodeCordoned, "is cordoned", advice: "\(FixAction(.nodeUncordon, [node.name]))")
+        case .drained: return Reason(.nodeCordoned, "is drained", advice: "\(FixAction(.nodeUncordon, [node.name]))")
         case .constraint(let constraint) where constraint.isOfPlatform:
             guard let platform = node.platform else {
                 return Reason(
@@ -82,31 +82,31 @@ extension Scheduler {
                     + "\(taint)-"
             )
         case .volume(let volume, let home):
-            let restore: String = recovery(of: volume)
+            let restore: Hint = recovery(of: volume)
             guard let owner = positions[home].map({ nodes[$0] }) else {
                 var fact = "was on a node that was removed"
                 if home.isBeforeRestore { fact = "has no data since the cluster was restored" }
                 if home == .noData { fact = "has lost its data" }
                 return Reason(
-                    .volumeElsewhere, "volume `\(volume.name)` \(fact)", hint: restore, cause: .volumeLost,
+                    .volumeElsewhere, "volume `\(volume.name)` \(fact)", advice: restore, cause: .volumeLost,
                     subject: volume.name)
             }
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is on node `\(owner.name)`",
-                hint: owner.liveness == .down
+                advice: owner.liveness == .down
                     ? "start node `\(owner.name)`, or recover the volume: \(restore)"
                     : "hivemind why node \(owner.name)", cause: .volumeUnavailable, subject: volume.name)
         case .movingVolume(let volume):
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is being moved to another node",
-                hint: "run `hivemind volume move \(volume.name)` to see the progress", cause: .volumeUnavailable,
+                hint: "run `hivemind volume move \(volume.argument)` to see the progress", cause: .volumeUnavailable,
                 subject: volume.name)
         case .hostPath(let path, let home): return reason(forHostPath: path, on: home)
         case .has(let most):
             if want.isGlobal { return Reason(.replicasPerNode, "already runs a task of this service") }
             return Reason(
                 .replicasPerNode, "already runs \(plural(most, "replica")) of this service, the maximum per node",
-                hint: "raise --max-per-node, or add a node")
+                advice: "raise --max-per-node, or \(PlacementRefusal.addNode)")
         case .port(let port, let owner) where owner.app.namespace != want.key.app.namespace:
             // Everyone in the namespace reads this reason.
             return Reason(
@@ -118,9 +118,12 @@ extension Scheduler {
                 .portInUse,
                 "port \(port) is in use by "
                     + (isOwn ? "another task of this service" : "service `\(owner.service)` of app `\(owner.app)`"),
-                hint: isOwn
-                    ? "add a node, or publish the port in ingress mode; a host port allows only one task per node"
-                    : "choose another port, or inspect that app: hivemind app info \(owner.app.name)")
+                advice: isOwn
+                    ? """
+                    \(PlacementRefusal.addNode), or publish the port in ingress mode; a host port allows only one \
+                    task per node
+                    """
+                    : "choose another port, or inspect that app: hivemind app info \(owner.app.argument)")
         case .ownPort(let port):
             return Reason(.portInUse, "port \(port) is in use by the hivemind daemon", hint: "choose another port")
         case .cpu:

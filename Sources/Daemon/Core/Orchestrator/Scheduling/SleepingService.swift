@@ -9,13 +9,12 @@ public struct SleepingService: Hashable, Sendable {
     public var idleMilliseconds: Int64
 
     public var reason: Reason {
-        Reason(
+        let scale = FixAction(.appScale, ["\(app.name)/\(service)", "1"], namespace: app.namespace)
+        return Reason(
             .waiting,
             "service `\(service)` is scaled to zero: it received no requests for "
                 + "\(DurationText.text(milliseconds: idleMilliseconds))",
-            hint:
-                "send a request to its domain to start it, or run `hivemind app scale \(app.name)/\(service) 1\(app.namespaceFlag)`"
-        )
+            advice: "send a request to its domain to start it, or run `\(scale)`")
     }
 
     /// - Parameter app: nil for all.

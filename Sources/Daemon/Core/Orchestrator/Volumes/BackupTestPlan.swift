@@ -6,7 +6,7 @@ public import Store
 public enum BackupTestPlan {
     /// By volume: the last scheduled test for each backup target. The volume's node writes it.
     public static let records: RecordType<ObjectKey, [VolumeProof]> = RecordType(
-        "volume_backup_test", coding: .snakeCase, level: .level7, owner: { .volume($0) })
+        "volume_backup_test", coding: .snakeCase, owner: { .volume($0) })
 
     /// A failed test is repeated after this time, or as soon as there is a newer backup.
     static let retryMilliseconds: Int64 = 3_600_000
@@ -77,7 +77,7 @@ public enum BackupTestPlan {
             return Alert(
                 rule: "backup_test_failed", kind: "volume", namespace: key.namespace, name: key.name,
                 message: "the test restore of volume `\(key)` failed: \(reason.message)",
-                hint: VolumeRecovery.command("backup", key, "--test"))
+                advice: "\(FixAction(.volumeBackup, key, options: [("test", "")]))")
         }
     }
 }

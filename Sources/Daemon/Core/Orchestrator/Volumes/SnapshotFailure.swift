@@ -19,7 +19,7 @@ public struct SnapshotFailure: Codable, Sendable {
         try state.list(records).filter { now - $0.value.at < alertMilliseconds }.map { record in
             Alert(
                 rule: "backup_failed", kind: "volume", namespace: record.key.namespace, name: record.key.name,
-                message: record.value.reason.message, hint: record.value.reason.hint)
+                message: record.value.reason.message, advice: record.value.reason.advice)
         }
     }
 }

@@ -109,23 +109,22 @@ public enum VolumeBackupPlan {
 
     /// Why the declared schedule of a new volume does not run.
     public static func waiting(_ key: ObjectKey, in place: String) -> Reason {
-        Reason(
+        let restore: FixAction = VolumeRecovery.restoreLatest(key, stops: true)
+        let backup = FixAction(.volumeBackup, key, options: [("to", place)])
+        return Reason(
             .waiting,
             "the backups of volume `\(key)` wait for a restore: the volume is new, and `\(place)` holds backups of "
                 + "earlier data under its name",
-            hint: "restore that data: \(VolumeRecovery.command("restore", key, "--from latest --stop")); or start "
-                + "the schedule with a backup of the new data: \(VolumeRecovery.command("backup", key, "--to \(place)"))"
+            advice: "restore that data: \(restore); or start the schedule with a backup of the new data: \(backup)"
         )
     }
 
     /// At most one of each rule for a volume. The schedules of deleted volumes raise none.
     static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
         var ids: Set<String> = []
-        let hasLevel6 = try state.meta().level >= .level6
         let scheduled: [Alert] = try state.volumeBackups().compactMap { row in
             // `volume_lost` explains why a volume without its data gets no backups.
-            guard let volume = try state.volume(row.volume), volume.data?.fault == nil, hasLevel6 || row.nextAt != nil
-            else { return nil }
+            guard let volume = try state.volume(row.volume), volume.data?.fault == nil else { return nil }
             if row.nextAt == nil, try state.loss(of: volume) != nil, try state.hasStandby(row.volume) { return nil }
             // The cluster resumes its own schedule, and rejects the commands that this alert would advise.
             if row.nextAt == nil, row.rule.isOfCluster { return nil }
@@ -133,7 +132,7 @@ public enum VolumeBackupPlan {
                 let why: Reason = waiting(row.volume, in: row.rule.directory)
                 let alert: Alert = Alert(
                     rule: "backup_stopped", kind: "volume", namespace: row.volume.namespace, name: row.volume.name,
-                    message: why.message, hint: why.hint)
+                    message: why.message, advice: why.advice)
                 return ids.insert(alert.id).inserted ? alert : nil
             }
             return alert(row, now: now).flatMap { ids.insert($0.id).inserted ? $0 : nil }
@@ -146,18 +145,19 @@ public enum VolumeBackupPlan {
         func alert(_ rule: String, _ message: String) -> Alert {
             Alert(
                 rule: rule, kind: "volume", namespace: key.namespace, name: key.name, message: message,
-                hint: VolumeRecovery.command("backup ls", key, ""))
+                hint: "hivemind volume backup ls \(key.argument)")
         }
         guard row.nextAt != nil else {
-            let target = "--to \(row.rule.directory)"
+            let restore: FixAction = VolumeRecovery.restoreLatest(key, stops: true)
+            let options: FixAction.Options = [("schedule", row.rule.schedule), ("to", row.rule.directory)]
+            let backup = FixAction(.volumeBackup, key, options: options)
             var stopped = alert(
                 "backup_stopped",
                 "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when the volume was deleted or lost")
-            stopped.hint =
-                "to resume them, replace its files: "
-                + "\(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up the new data: "
-                + "\(VolumeRecovery.command("backup", key, "--schedule '\(row.rule.schedule)' \(target)")); or "
-                + "remove the schedule with --off"
+            stopped.advice = """
+                to resume them, replace its files: \(restore); or back up the new data: \(backup); or remove the \
+                schedule with --off
+                """
             return stopped
         }
         if let due = row.nextAt, now - due > patienceMilliseconds {
@@ -170,7 +170,7 @@ public enum VolumeBackupPlan {
         }
         guard let reason: Reason = row.reason else { return nil }
         var failed: Alert = alert("backup_failed", "the last backup of volume `\(key)` failed: \(reason.message)")
-        failed.hint = reason.hint ?? failed.hint
+        failed.advice = reason.advice ?? failed.advice
         return failed
     }
 }

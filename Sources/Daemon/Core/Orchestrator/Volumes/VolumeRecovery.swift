@@ -5,10 +5,8 @@ public import Store
 /// Decisions about volumes that are lost: what to tell the user, which node takes over, and from which backup.
 /// Pure.
 public enum VolumeRecovery {
-    /// `hivemind volume VERB NAME FLAGS`, with the namespace unless it is the default one.
-    public static func command(_ verb: String, _ key: ObjectKey, _ flags: String) -> String {
-        let scope = key.namespaceFlag
-        return "hivemind volume \(verb) \(key.name)\(flags.isEmpty ? "" : " ")\(flags)\(scope)"
+    static func restoreLatest(_ key: ObjectKey, stops: Bool = false) -> FixAction {
+        FixAction(.volumeRestore, key, options: [("from", "latest")] + (stops ? [("stop", "")] : []))
     }
 
     /// Names the node, the age of the latest backup and the command that brings the volume back.
@@ -20,13 +18,14 @@ public enum VolumeRecovery {
         if standby?.isAutomatic == true, lost.fault == nil {
             return Reason(
                 .volumeElsewhere, "\(fact); a failover is pending",
-                hint: "do nothing; if the app does not start within a minute, `\(command("info", key, ""))` shows why")
+                hint: "do nothing; if the app does not start within a minute, `hivemind volume info \(key.argument)` "
+                    + "shows why")
         }
-        var wait = lost.isNodeDown ? "start that node, or " : ""
+        var wait: Hint = lost.isNodeDown ? "start that node, or " : ""
         if lost.fault == .missing || lost.fault == .foreign {
             wait = "mount its disk or move its directory back on that node, or "
         }
-        let failover: String = "\(wait)use its standby: \(command("failover", key, ""))"
+        let failover: Hint = "\(wait)use its standby: \(FixAction(.volumeFailover, key))"
         if try state.hasStandby(key) { wait = "\(failover); or " }
         var backups = try state.ownBackups(of: key)
         if backups.isEmpty {
@@ -35,16 +34,18 @@ public enum VolumeRecovery {
         }
         // A restore would also overwrite the newer copy.
         if let copied: Timestamp = standby?.at, !backups.contains(where: { $0.at > copied }) {
-            return Reason(.volumeElsewhere, "\(fact); its standby has its newest data", hint: failover)
+            return Reason(.volumeElsewhere, "\(fact); its standby has its newest data", advice: failover)
         }
         // The directories of a node that is up can be read.
         let lostNode: String? = lost.fault == nil ? lost.nodeName : nil
         // A directory of the lost node can be read only if it is a share, so other backups come first.
         guard let latest = backups.first(where: { $0.isRemote || $0.node != lostNode }) ?? backups.first else {
+            let label: String = "Restore volume \(key.name)"
+            let file = FixAction(.volumeRestore, key, "FILE", label: "\(label) from a file", needsInput: true)
+            let empty = FixAction(.volumeRestore, key, options: [("empty", "")], label: "\(label) without its data")
             return Reason(
                 .volumeElsewhere, "\(fact); it has no known backup",
-                hint: "\(wait)restore your own copy: \(command("restore", key, "FILE")); "
-                    + "or start without the data: \(command("restore", key, "--empty"))")
+                advice: "\(wait)restore your own copy: \(file); or start without the data: \(empty)")
         }
         let isOnLostNode = !latest.isRemote && latest.node == lostNode
         return Reason(
@@ -52,8 +53,7 @@ public enum VolumeRecovery {
             "\(fact); its latest backup is \(age(now - latest.at)) old (\(latest.at))"
                 + (isOnLostNode ? ", in `\(latest.place)` on that node" : "")
                 + (latest == backups.first ? "" : "; a newer backup is in a directory on that node"),
-            hint: "\(wait)restore it\(lost.fault == nil ? " on another node" : ""): "
-                + command("restore", key, "--from latest"))
+            advice: "\(wait)restore it\(lost.fault == nil ? " on another node" : ""): \(restoreLatest(key))")
     }
 
     private static func fact(of lost: LostVolume) -> String {
@@ -77,16 +77,17 @@ public enum VolumeRecovery {
         let namespace: String = lost.volume.key.namespace
         let scope: String = ObjectKey.flag(namespace: namespace)
         let database: String = service.app.name + (service.name == service.app.name ? "" : "/\(service.name)")
-        var hint: String =
+        var hint: Hint =
             service.replicas > 1
             ? "the database rebuilds the replica from its primary, on a node that has no other replica"
             : "the database has no other replica, so restore it from its backups"
         if lost.isNodeDown {
-            hint = "start that node; if it is permanently lost, run `hivemind node rm \(lost.nodeName)`: \(hint)"
+            hint =
+                "start that node; if it is permanently lost, run `\(FixAction(.nodeRemove, [lost.nodeName]))`: \(hint)"
         }
         return Reason(
             .volumeElsewhere, "\(fact); it holds a replica of database `\(database)`",
-            hint: "\(hint); see `hivemind database info \(database)\(scope)`")
+            advice: "\(hint); see `hivemind database info \(database)\(scope)`")
     }
 
     public static func age(_ milliseconds: Int64) -> String {
@@ -108,7 +109,7 @@ public enum VolumeRecovery {
             let why = try reason(lost, in: state, now: now)
             return Alert(
                 rule: "volume_lost", kind: "volume", namespace: key.namespace, name: key.name, message: why.message,
-                hint: why.hint)
+                advice: why.advice)
         }
     }
 

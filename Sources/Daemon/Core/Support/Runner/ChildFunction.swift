@@ -47,7 +47,8 @@ package struct ChildFunction<Request: Codable & Sendable>: Sendable {
         } catch let error as RunLimitError {
             if error.limit == .freeSpace {
                 throw Problem(
-                    .noSpace, error.message(about: subject), hint: "free disk space with `hivemind system prune`")
+                    .noSpace, error.message(about: subject), advice: "free disk space with `\(FixAction(.systemPrune))`"
+                )
             }
             throw Problem(error.limit == .time ? .timeout : .badRequest, error.message(about: subject), hint: hint)
         }
