@@ -13,10 +13,10 @@ import Testing
         var record = LookupRecord()
         for client in UInt32(0)..<100 { record.apps[client] = ObjectKey(name: "app\(client)") }
         for number in 0..<100 { record.missed("n\(number)", by: 0, now: now) }
-        expectEqual(record.lookups(now: now).misses.count, LookupRecord.missesOfAppMax)
+        expectEqual(record.failed(now: now).count, LookupRecord.missesOfAppMax)
         for number in UInt32(0)..<1_000 { record.missed("n\(number)", by: number % 100, now: now) }
-        expectEqual(record.lookups(now: now).misses.count, LookupRecord.missesMax)
-        #expect(record.lookups(now: now + TimeAmount.minutes(11)).misses.isEmpty)
+        expectEqual(record.failed(now: now).count, LookupRecord.missesMax)
+        #expect(record.failed(now: now + TimeAmount.minutes(11)).isEmpty)
     }
 
     @Test func `a repeated lookup keeps the time of the first`() {

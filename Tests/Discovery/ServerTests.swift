@@ -61,7 +61,7 @@ func withServer(
             try await eventually("all questions are counted") { server.lookups().questions >= 3 }
             let lookups = server.lookups()
             #expect(lookups.failuresInRow >= 2 && lookups.upstreams.isEmpty)
-            expectEqual(lookups.misses, [NameLookups.Miss(app: ObjectKey(name: "shop"), name: "bd")])
+            expectEqual(server.failedLookups.map(\.name), ["bd"])
         }
     }
 

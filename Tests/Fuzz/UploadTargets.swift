@@ -29,7 +29,7 @@ extension FuzzTarget {
         _ = try StagedPackage.architecture(of: input.path)
         guard let label = StagedPackage.label(ofFolder: input[1]), let version = label.version else { throw Rejected() }
         _ = UpgradePlan.isDowngrade(from: StagedPackage.version(input[2]) ?? "0.3.0", to: version)
-        try UpgradePlan.check(version: version, against: FeatureLevel.level6)
+        try UpgradePlan.check(version: version, against: FeatureLevel.previous)
     }
 
     private static func fuzzBackupManifest(_ input: Input) throws {

@@ -21,7 +21,7 @@ import Testing
 @testable import WebRouting
 
 @Suite struct NodeCallTests {
-    /// The calls of release 0.2.0, which had them in one enum. Its nodes send and expect these names.
+    /// Nodes of the previous release send and expect these names.
     static let released: [(type: any NodeCall.Type, names: String)] = [
         (ClusterKeyCall.self, "cluster_key"),
         (SealCall.self, "login secret"),
@@ -29,7 +29,7 @@ import Testing
         (LogCall.self, "open_logs next_logs next_log_text close_logs select_logs job_progress copy_logs copied_logs"),
         (LogTargetCall.self, "log_target_settings log_progress try_log_target"),
         (TaskCall.self, "hidden_devices signal usage processes"),
-        (NetworkCall.self, "addresses probe obstacles ports_in_use connected lookups"),
+        (NetworkCall.self, "addresses probe obstacles ports_in_use connected"),
         (JoinCall.self, "knock"),
         (ImageCall.self, "image pulls disk leftovers remove_images"),
         (VolumeCall.self, "volumes open_volume list_files clone_volume backups"),

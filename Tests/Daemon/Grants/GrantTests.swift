@@ -163,12 +163,12 @@ import Testing
                 try await scene.admin.send("GET", "/v1/findings?namespace=\(namespace)").json(FindingReport.self)
                     .findings.filter { $0.code == "full_permissions" }
             }
-            // A duty stores no grant, like any caller below feature level 7.
+            // A duty stores no grant.
             try await scene.server.node.putVolumeWithBackup(WorkScene.key("old"))
             let found: [Finding] = try await listed(in: "team")
             expectEqual(found.map(\.object), [Finding.Object("backup", WorkScene.key("old"))])
             expectEqual(found.first?.severity, .note)
-            expectEqual(found.first?.advice?.contains("auth grant take backup/old"), true)
+            expectEqual(found.first?.advice?.text.contains("auth grant take backup/old"), true)
             #expect(try await listed(in: "other").isEmpty)
             try await expectEqual(scene.takeOver("backup", "old", by: scene.admin), 200)
             #expect(try await listed(in: "team").isEmpty)
@@ -221,7 +221,7 @@ import Testing
             let caller = Caller(kind: .task, name: "web", token: "gone", role: .operator, namespace: "team")
             func end() async throws -> String? {
                 try await scene.backend.state.read { [grants = scene.backend.grants] view in
-                    guard let grant = try grants.grant(of: caller, in: view) else { return "no grant" }
+                    let grant: StoredGrant = try grants.grant(of: caller, in: view)
                     return try grants.resolve(grant, in: view, now: Clock.now()).end
                 }
             }

@@ -144,7 +144,7 @@ struct WorkScene: Sendable {
         namespace: String? = "team", without: [APIRight] = [], _ body: @Sendable (WorkScene) async throws -> Void
     ) async throws {
         try await withTokenServer { server in
-            try await server.node.backend.core.require(.level7)
+            try await server.node.backend.core.require(.newest)
             let team = try await server.client("ci", namespace: namespace, without: without)
             try await body(WorkScene(server: server, admin: try await server.client("boss", .admin), team: team))
         }

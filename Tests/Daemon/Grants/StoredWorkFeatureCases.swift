@@ -186,7 +186,7 @@ extension WorkScene {
 
     fileprivate func teamGrant() async throws -> (caller: Caller, grant: StoredGrant) {
         let caller = try await Authentication.caller("Bearer \(team.token)", backend)
-        return (caller, try #require(try await backend.state.read { try backend.grants.grant(of: caller, in: $0) }))
+        return (caller, try await backend.state.read { try backend.grants.grant(of: caller, in: $0) })
     }
 
     fileprivate func write(_ items: [ChangeRecords.Item]) async throws {

@@ -35,7 +35,7 @@ import Testing
         // The image was not resolved again.
         expectEqual(recorded(nil, nodes: ["amd64", "arm64"], present: Self.spec(["arm64"])), ["arm64"])
         expectEqual(recorded(nil, nodes: ["arm64"], present: Self.spec(["arm64"], digest: "sha256:2")), nil)
-        // The app is from an older version.
+        // The app has no recorded architectures.
         expectEqual(recorded(["amd64"], nodes: ["amd64"], present: Self.spec(nil)), nil)
         expectEqual(recorded(["amd64"], nodes: ["amd64", "arm64"], present: Self.spec(nil)), ["amd64"])
         expectEqual(Self.spec(["amd64"]).taskFields, Self.spec(nil).taskFields)
@@ -44,7 +44,6 @@ import Testing
     @Test func `apps and jobs wait for a node that can run their image`() async throws {
         try await withServer { server async throws in
             let (node, backend) = (server.node, server.node.backend)
-            try #require(try await backend.hasLevel7())
             try await node.write(
                 .recordDevices(RecordDevices(node: backend.identity.id, devices: [], platform: "linux/\(Self.foreign)"))
             )
@@ -53,7 +52,7 @@ import Testing
             }
             try await node.deploy("fits", [ServiceSpec(name: "web", image: Self.image(for: Self.foreign))])
 
-            // Older clients must be able to send the spec back, and no client chooses the value.
+            // Clients must be able to send the spec back, and no client chooses the value.
             var sent = try #require(try await Apps(backend).app(ObjectKey(name: "fits")).services.first).spec
             let view = try await Apps(backend).app(ObjectKey(name: "fits"))
             #expect(!String(decoding: try JSON.encode(view), as: UTF8.self).contains("image_architectures"))

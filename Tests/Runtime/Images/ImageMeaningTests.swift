@@ -110,7 +110,7 @@ import Testing
         expectEqual(left([:], [:]), [:])
         expectEqual(left([:], [elsewhere: time(1)]), [:])
         expectEqual(left([:], [here: time(1)]), nil)
-        // Imported here again, and a name that 0.1.0 imported.
+        // Imported here again, and a name whose old label has no time.
         expectEqual(left([here: time(9)], [here: time(10)]), [here: time(9)])
         expectEqual(left([:], [here: "true"]), nil)
         // Taken from another node.

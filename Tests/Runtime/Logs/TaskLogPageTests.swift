@@ -98,7 +98,7 @@ struct TaskLogPageTests {
             #expect(held.texts == ["4", "5", "6", "7"] && held.lost == 0 && !held.isGap, "\(held)")
             let late = try await rest(log.pages(after: place))
             #expect(late.texts == ["5", "6", "7"] && late.lost == 1 && late.isGap, "\(late)")
-            // The writer of 0.1.0 does not count.
+            // An old writer does not count.
             try log.directory.write("", to: "t/0.log.cut")
             let unknown = try await rest(log.pages(after: place))
             expectEqual(unknown.lost, 0)

@@ -256,7 +256,7 @@ extension Fleet {
     private func restoreLostVolume() throws {
         let now = time
         let restore: (key: ObjectKey, node: NodeID)? = try state.read { state in
-            guard stops.isMultiple(of: 3), try state.meta().level >= .level6,
+            guard stops.isMultiple(of: 3),
                 let key = try state.lostVolumes().map(\.volume.key).first(where: {
                     !["standby", DataBooks.namespace].contains($0.namespace)
                 }),

@@ -10,23 +10,23 @@ extension Fleet {
     private static let claimsKept: Int = 10
     private static let receiptsMax: Int = 3
     private static let counter: RecordType<NoKey, Int> = RecordType(
-        "counter", namePrefix: "claims", coding: .exact, level: .level6)
+        "counter", namePrefix: "claims", coding: .exact)
     private static let claims: RecordType<String, Int> = RecordType(
-        "claim", coding: .exact, level: .level6, limits: RecordLimits(keepNewest: claimsKept))
+        "claim", coding: .exact, limits: RecordLimits(keepNewest: claimsKept))
     private static let receipts: RecordType<ObjectKey, NoValue> = RecordType(
-        "receipt", coding: .exact, level: .level7, limits: RecordLimits(perNamespace: receiptsMax),
+        "receipt", coding: .exact, limits: RecordLimits(perNamespace: receiptsMax),
         owner: { .record(claims.id($0.name)) })
 
     func claimNextNumber() throws {
-        let (counter, newest, level) = try state.read {
-            (try $0.get(Self.counter), try $0.keys(Self.claims).last, try $0.meta().level)
+        let (counter, newest) = try state.read {
+            (try $0.get(Self.counter), try $0.keys(Self.claims).last)
         }
         let next: Int = (counter?.value ?? 0) + 1
         let items: [ChangeRecords.Item] = [
             try Self.counter.put(NoKey(), next, over: counter), try Self.claims.put(String(random.next()), next),
         ]
         propose(.changeRecords(ChangeRecords(items)))
-        guard level >= .level7, let newest else { return }
+        guard let newest else { return }
         var receipt = ChangeRecords([
             try Self.receipts.put(ObjectKey(namespace: "n\(next % 2)", name: newest), NoValue())
         ])

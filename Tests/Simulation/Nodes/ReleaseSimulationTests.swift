@@ -10,9 +10,6 @@ import Testing
 @Suite struct ReleaseSimulationTests {
     private func node(seed: UInt64) throws -> SimulatedNode {
         let node = try SimulatedNode(seed: seed)
-        guard var row = try node.state.read({ try $0.nodes() }).first else { return node }
-        row.version = BuildInfo.version
-        _ = try node.perform(.putNode(row))
         _ = try node.perform(.raiseLevel(RaiseLevel(level: .newest)))
         node.behaviours["migrate"] = .exits(code: 0, afterMilliseconds: 400)
         node.behaviours["break"] = .exits(code: 3, afterMilliseconds: 100)

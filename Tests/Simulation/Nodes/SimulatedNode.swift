@@ -75,7 +75,7 @@ final class SimulatedNode {
             .putNode(
                 NodeRow(
                     id: node, name: "node1", address: "127.0.0.1", subnet: subnet,
-                    cpuMillis: 2000, memoryBytes: 1 << 30, version: "test")))
+                    cpuMillis: 2000, memoryBytes: 1 << 30, version: BuildInfo.version)))
     }
 
     // MARK: - Running

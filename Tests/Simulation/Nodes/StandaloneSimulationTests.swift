@@ -12,9 +12,6 @@ import Testing
 
     private func created(seed: UInt64 = 1, _ edit: (inout ServiceSpec) -> Void = { _ in }) throws -> SimulatedNode {
         let node = try SimulatedNode(seed: seed)
-        var row = try #require(try node.state.read { try $0.nodes() }.first)
-        row.version = BuildInfo.version
-        _ = try node.perform(.putNode(row))
         _ = try node.perform(.raiseLevel(RaiseLevel(level: .newest)))
         node.behaviours["fail"] = .exits(code: 3, afterMilliseconds: 200)
         var spec = ServiceSpec(name: "box", image: "box:1", imageDigest: "sha256:1", restart: .no)

@@ -63,6 +63,16 @@ import Testing
         try expectEqual(found(ground), ["node_down/node-2"])
     }
 
+    @Test func `the hint of an app's alert names its namespace once`() throws {
+        var ground = try Ground(nodes: 1)
+        let key = ObjectKey(namespace: "staging", name: "web")
+        try ground.deploy(key, [ServiceSpec(name: "web", image: "web:1")])
+        _ = try ground.settle(key)
+        try ground.apply(.setLiveness(SetLiveness(items: [.init(node: "n1", liveness: .down)])))
+        let alerts: [Alert] = try ground.state.read { try AlertPlan.found($0, now: ground.now) }
+        expectEqual(alerts.first { $0.kind == "app" }?.hint, "hivemind why app web --namespace staging")
+    }
+
     @Test func `the memory of troubled apps follows both writes and time`() throws {
         var ground = try Ground(nodes: 1)
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))

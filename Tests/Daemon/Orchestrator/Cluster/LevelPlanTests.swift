@@ -16,7 +16,7 @@ import Testing
             cpuMillis: 1, memoryBytes: 1, version: version)
     }
 
-    private static func meta(_ members: [MemberID], _ level: FeatureLevel = .first) throws -> MetaRow {
+    private static func meta(_ members: [MemberID], _ level: FeatureLevel = .previous) throws -> MetaRow {
         var meta = try StateMachine(path: nil).read { try $0.meta() }
         (meta.level, meta.configuration.membership) = (level, Membership(voters: members))
         return meta
@@ -24,29 +24,25 @@ import Testing
 
     @Test func `it rises once every node knows the next level and answers`() throws {
         let meta = try Self.meta([1, 2])
-        let all = [Self.node(1, "0.2.0"), Self.node(2, "0.2.0"), Self.node(3, "0.3.0")]
-        expectEqual(LevelPlan.next(meta, all), .level5)
-        expectEqual(LevelPlan.next(try Self.meta([1], .level5), all), nil, "0.2.0 does not know level 6")
-        let upgraded = [Self.node(1, "0.3.0"), Self.node(2, "0.3.0")]
-        expectEqual(LevelPlan.next(meta, upgraded), .level6)
-        expectEqual(LevelPlan.next(try Self.meta([1], .level5), upgraded), .level6)
+        let all = [Self.node(1, "0.6.0"), Self.node(2, "0.6.0"), Self.node(3, "0.7.0")]
+        expectEqual(LevelPlan.next(meta, all), .level9)
         expectEqual(LevelPlan.next(try Self.meta([1], .newest), all), nil, "it has")
         expectEqual(LevelPlan.next(meta, Array(all.dropFirst())), nil, "a member nobody knows")
         expectEqual(LevelPlan.next(meta, all, silent: [2]), nil, "it may come back with another program")
-        expectEqual(LevelPlan.next(meta, all + [Self.node(4, "0.1.0")]), nil)
-        expectEqual(LevelPlan.next(meta, all + [Self.node(4, "0.2.0", .down)]), nil)
+        expectEqual(LevelPlan.next(meta, all + [Self.node(4, "0.5.0")]), nil)
+        expectEqual(LevelPlan.next(meta, all + [Self.node(4, "0.6.0", .down)]), nil)
     }
 
     @Test func `who is in the way is named with what to do`() throws {
         let meta = try Self.meta([1])
-        let nodes = [Self.node(1, "0.2.0"), Self.node(2, "0.1.0"), Self.node(3, "0.2.0", .down)]
-        let both = LevelPlan.gap(to: .level5, meta, nodes).problem
+        let nodes = [Self.node(1, "0.6.0"), Self.node(2, "0.5.0"), Self.node(3, "0.6.0", .down)]
+        let both = LevelPlan.gap(to: .level9, meta, nodes).problem
         expectEqual(both.code, .conflict)
-        #expect(both.detail.hasSuffix("`node2` runs 0.1.0, `node3` is not responding"))
-        expectEqual(both.hint?.contains("upgrade those nodes to 0.2.0"), true)
-        let away = LevelPlan.gap(to: .level5, meta, [nodes[0], nodes[2]]).problem
+        #expect(both.detail.hasSuffix("`node2` runs 0.5.0, `node3` is not responding"))
+        expectEqual(both.hint?.contains("upgrade those nodes to 0.6.0"), true)
+        let away = LevelPlan.gap(to: .level9, meta, [nodes[0], nodes[2]]).problem
         expectEqual(away.hint?.contains("hivemind node rm node3"), true)
-        let gap = LevelPlan.gap(to: .level5, meta, [nodes[0]])
+        let gap = LevelPlan.gap(to: .level9, meta, [nodes[0]])
         #expect(gap.isClosing)
         expectEqual(gap.problem.code, .busy)
     }
@@ -80,7 +76,7 @@ import Testing
             }
             let now = try state.read { (try $0.meta(), try $0.nodes()) }
             #expect(now.0.level >= meta.level)
-            #expect(now.1.allSatisfy { FeatureLevel.known(to: $0.version) >= now.0.level }, "SEED=\(seed)")
+            #expect(now.1.allSatisfy { now.0.level.isKnown(to: $0.version) }, "SEED=\(seed)")
         }
     }
 }

@@ -14,7 +14,7 @@ import Testing
             id: NodeID("n\(member)"), name: "n\(member)", member: member, address: "192.0.2.\(member)",
             peerAddress: "192.0.2.\(member):4484", subnet: AddressRanges.standard.containers, pin: pin,
             liveness: liveness, labels: zone.map { ["zone": $0] } ?? [:], cpuMillis: 1000, memoryBytes: 1 << 30,
-            version: "test")
+            version: BuildInfo.version)
     }
 
     /// Takes steps until there are none.

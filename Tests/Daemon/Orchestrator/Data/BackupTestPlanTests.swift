@@ -44,7 +44,6 @@ import Testing
             let at = ground.now
             let put = Change.putVolumeBackup(
                 PutVolumeBackup(volume: Self.volume, rule: rule, zoneRule: "UTC0", nextAt: at, place: place))
-            expectEqual(put.level, .level7)
             try ground.apply(put)
             #expect(try !due().contains(place))
             let file = VolumeBackupFile(at: at, path: "\(place)/f", node: node.name, bytes: 1)

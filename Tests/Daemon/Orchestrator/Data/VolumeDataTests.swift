@@ -9,14 +9,14 @@ import Testing
     private static let app = ObjectKey(name: "shop")
     private static let key = ObjectKey(name: "data")
 
-    private static func ground(at level: FeatureLevel = .newest) throws -> Ground {
+    private static func ground() throws -> Ground {
         var ground = try Ground(nodes: 2)
         for number in 1...2 {
             var node = Ground.node(number)
             node.version = BuildInfo.version
             try ground.apply(.putNode(node))
         }
-        try ground.apply(.raiseLevel(RaiseLevel(level: level)))
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         try ground.apply(.putVolume(PutVolume(volume: key, node: "n1")))
         if let id = try volume(ground).data?.id { try report(.found(id: id), &ground) }
         return ground
@@ -136,17 +136,6 @@ import Testing
         #expect(try Self.volume(ground).node == "n2" && Self.id(ground) == id)
         try expectEqual(Self.expirable(ground), [older])
         try expectEqual(ground.state.read { try $0.ownBackups(of: Self.key) }, [newer, older])
-    }
-
-    @Test func `the rise to level 7 gives a volume and its backups one ID`() throws {
-        var ground = try Self.ground(at: .level6)
-        let created = try Self.volume(ground).createdAt
-        try Self.schedule([Self.file(created + 1_000, nil), Self.file(created + -1_000, nil)], &ground)
-        try expectEqual(Self.volume(ground).data, nil)
-        try ground.apply(.raiseLevel(RaiseLevel(level: .level7)))
-        let id = try Self.id(ground)
-        try expectEqual(Self.expirable(ground).map(\.dataId), [id, nil], "the older one may be of a deleted volume")
-        try expectEqual(Self.volume(ground).data?.disk, .unlabelled)
     }
 
     @Test func `the latest backup is one of the volume's data, unless a new volume waits for a restore`() {

@@ -2,8 +2,9 @@
 import Expectations
 import Model
 import Orchestrator
-import Store
 import Testing
+
+@testable import Store
 
 @Suite struct VolumeRecoveryTests {
     private static let app = ObjectKey(name: "db")
@@ -76,6 +77,25 @@ import Testing
         let row = try #require(try ground.state.read { try $0.volumeBackup(of: Self.volume) })
         #expect(row.rule.bucket == Self.access && row.nextAt != nil)
         try expectEqual(ground.state.read { try $0.oldCopies() }.count, (isRemoved ? 0 : 1))
+    }
+
+    @Test(arguments: ["auto", "manual"])
+    func `a restore or a manual failover is offered only if no automatic failover is pending`(mode: String) throws {
+        var ground = try Self.ground()
+        ground.now = ground.now + 17_000
+        let standby: String = """
+            {"rule":{"failover":"\(mode)"},"is_armed":true,"copy":{"node":"n2","taken":{"wall":"\(ground.now)"}}}
+            """
+        let item = ChangeRecords.Item(
+            kind: FeatureRecord.standbyKind, name: Self.volume.recordName, value: standby, condition: .none)
+        try ground.apply(.changeRecords(ChangeRecords([item])))
+        try Self.set(.down, &ground)
+        func offered() throws -> [String]? { try #require(try Self.alerts(ground).first).actions?.map(\.action) }
+        try expectEqual(offered(), mode == "auto" ? nil : ["volume.failover"])
+
+        // Without the node of the copy, no failover can happen.
+        try ground.apply(.setLiveness(SetLiveness(items: [SetLiveness.Item(node: "n2", liveness: .down)])))
+        try expectEqual(offered()?.last, "volume.restore")
     }
 
     @Test func `the alert gives the age of a backup that outlives the node`() throws {

@@ -8,16 +8,12 @@ import Testing
 @testable import Findings
 @testable import Orchestrator
 
-/// Apps that ran at level 8, when the level rises to 9.
+/// Apps that ran at the previous level, when the level rises to 9.
 @Suite struct OpenTrafficTests {
     private var ground: Ground
 
     init() throws {
         ground = try Ground(nodes: 1)
-        var node = Ground.node(1)
-        node.version = BuildInfo.version
-        try ground.apply(.putNode(node))
-        try ground.apply(.raiseLevel(RaiseLevel(level: .level8)))
         try deploy("shop", isProject: true)
         try deploy("blog", isProject: true)
         try deploy("tool")

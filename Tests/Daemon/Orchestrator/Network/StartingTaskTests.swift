@@ -84,9 +84,6 @@ import Testing
         }
         let key = ObjectKey(name: "x")
         let services = [service("a", ["127.0.0.1": 80, "127.0.0.2": 81]), service("b", ["127.0.0.3": 82])]
-        try expectEqual(
-            Validation.app(AppSpec(key: key, services: services)).services.map(\.level), [.level7, .level5])
-        #expect(throws: Problem.self) { try ground.deploy(key, [service("a", ["127.0.0.1": 80]), services[1]]) }
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         try ground.deploy(key, services)
         let published = try ground.state.read { try Tables.make($0, index: 1) }.balancing.services.map(\.ports)

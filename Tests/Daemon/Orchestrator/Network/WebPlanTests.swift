@@ -263,12 +263,11 @@ import Testing
         var row = WebCertificateRow(
             name: "a.example.com", source: .acme, sealed: "AA==", startsAt: start, endsAt: start + 90 * Self.day,
             triedAt: start)
-        func next(day: Int64, level: FeatureLevel = .level6) -> CertificatePlan.Step? {
-            CertificatePlan.next(routes, [account, row], acme, level: level, now: start + day * Self.day)
+        func next(day: Int64) -> CertificatePlan.Step? {
+            CertificatePlan.next(routes, [account, row], acme, now: start + day * Self.day)
         }
         let ask = CertificatePlan.Step.ask(domain: row.name, acme)
         expectEqual(next(day: 0), .checkRenewal(domain: row.name, acme))
-        expectEqual(next(day: 0, level: .level5), nil)
         (row.renewAt, row.renewalCheckAt) = (start + 2 * Self.day, start + 90 * Self.day)
         expectEqual(next(day: 1), nil)
         expectEqual(next(day: 2), ask)

@@ -148,10 +148,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [true, false])
-    func `replicas of a release go where it was foretold, also on more nodes than they need`(numbered: Bool) throws {
+    @Test func `replicas of a release go where it was foretold, also on more nodes than they need`() throws {
         var ground = try Ground(nodes: 3)
-        if numbered { try ground.apply(.raiseLevel(RaiseLevel(level: .newest))) }
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
         for image in ["web:1", "web:2", "web:3"] {
             let spec = ServiceSpec(name: "web", image: image, replicas: 2)
             _ = try Self.expectForetold(&ground, [spec], "\(image)")

@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test func `the upgrade records the present node`() throws {
-        var ground = try ground(level: .level8)
+        var ground = try ground(level: .previous)
         try ground.apply(.raiseLevel(RaiseLevel(level: .level9)))
         try expectEqual(ground.state.read { try $0.hostPathHomes() }.map(\.node), ["n2"])
         try deploy([service(2)], &ground)

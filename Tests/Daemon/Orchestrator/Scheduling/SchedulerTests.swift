@@ -140,7 +140,6 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     for (text, ids) in expected {
         let wanted = service(placement: Placement(constraints: ["node.platform.\(text)"], maxReplicasPerNode: 1))
         expectEqual(place(wanted, 3, on: nodes).tasks.map(\.node.raw).sorted(), ids, "\(text)")
-        expectEqual(wanted.spec.level, .level5)
     }
     let linux = service(placement: Placement(constraints: ["node.platform.os==linux"]))
     expectEqual(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not reported its platform"), true)
@@ -155,7 +154,6 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     wanted.spec.add(sidecar, as: .sidecar)
     let placed = place(wanted, 2, on: nodes)
     expectEqual(placed.tasks.map(\.node.raw), ["n1002"])
-    expectEqual(wanted.spec.level, .level7)
     expectEqual(placed.refusal?.message.contains("is linux/amd64, but the service's images run only on arm64"), true)
     expectEqual(nodes.map { Scheduler.suits(wanted.spec, $0) }, [false, true])
     wanted.spec.imageArchitectures = ["amd64"]
@@ -319,7 +317,7 @@ func `each refusal says what, with numbers, and which command helps`(index: Int)
         running: [Scheduler.Generation(app: wanted.app, service: wanted.name, number: 1): [refusing.id: 1]],
         volumes: [ObjectKey(namespace: "default", name: "data"): home.id], now: start)
     let verdict = scheduler.verdicts(on: wanted).first { $0.node.id == refusing.id }
-    expectEqual(verdict?.reason?.withoutCause, Reason(code, message, hint: hint))
+    expectEqual(verdict?.reason.map { Reason($0.code, $0.message, hint: $0.hint) }, Reason(code, message, hint: hint))
     if code == .volumeElsewhere { expectEqual(scheduler.refusal(of: wanted)?.subject, "data") }
     #expect(scheduler.refusal(of: wanted) != nil)
 }

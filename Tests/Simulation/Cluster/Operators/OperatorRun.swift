@@ -100,7 +100,7 @@ final class OperatorRun {
 /// A copy of the one feature record of a run.
 struct RecordCopy<Value: Codable & Sendable> {
     private let type: RecordType<NoKey, Value> = RecordType(
-        "operator", namePrefix: "state", coding: .exact, level: .level6)
+        "operator", namePrefix: "state", coding: .exact)
     private(set) var value: Value
     private var condition: Precondition = .absent
 
