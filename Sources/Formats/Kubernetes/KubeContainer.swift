@@ -81,10 +81,7 @@ enum KubeContainer {
         spec.hostname = pod.spec["hostname"]?.text
         if pod.spec["hostNetwork"]?.isTrue == true { options.network = .host }
         if pod.spec["hostPID"]?.isTrue == true { options.hostProcesses = true }
-        if let shared = pod.spec["hostIPC"], shared.isTrue {
-            options.hostNamespaces = [.ipc]
-            if draft.level < .level7 { draft.say(.refused, shared, "needs feature level 7; upgrade all nodes first") }
-        }
+        if pod.spec["hostIPC"]?.isTrue == true { options.hostNamespaces = [.ipc] }
         let hosts = (pod.spec["hostAliases"]?.items ?? []).flatMap { alias in
             (alias["hostnames"]?.texts ?? []).map { ExtraHost(name: $0, address: alias["ip"]?.text ?? "") }
         }

@@ -60,8 +60,8 @@ enum KubeFiles {
             draft.say(.refused, node, "expected None, HostToContainer or Bidirectional")
             return nil
         }
-        if isHostPath, draft.level >= .level7 { return mode }
-        draft.say(.changed, node, "mounts are propagated only for a hostPath, and from feature level 7 on")
+        if isHostPath { return mode }
+        draft.say(.changed, node, "mounts are propagated only for a hostPath")
         return nil
     }
 

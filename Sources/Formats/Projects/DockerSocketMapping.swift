@@ -11,7 +11,7 @@ struct DockerSocketMapping: Sendable {
     private let containerName: String?
     private let exposed: [UInt16]
 
-    init(_ service: Project.Service, mounts: [Project.Mount], isSupported: Bool) {
+    init(_ service: Project.Service, mounts: [Project.Mount]) {
         containerName = service.containerName
         exposed = service.exposed.filter { !$0.hasSuffix("/udp") }.compactMap { UInt16($0.prefix(while: \.isNumber)) }
         let asksByKey: Bool = service["use_api_socket"]?.bool == true
@@ -29,16 +29,16 @@ struct DockerSocketMapping: Sendable {
                     fault ?? "gives the Docker socket \(access.rawValue) access", at: value.place))
         }
         for mount in mounts {
-            var message: String = "the Docker socket is not mounted, because not all nodes run version 0.3.0 yet"
+            let message: String
             if let socket {
                 message = "a container has only one Docker socket, at \(socket.target)"
-            } else if isSupported {
+            } else {
                 socket = DockerSocket(target: PathText.clean(mount.target), access: access)
                 message = Self.meaning(of: access)
             }
             findings.append(KeyFinding(.changed, service.name, "volumes[\(mount.target)]", message, at: mount.place))
         }
-        if asksByKey, isSupported, socket == nil { socket = DockerSocket(access: access) }
+        if asksByKey, socket == nil { socket = DockerSocket(access: access) }
     }
 
     private static func meaning(of access: DockerSocket.Access) -> String {
@@ -62,12 +62,7 @@ struct DockerSocketMapping: Sendable {
         if !exposed.isEmpty, spec.isRoutedByLabels || spec.environment["VIRTUAL_HOST"] != nil {
             spec.labels[ServiceSpec.exposeLabel] = exposed.prefix(100).map(String.init).joined(separator: ",")
         }
-        guard let containerName else { return }
-        // Version 0.2.0 did not set the label, and it is not worth a restart of the service.
-        let isOld: Bool = present.contains {
-            $0.name == spec.name && $0.aliases == spec.aliases && $0.image == spec.image
-                && $0.labels[ServiceSpec.containerNameLabel] == nil
-        }
-        if !isOld { spec.labels[ServiceSpec.containerNameLabel] = containerName }
+        guard let containerName, !spec.runsWithoutNameLabel(among: present) else { return }
+        spec.labels[ServiceSpec.containerNameLabel] = containerName
     }
 }

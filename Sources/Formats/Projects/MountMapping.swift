@@ -256,13 +256,8 @@ struct MountMapping: Sendable {
         guard let volume else {
             // The files are mounted one by one on top of it.
             mounts.append(MountSpec(source: .tmpfs(sizeBytes: nil), target: mount.target, readOnly: true, mode: "755"))
-            let why =
-                needsSeveralNodes
-                ? "the service's replicas must run on several nodes" : "not all nodes run version 0.3.0 yet"
-            let rest = mount.isReadOnly ? "" : "; writes fail because \(why)"
-            return (
-                .changed, "\(count) to the nodes and mounted read-only\(rest)"
-            )
+            let rest = mount.isReadOnly ? "" : "; writes fail because the service's replicas must run on several nodes"
+            return (.changed, "\(count) to the nodes and mounted read-only\(rest)")
         }
         for index in configs.indices.dropFirst(before.configs) { configs[index].copied = true }
         for index in secrets.indices.dropFirst(before.secrets) { secrets[index].copied = true }
@@ -277,28 +272,6 @@ struct MountMapping: Sendable {
                 + "that a container has changed. All replicas run on that volume's node; add `:ro` if the service "
                 + "does not write here"
         )
-    }
-
-    /// Version 0.2.0 mounted only the files of a directory. Where that was inside a volume, the volume has the service's data, and
-    /// a new mount would hide it.
-    private func volume(holdingWritesTo mount: Project.Mount, files: [String]) -> String? {
-        guard !mount.isReadOnly, let deployed = ground.present.first(where: { $0.name == service }) else { return nil }
-        let mounted = (deployed[.config] + deployed[.secret]).filter { $0.copied != true }
-        guard mounted.contains(where: { $0.path(below: mount.target).map(files.contains) == true }) else { return nil }
-        let above = deployed.mounts.filter { "\(mount.target)/".hasBytePrefix("\($0.target)/") }
-        guard let nearest = above.max(by: { $0.target.utf8.count < $1.target.utf8.count }), !nearest.readOnly,
-            case .volume(let name) = nearest.source
-        else { return nil }
-        return name
-    }
-
-    /// An image gets no automatic volume inside a mount. One that the service already has must stay.
-    private func imageVolumes(below target: String) -> [MountSpec] {
-        let deployed = ground.present.first { $0.name == service }?.mounts ?? []
-        return deployed.filter { mount in
-            mount.target.hasBytePrefix("\(target)/") && !(targets + mounts.map(\.target)).contains(mount.target)
-                && ImageVolumes.made(mount, service: service, app: app, formerly: ground.formerNames)
-        }
     }
 
     /// The files below a directory, or nil when they do not fit into a release.

@@ -23,9 +23,7 @@ package struct ProjectPlan: Sendable {
         package var volumes: Set<String> = []
         /// The `ProjectRelease.digest` of each stored config in `ProjectRelease.comparedConfigs`, by name.
         package var configs: [String: String] = [:]
-        /// Every node can write a release's files into a volume (feature level 6).
-        package var copiesFiles = true
-        /// Below level 7, the options that version 0.3.0 lacks are left out with a warning.
+        /// Options that need a higher level are left out with a warning.
         package var level: FeatureLevel = .newest
         package var renewsAnonymousVolumes = false
         package var skipsBuilds: Bool = false
@@ -184,7 +182,7 @@ package struct ProjectPlan: Sendable {
         let deployed: ServiceSpec? = mapping.mounts.ground.present.first { $0.name == spec.name }
         findings += ProjectNetworks.closePorts(of: service, in: &spec, deployed: deployed)
         let docker = DockerSocketMapping(
-            service, mounts: mapping.mounts.dockerSockets, isSupported: mapping.mounts.ground.copiesFiles)
+            service, mounts: mapping.mounts.dockerSockets)
         docker.apply(to: &spec, present: mapping.mounts.ground.present)
         if !mapping.mounts.fileMarks.isEmpty {
             spec.labels[Self.filesLabel] = StableHash.short(

@@ -20,7 +20,7 @@ package struct ProjectRelease: Sendable {
 
     /// - Parameters:
     ///   - pull: overrides every `pull_policy`.
-    ///   - recreates: all tasks are replaced anyway, so no service keeps the mounts of version 0.2.0.
+    ///   - recreates: all tasks are replaced anyway, so no service keeps its old mounts (see `oldForms`).
     /// - Throws: for a chosen service that the project does not have. `check` throws the other refusals.
     package init(
         _ project: Project, on ground: ProjectPlan.Ground, chosen: ChosenServices = ChosenServices(),

@@ -40,7 +40,7 @@ struct ProjectVolumes: Sendable {
                 let isVoid = ground.files.isVoid(source)
                 let isReadOnly =
                     mount.isReadOnly || mount.kind != .bind && mount.source.flatMap { bound[$0] }?.isReadOnly == true
-                let isWritten = !isReadOnly && !service.needsSeveralNodes && ground.copiesFiles
+                let isWritten = !isReadOnly && !service.needsSeveralNodes
                 guard isVoid || isWritten || MountMapping.smallFiles(in: source, on: ground) == nil else { continue }
                 uses.append(
                     Use(
@@ -51,7 +51,7 @@ struct ProjectVolumes: Sendable {
         let paths = PathNames(app: app, directory: project.directory)
         keepNames(uses, paths, ground)
         keepShortNames(uses, paths, ground)
-        // Version 0.2.0 had volumes only for empty directories. They come first, so that they keep their names.
+        // Old apps have volumes only for empty directories. Those come first, so that they keep their names.
         name(uses.filter(\.isVoid), paths)
         name(uses, paths)
     }
@@ -195,7 +195,7 @@ extension ProjectVolumes {
     }
 
     /// `shop-data` and `shop-postgres-data` of `./postgres/data`.
-    private struct PathNames {
+    struct PathNames {
         var app: String
         var directory: String
 
@@ -209,8 +209,6 @@ extension ProjectVolumes {
             return ObjectName.make("\(app)-\(inner.joined(separator: "/"))", besides: taken)
         }
 
-        /// The long names that a path's volume may have. Version 0.2.0 used the whole of a path outside the project.
-        func former(_ path: String) -> [String] { [long(path), ObjectName.make("\(app)-\(path)")] }
     }
 
     /// A volume that the current release mounts keeps its name, because it holds the data. So does a
@@ -245,7 +243,7 @@ extension ProjectVolumes {
         where ground.volumes.contains(short) && !taken.contains(short) {
             let paths: [String] = Set(group.map(\.path)).sorted()
             if paths.count == 1 { ofPaths[paths[0]] = short }
-            // Version 0.2.0 gave the name to the only empty directory, and `name` does so, too.
+            // The only empty directory has always got this name, and `name` gives it again.
             guard paths.count > 1, Set(group.filter(\.isVoid).map(\.path)).count != 1 else { continue }
             let renames: [String] = paths.map { "`hivemind volume rename \(short) \(names.long($0))` for `\($0)`" }
             findings.append(

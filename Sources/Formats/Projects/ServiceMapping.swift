@@ -91,7 +91,6 @@ struct ServiceMapping: Sendable {
                 say(.changed, "stdin_open", "standard input is always a terminal; connect to it with `hivemind attach`")
             }
         }
-        if mounts.ground.level < .level7 { leaveOutNewOptions(&spec) }
         if mounts.ground.level < .level9, !spec.storesLogs {
             spec.options?.logSize = nil
             say(.changed, "logging", "logs are stored until all nodes run version 0.6.0; then deploy again")
@@ -117,17 +116,6 @@ struct ServiceMapping: Sendable {
         let used: Int64 = given < Double(range.lowerBound) ? range.lowerBound : range.upperBound
         say(.changed, key, "is out of range; \(DurationText.text(milliseconds: used)) is used")
         return used
-    }
-
-    /// A file that version 0.3.0 deployed must deploy while such nodes are left.
-    private mutating func leaveOutNewOptions(_ spec: inout ServiceSpec) {
-        let needed: Set<String> = ["host_namespaces", "ipc_of", "processes_of", "device_cgroup_rules"]
-        for field in spec.removeLevel7Options() {
-            let name: String = field.hasPrefix("options.") ? String(field.dropFirst("options.".count)) : field
-            say(
-                needed.contains(name) ? .refused : .changed, name,
-                "needs version 0.4.0 on all nodes; upgrade them, then deploy again", at: service.place)
-        }
     }
 
     // MARK: - What runs
@@ -192,13 +180,9 @@ struct ServiceMapping: Sendable {
                 case .healthy: .healthy
                 case .completed: .completed
                 }
-            let isOptional: Bool = !dependency.isRequired && mounts.ground.level >= .level7
-            if !dependency.isRequired, !isOptional {
-                say(.changed, "depends_on", "`required: false` has no effect until all nodes are upgraded")
-            }
             return ServiceDependency(
                 service: name, condition: condition, restart: dependency.restarts ? true : nil,
-                required: isOptional ? false : nil)
+                required: dependency.isRequired ? nil : false)
         }
         return known.isEmpty ? nil : known
     }
@@ -334,10 +318,9 @@ struct ServiceMapping: Sendable {
                 hostAddress: address)
             let number: HostPort = HostPort(published ?? 0, protocol: kind)
             // Files for both address families name a port once for each.
-            let separatesAddresses: Bool = mounts.ground.level >= .level7
             if published != nil,
                 let known = named[number]?.first(where: {
-                    $0.isSame(as: spec) && (!separatesAddresses || $0.overlaps(spec))
+                    $0.isSame(as: spec) && $0.overlaps(spec)
                 })
             {
                 if let own = known.hostAddress, own != address {
@@ -478,13 +461,7 @@ struct ServiceMapping: Sendable {
     private mutating func copyWritableConfigs(_ spec: inout ServiceSpec) {
         for (index, var file) in spec[.config].enumerated() {
             file.copied = true
-            guard let mount: MountSpec = spec.mount(ofWritable: file) else { continue }
-            if mounts.ground.level >= .level8 {
-                spec[.config][index] = file
-            } else {
-                spec.mounts.removeAll { $0 == mount }
-                say(.changed, "volumes[\(mount.target)]", "the file is read-only until all nodes run version 0.5.0")
-            }
+            if spec.mount(ofWritable: file) != nil { spec[.config][index] = file }
         }
     }
 
@@ -499,11 +476,9 @@ struct ServiceMapping: Sendable {
             let ids: [String?] = [use.user, use.group].map { $0.flatMap(Self.filled) }
             guard ids != [nil, nil] else { return file }
             file.owner = ids.map { $0 ?? "0" }.joined(separator: ":")
-            if file.ownerIDs == nil || mounts.ground.level < .level6 {
+            if file.ownerIDs == nil {
                 file.owner = nil
-                say(
-                    .refused, "\(kind.rawValue)s[\(use.source)]",
-                    "uid and gid must be numbers, and need version 0.3.0 on all nodes")
+                say(.refused, "\(kind.rawValue)s[\(use.source)]", "uid and gid must be numbers")
             }
             return file
         }

@@ -17,10 +17,8 @@ import Testing
         return try ComposeRequest(environment: [:], currentDirectory: directory.path).load(LocalFiles.real.access)
     }
 
-    private static func plan(_ text: String, level: FeatureLevel = .newest) throws -> ProjectPlan {
-        var ground = ProjectPlan.Ground(isThisMachine: true, files: .real)
-        ground.level = level
-        return ProjectPlan(try load(text), on: ground)
+    private static func plan(_ text: String) throws -> ProjectPlan {
+        ProjectPlan(try load(text), on: ProjectPlan.Ground(isThisMachine: true, files: .real))
     }
 
     private static let tuned = """
@@ -96,15 +94,6 @@ import Testing
         let shared = try Self.plan(Self.sharing).services.map { $0.options ?? ContainerOptions() }
         #expect(shared[0].ipcShareable == true && shared[0].hostNamespaces == [.uts, .cgroup])
         #expect(shared[1].ipcOf == "a" && shared[1].processesOf == "a" && shared[2].hostNamespaces == [.ipc])
-    }
-
-    @Test func `a cluster with older nodes deploys the file without the new options, and names them`() throws {
-        let plan = try Self.plan(Self.tuned, level: .level6)
-        var spec = try Validation.service(try #require(plan.services.first))
-        expectEqual(spec.removeLevel7Options(), [])
-        #expect(plan.refused.isEmpty)
-        #expect(plan.findings.contains { $0.key == "cpu_shares" && $0.verdict == .changed })
-        #expect(try Self.plan(Self.sharing, level: .level6).refused.contains { $0.key == "ipc_of" })
     }
 
     @Test func `a tmpfs volume is in memory unless containers share it`() throws {

@@ -48,7 +48,6 @@ import Testing
         #expect(plan.refused.isEmpty && plan.volumes == ["shop-media"], "\(plan.findings)")
         for service in plan.services {
             expectEqual(service.mounts.map(\.source), [Self.media.source])
-            expectEqual(service.level, .level6)
             expectEqual(service.configs?.map(\.copied), [true])
             expectEqual(service.mounts.first?.readOnly, (service.name == "proxy"))
         }
@@ -61,10 +60,9 @@ import Testing
             try plan(
                 "web: {image: a, volumes: ['./media:/media'], deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}}"
             ),
-            try plan(Self.web) { $0.copiesFiles = false },
         ] {
             #expect(plan.refused.isEmpty && plan.services[0].mounts == [Self.sealed], "\(plan.findings)")
-            #expect(plan.services[0].level == .level5 && plan.services[0].configs?.count == 1)
+            #expect(plan.services[0].configs?.count == 1)
         }
     }
 

@@ -12,7 +12,7 @@ struct EnvironmentFileTests {
 
     @Test(
         arguments: [
-            // Without quotes a value counts as it stands: so `docker run` reads it, and so did 0.1.0.
+            // Without quotes a value counts as it stands: so `docker run` reads it.
             ("A=1 # one", "A=1 # one"), ("A= x ", "A= x "), ("A=$HOME", "A=$HOME"), ("A=it's", "A=it's"), ("A=", "A="),
             ("A=b=c", "A=b=c"), ("A=C:\\dir\\", "A=C:\\dir\\"), ("  A=1", "A=1"),
             ("export A=1", "A=1"), ("export\tA=1", "A=1"), ("exported=1", "exported=1"), ("A = 1", "A=1"),

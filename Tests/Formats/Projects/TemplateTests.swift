@@ -170,7 +170,7 @@ import Testing
         let (web, other) = (try service("web", of: request), try service("other", of: request))
         expectEqual(web[.config].map(\.target), ["/a", "/b", "/db"])
         expectEqual(web[.config].map(\.copied), [nil, nil, true])
-        #expect(web[.config].allSatisfy(\.isExecutable) && web.level == .level8)
+        expectEqual(web[.config].map(\.isExecutable), [true, true, true])
         #expect(other.volume(at: "/copy") == web.volume(at: "/db") && other.mounts[0].readOnly)
         expectEqual(web.environment["MODE"], "fast")
     }

@@ -47,7 +47,8 @@ struct KubeRouting: Sendable {
         guard services.allSatisfy({ $0.spec.labels[OriginLabel.kubernetes] == nil }) else { return }
         throw CLIError(
             .conflict, "`\(route.address)` already routes to app `\(old.app)`: nothing was changed",
-            hint: "delete the existing route first: hivemind route rm \(route.address)")
+            hint: "delete the existing route first: hivemind route rm \(route.address)"
+                + ObjectKey.flag(namespace: route.namespace ?? plan.namespace))
     }
 
     /// The value of `ServiceSpec.routes` for the service of an app.

@@ -167,7 +167,8 @@ package struct KubeWriter: Sendable {
                     .notFound,
                     "secret `\(need.name)` is neither in the manifests nor in the cluster; nothing was "
                         + "imported",
-                    hint: "create the secret first: hivemind secret set \(need.name)")
+                    hint: "create the secret first: hivemind secret set \(need.name)"
+                        + (need.namespace.map(ObjectKey.flag) ?? output.context))
             }
         }
         try await ResourceApplier(client: client).check(plan.definitions + plan.resources)

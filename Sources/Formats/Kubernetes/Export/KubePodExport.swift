@@ -48,11 +48,7 @@ struct KubePodExport: Sendable {
         if options.network == .host { pod["hostNetwork"] = true }
         if options.hostProcesses == true { pod["hostPID"] = true }
         if options.usesHost(.ipc) { pod["hostIPC"] = true }
-        var plain: ServiceSpec = service
-        plain.options?.hostNamespaces = options.hostNamespaces == [.ipc] ? nil : options.hostNamespaces
-        for name in plain.removeLevel7Options() where name.hasPrefix("options.") || name.hasPrefix("mounts.") {
-            lose("`\(name)` is not exported")
-        }
+        for name in Self.omittedFields(of: service) { lose("`\(name)` is not exported") }
         if let host = options.networkOf { lose("the pod does not share the network (localhost) of `\(host)`") }
         pod["hostAliases"] = Self.list(
             (options.extraHosts ?? []).compactMap { host in
@@ -92,6 +88,35 @@ struct KubePodExport: Sendable {
             lose("the stop signal \(signal) is not exported; set STOPSIGNAL in the image")
         }
         return Self.map(pod) ?? .object([:])
+    }
+
+    /// The JSON names of the service's fields that the pod does not get.
+    private static func omittedFields(of service: ServiceSpec) -> [String] {
+        let options: ContainerOptions = service.options ?? ContainerOptions()
+        let isSet: KeyValuePairs<String, Bool> = [
+            "mounts.propagation": service.mounts.contains { $0.propagation != nil },
+            "mounts.no_copy": service.mounts.contains { $0.noCopy != nil },
+            "mounts.flags": service.mounts.contains { $0.flags != nil },
+            "options.cpu_shares": options.cpuShares != nil,
+            "options.cpuset": options.cpuset != nil,
+            "options.memory_swap_bytes": options.memorySwapBytes != nil,
+            "options.swappiness": options.swappiness != nil,
+            "options.oom_score_adjustment": options.oomScoreAdjustment != nil,
+            "options.oom_kill_disabled": options.oomKillDisabled != nil,
+            "options.io_weight": options.ioWeight != nil,
+            "options.io_limits": options.ioLimits != nil,
+            "options.device_cgroup_rules": options.deviceCgroupRules != nil,
+            "options.host_namespaces": options.hostNamespaces != nil && options.hostNamespaces != [.ipc],
+            "options.ipc_shareable": options.ipcShareable != nil,
+            "options.ipc_of": options.ipcOf != nil,
+            "options.processes_of": options.processesOf != nil,
+            "options.mac_address": options.macAddress != nil,
+            "options.unset_variables": options.unsetVariables != nil,
+            "options.restarts_max": options.restartsMax != nil,
+            "options.health_timing": options.healthTiming != nil,
+            "options.domain_name": options.sysctls?[Validation.domainSysctl] != nil,
+        ]
+        return isSet.filter(\.value).map(\.key)
     }
 
     private mutating func lose(_ what: String) { losses.append(what) }

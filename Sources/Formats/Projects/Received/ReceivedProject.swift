@@ -205,7 +205,7 @@ package enum ReceivedProject {
         var ground = ProjectPlan.Ground(
             isThisMachine: false, files: files, absent: absent, present: job.cluster.services)
         (ground.formerNames, ground.volumes) = (job.cluster.formerNames, job.cluster.volumes)
-        (ground.copiesFiles, ground.configs) = (job.cluster.level >= .level6, job.cluster.configs)
+        ground.configs = job.cluster.configs
         (ground.level, ground.clearedVariables) = (job.cluster.level, job.clearedVariables)
         if job.origin == .archive { ground.uploaded = ConfinedFiles.root }
         ground.usesStoredSecrets = job.origin == .archive || job.origin == .commit
