@@ -154,7 +154,7 @@ import Testing
         }
     }
 
-    @Test func `a mount records who requested it, outside of the spec that older clients read`() async throws {
+    @Test func `a mount records who requested it, outside of the spec`() async throws {
         try await withServer { server async throws in
             let backend = server.node.backend
             var deployer = Deployer(backend)

@@ -151,15 +151,19 @@ import Testing
         var wanted = ServiceSpec(name: "web", image: "web")
         wanted.secrets = ["db", "shop.key", "shop.same"].map { FileSpec(name: $0, target: "/\($0)", version: 1) }
         var got = wanted
-        #expect(RollbackGaps.reasons(wanted: [wanted], got: [got], own: [], routes: []).isEmpty)
+        #expect(RollbackGaps.reasons(in: "staging", wanted: [wanted], got: [got], own: [], routes: []).isEmpty)
         got.setVersions { file, version in file.name == "shop.same" ? version : 2 }
         got.mounts = [MountSpec(source: .bind("/srv/nginx.conf"), target: "/conf")]
         let messages = RollbackGaps.reasons(
-            wanted: [wanted], got: [got], own: [FileKey(.secret, "shop.key")],
+            in: "staging", wanted: [wanted], got: [got], own: [FileKey(.secret, "shop.key")],
             routes: [try WebAddress("shop.example.com")]
         ).map(\.message)
         expectEqual(messages.count, 4)
-        expectEqual(RollbackGaps.restoredSecrets(from: [got], to: [wanted]).count, 2)
+        let restored: [Reason] = RollbackGaps.restoredSecrets(from: [got], to: [wanted], in: "staging")
+        // Without the namespace, the fix would overwrite the secret of another app.
+        expectEqual(
+            restored.map { $0.actions?.first?.command },
+            ["db", "shop.key"].map { "hivemind secret set \($0) --namespace staging" })
         for (message, text) in zip(
             messages, ["`db`", "old content was deleted", "/srv/nginx.conf", "shop.example.com"])
         {

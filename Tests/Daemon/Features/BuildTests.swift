@@ -36,14 +36,15 @@ struct BuildTests {
         try expectEqual(BuildJob.resources(Self.request().terms.limits, quota: quota, use: use).memoryBytes, 256 << 20)
     }
 
-    @Test func `the job is valid at feature level 6, writes to no host path, and stays closed to limited tokens`()
+    @Test
+    func `the job is valid at the previous feature level, writes to no host path, and stays closed to limited tokens`()
         throws
     {
         let spec = BuildJob.spec(
             cacheKey: "key", digest: "sha256:" + String(repeating: "0", count: 64), files: ["/usr": "/usr"],
             resources: Resources(), node: NodeID("abcdefghijkl"))
         let service = try Validation.job(spec, named: BuildJob.name).service
-        #expect(service.level <= .level6)
+        #expect(service.level == .previous)
         expectEqual(service.options?.privileged, nil)
         #expect(service.isInCluster)
         #expect(service.mounts.allSatisfy { $0.emptyDirectory != nil || $0.readOnly })

@@ -33,10 +33,4 @@ import Testing
         #expect(graph.svg(title: "t").contains("<title>&lt;a&amp;b&gt; (3 samples, 75.0%)</title>"))
     }
 
-    @Test func `tracing settings of a route are not proposed while the cluster has released nodes`() throws {
-        var put = PutWebRoute(address: try WebAddress("a.test"), namespace: "default", spec: WebRouteSpec(app: "a"))
-        expectEqual(Change.putWebRoute(put).level, FeatureLevel.level5)
-        put.spec.traceSampleRate = 0.5
-        expectEqual(Change.putWebRoute(put).level, FeatureLevel.level6)
-    }
 }

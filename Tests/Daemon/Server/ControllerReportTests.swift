@@ -14,7 +14,7 @@ import Testing
             try await node.putConfig("settings")
 
             // Controllers see writes in order, so a failure of this record shows that they have seen those above.
-            let statuses = RecordType<ObjectKey, Bool>("model_status", coding: .exact, level: .level6)
+            let statuses = RecordType<ObjectKey, Bool>("model_status", coding: .exact)
             let unreadable: ChangeRecords.Item = try statuses.put(ObjectKey(name: "last"), true)
             try await node.backend.core.propose(
                 .changeRecords(ChangeRecords([unreadable])), as: .duty("test"), deadline: .seconds(20))
@@ -45,7 +45,7 @@ import Testing
             func reports(_ path: String) async throws -> Bool {
                 try await server.request("GET", path).text.contains("model_events")
             }
-            let statuses = RecordType<ObjectKey, Bool>("model_status", coding: .exact, level: .level6)
+            let statuses = RecordType<ObjectKey, Bool>("model_status", coding: .exact)
             // The controller of model events cannot decode this.
             try await write(try statuses.put(ObjectKey(name: "web"), true))
             for name in ["web", "other"] {

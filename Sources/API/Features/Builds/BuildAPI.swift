@@ -28,7 +28,7 @@ package enum BuildAPI {
 package struct BuilderView: Codable, Sendable {
     /// False if the node cannot start builds.
     package var available: Bool
-    /// True for the builder that Hivemind ships. A node of release 0.4.0 may use the Buildah of its system.
+    /// True for the builder that Hivemind ships.
     package var pinned: Bool
     /// True if the node opens sessions with BuildKit.
     package var buildkit: Bool?

@@ -56,7 +56,7 @@ package struct AuditEntry: Hashable, Codable, Sendable {
 package struct AuditRetention: Hashable, Codable, Sendable {
     /// The log is complete after this time. Nil if no entry was pruned.
     package var prunedThrough: Timestamp?
-    /// Nil if a version before 0.3.0 pruned them, which did not count.
+    /// Nil if they were pruned without being counted.
     package var prunedEntries: Int?
 
     package init(prunedThrough: Timestamp?, prunedEntries: Int?) {

@@ -32,7 +32,7 @@ package struct SourceSettings: Hashable, Codable, Sendable {
     package var branch: String?
     /// A Compose file or its directory, relative to the repository.
     package var path: String?
-    /// Routes in addition to those of the Compose file, as `DOMAIN[=SERVICE[:PORT]]`. Needs feature level 7.
+    /// Routes in addition to those of the Compose file, as `DOMAIN[=SERVICE[:PORT]]`.
     package var domains: [String]?
     package var interval: String?
     package var deployTimeout: String?

@@ -6,9 +6,11 @@ package enum SourceState: String, Hashable, Codable, Sendable, CaseIterable {
 }
 
 /// The reason why a repository was not read or a commit was not deployed.
-package struct SourceFailure: Error, Hashable, Codable, Sendable {
+package struct SourceFailure: Error, Hashable, Codable, Sendable, Advising {
     package var message: String
     package var hint: String?
+    /// The commands in `hint`, as data.
+    package var actions: [FixAction]?
     /// Nil if no commit is to blame.
     package var commit: String?
     /// The last lines that the build and the deploy printed.
@@ -20,6 +22,11 @@ package struct SourceFailure: Error, Hashable, Codable, Sendable {
         self.message = message
         self.hint = hint
         self.permanent = permanent
+    }
+
+    package init(_ message: String, advice: Hint?, permanent: Bool = false) {
+        self.init(message, permanent: permanent)
+        self.advice = advice
     }
 }
 

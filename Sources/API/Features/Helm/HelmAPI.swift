@@ -71,7 +71,7 @@ package struct HelmBegin: Hashable, Codable, Sendable {
     /// A hook runs in another namespace. Hooks are not among the objects.
     package var spansNamespaces: Bool?
     package var historyMax: Int?
-    /// The client applies the `limits` of revisions and objects. The CLI of 0.3.0 does not.
+    /// The client applies the `limits` of revisions and objects. The daemon rejects a CLI that does not.
     package var appliesLimits: Bool?
 
     package init(id: String, action: HelmRelease.Action, after: Int) {

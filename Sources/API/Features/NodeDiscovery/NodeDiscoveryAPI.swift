@@ -33,7 +33,7 @@ package struct DiscoverRequest: Hashable, Codable, Sendable {
 }
 
 package struct DiscoveredCluster: Hashable, Codable, Sendable {
-    /// Nil if its nodes run version 0.2.0.
+    /// Nil if its nodes do not report it.
     package var id: String?
     /// The API addresses of its nodes. Empty if this machine already belongs to a cluster, and did not search.
     package var addresses: [String]

@@ -9,7 +9,7 @@ package struct OIDCProvider: Hashable, Codable, Sendable {
     package var clientSecret: Secret?
     /// Only in replies.
     package var hasSecret: Bool?
-    /// The client of the CLI's device flow, if the provider needs another one for it. Needs feature level 7.
+    /// The client of the CLI's device flow, if the provider needs another one for it.
     package var deviceClientId: String?
     /// Like `clientSecret`. The device client never uses the secret of the other client.
     package var deviceClientSecret: Secret?

@@ -4,7 +4,8 @@ package import Model
 
 /// A Compose project on a node's disk, which a child process of the runner translates into a deploy request.
 package struct ProjectJob: Codable, Sendable {
-    /// The first part of the names of the images that previews build, and that 0.4.0 built for every project. No such registry exists.
+    /// The first part of the names of the images that previews build, and of old images of any project.
+    /// No such registry exists.
     package static let imagePrefix: String = "git.hive.internal/"
     /// The limits of an archive and of a commit, both for their unpacked files.
     package static let bytesMax: Int = 1 << 30

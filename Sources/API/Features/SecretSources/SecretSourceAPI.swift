@@ -28,7 +28,7 @@ package struct SecretSourceRequest: Hashable, Codable, Sendable {
     package var field: String?
     /// Required for `aws`.
     package var region: String?
-    /// The namespace in Vault, such as `admin` in HCP Vault. Needs feature level 7.
+    /// The namespace in Vault, such as `admin` in HCP Vault.
     package var vaultNamespace: String?
     /// A Vault token, an AWS credentials file, or a bearer token for `url`.
     package var credentials: Secret?

@@ -24,7 +24,7 @@ final class ArchiveFile {
         guard remainingBytes >= 0 else {
             throw Problem(
                 .runtimeUnavailable, "the image is too large for the free disk space of the node",
-                hint: "free disk space with `hivemind system prune`")
+                advice: "free disk space with `\(FixAction(.systemPrune))`")
         }
         guard write(descriptor, bytes, bytes.count) == bytes.count else {
             throw APIServerError.system("write", path, errno)

@@ -68,9 +68,6 @@ package enum BuildRoutes {
         let namespace: String = try owner ?? request.namespace()
         if let owner {
             try Authorization.judge(caller, .write, .image, namespace: owner)
-            if try await !ImageChoice(builder.backend).hasImageOwners(waits: true) {
-                try await builder.backend.core.require(.level6)
-            }
         }
         // A Dockerfile runs any program, as a job does.
         try Authorization.judge(caller, .write, .job, namespace: namespace)

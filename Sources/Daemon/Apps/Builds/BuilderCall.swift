@@ -12,7 +12,6 @@ package import Sessions
 internal import Store
 internal import Synchronization
 
-/// Nodes of release 0.4.0 reject it.
 enum BuilderCall: NodeCall {
     typealias Answer = SessionCall.Answer
 
@@ -55,11 +54,9 @@ extension Builder {
 
     /// The node of the last builder with the same cache, this node, and then others, because a node may be full.
     private static func nodes(for terms: BuildTerms, own: NodeID, _ view: StateView) throws -> [NodeRow] {
-        let (hasLevel, version) = (try view.meta().level >= .level8, try view.node(own)?.version)
         let usable = try view.nodes().filter { node in
             let canRun = node.liveness == .ready && node.availability == .active && node.taints.isEmpty
-            return canRun
-                && (node.id == own || (hasLevel || node.version == version) && node.platform == NodePlatform.own)
+            return canRun && (node.id == own || node.platform == NodePlatform.own)
         }
         let jobs = try view.jobs(namespace: terms.namespace, name: BuildJob.name, limit: 100)
         let cached = jobs.lazy.filter { $0.spec.service.labels[BuildCache.label] == terms.cacheKey }
@@ -70,7 +67,7 @@ extension Builder {
             throw Problem(
                 .runtimeUnavailable,
                 "no node can run the builder: it needs a ready \(NodePlatform.own) node without taints",
-                hint: "see `hivemind node ls`; during an upgrade, the node must run the new release")
+                hint: "see `hivemind node ls`")
         }
         return Array(ranked.prefix(3))
     }

@@ -9,7 +9,7 @@ internal import Model
 
 /// Builds with a program of the node, without a job and its limits. The node's administrator must ask for that.
 extension Builder {
-    /// Nil for the builder that runs in a job. Release 0.4.0 called that `buildah`.
+    /// Nil for the builder that runs in a job. `buildah` is another name for that one.
     static var nodeProgram: String? {
         ProcessInfo.processInfo.environment["HIVEMIND_BUILDER"].flatMap { ["", "buildah"].contains($0) ? nil : $0 }
     }

@@ -12,7 +12,7 @@ internal import Store
 struct CommandRecords: Sendable {
     typealias Stored = StoredRecord<String, CommandRecord>
 
-    static let records: RecordType<String, CommandRecord> = RecordType("fleet_command", coding: .exact, level: .level6)
+    static let records: RecordType<String, CommandRecord> = RecordType("fleet_command", coding: .exact)
 
     let backend: NodeBackend
     let clusterKey: ClusterKey

@@ -3,7 +3,7 @@ internal import FeatureAPI
 internal import Model
 internal import Replication
 
-/// Calls to the leader, which is the only node that contacts the hub. From feature level 6 on.
+/// Calls to the leader, which is the only node that contacts the hub.
 enum FleetCall: NodeCall {
     struct Answer: Codable, Sendable {
         var agentId: String?

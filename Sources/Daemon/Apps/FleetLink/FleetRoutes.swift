@@ -63,7 +63,6 @@ package struct FleetRoutes: Sendable {
     /// Registers before it stores anything, so that a wrong URL or token leaves the current link as it is.
     private func connect(_ request: FleetRequest) async throws -> UInt64 {
         var link: StoredLink = try StoredLink(request, agentId: backend.identity.clusterID)
-        try await backend.core.require(.level6)
         try await backend.readBarrier(.linearizable)
         if let old = try await StoredLink.read(backend)?.value, old.url == link.url { link.agentId = old.agentId }
         let sealed: String = try await backend.seal.seal(request.token)

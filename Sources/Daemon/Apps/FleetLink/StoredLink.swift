@@ -11,7 +11,7 @@ internal import Store
 /// The settings of `fleet connect`. Their record has the token in its sealed part.
 struct StoredLink: Codable, Sendable {
     static let record: RecordType<NoKey, StoredLink> = RecordType(
-        "fleet", namePrefix: "link", coding: .exact, level: .level6)
+        "fleet", namePrefix: "link", coding: .exact)
 
     var url: String
     var name: String

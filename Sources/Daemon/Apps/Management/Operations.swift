@@ -12,13 +12,13 @@ internal import Store
 internal import Synchronization
 package import WebRouting
 
-/// Asks a node whether a release is in effect there. Nodes before 0.4.0 reject these calls.
+/// Asks a node whether a release is in effect there.
 package enum ReleaseCall: NodeCall {
     /// Whether its names, balancing rules and web proxy follow the state up to this index.
     case servesState(UInt64)
 
     package struct Answer: Codable, Sendable {
-        var isServing: Bool?
+        var isServing: Bool
     }
 
     package static func register(with backend: NodeBackend, publisher: Publisher, web: WebObstacles) {
@@ -135,7 +135,7 @@ package final class Operations: Sendable {
         guard let rollout = found?.current, rollout.state == .succeeded || rollout.state == .rolledBack else {
             return view
         }
-        var parts = try await backend.releaseChecks.statuses(of: rollout.app, operation: id)
+        var parts = try await backend.releaseChecks.statuses(of: rollout.app)
         parts.append(try await nodeStatus(after: rollout))
         if parts.allSatisfy({ $0.waitsFor == nil }) { parts.insert(try await routeStatus(after: rollout), at: 0) }
         if let open = parts.compactMap(\.waitsFor).first {
@@ -192,13 +192,7 @@ package final class Operations: Sendable {
         for (node, answer) in await backend.calls.answers(
             to: ReleaseCall.servesState(index), of: open, deadline: .seconds(2))
         {
-            switch answer {
-            case .success(let answer): replies[node.id] = answer.isServing == true ? .current : .behind
-            // An older node does not know the call. The end of its old tasks shows that it has followed.
-            case .failure(let problem as Problem) where problem.code == .badRequest || problem.code == .internal:
-                replies[node.id] = .current
-            case .failure: break
-            }
+            if case .success(let answer) = answer { replies[node.id] = answer.isServing ? .current : .behind }
         }
         confirm(index, by: replies.filter { $0.value == .current }.map(\.key))
         let progress: [NodeProgress] = nodes.map {
@@ -220,7 +214,7 @@ package final class Operations: Sendable {
                     Reason(
                         .networkFailed,
                         "route `\(address)` could not be written: \(problem?.detail ?? "a limit on routes is reached")",
-                        hint: problem?.hint ?? "delete a route, then deploy again"))
+                        advice: problem?.advice ?? "delete a route, then deploy again"))
             }
             let routes: [WebRouteRow] = try own(view)
             guard !routes.isEmpty else { return status }
@@ -232,7 +226,7 @@ package final class Operations: Sendable {
                 .map { Reason(.waiting, $0) }
             status.notes = all.filter { $0.app == app && !routes.contains($0) }.prefix(10).map {
                 "note: `\($0.address)` also routes to app `\(app.name)`; to delete that route: hivemind route rm "
-                    + "\($0.address)"
+                    + "\($0.address)\(app.namespaceFlag)"
             }
             return status
         }
@@ -246,7 +240,7 @@ package final class Operations: Sendable {
         for route in views where route.state == .failing {
             guard let reason = route.reason else { continue }
             status.warnings.append(
-                Reason(reason.code, "route `\(route.address)`: \(reason.message)", hint: reason.hint))
+                Reason(reason.code, "route `\(route.address)`: \(reason.message)", advice: reason.advice))
         }
         // This check is cheap, so a release whose routes answer is not inspected.
         let closed: [ServicePort: String] = try await webRoutes.closedPorts { try $0.webRoutes(to: app) }.filter {
@@ -263,7 +257,7 @@ package final class Operations: Sendable {
         }
         status.warnings += found.map { (finding: Finding) -> Reason in
             let effect: String = "; requests get status 503" + (finding.guess ? " until it opens the port" : "")
-            return Reason(.networkFailed, "\(finding.subject): \(finding.message)\(effect)", hint: finding.advice)
+            return Reason(.networkFailed, "\(finding.subject): \(finding.message)\(effect)", advice: finding.advice)
         }
         if found.isEmpty {
             status.notes.append(

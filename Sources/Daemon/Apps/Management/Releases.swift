@@ -184,11 +184,11 @@ enum RollbackChoice {
             return release
         }
         if let left = releases.first?.number, let present = wayBack(from: releases) {
+            let further: FixAction = FixAction(.appRollback, key, options: [("to", "N")], needsInput: true)
             throw Problem(
                 .conflict,
                 "app `\(key)` was already rolled back from release \(left); the current release is \(present)",
-                hint: "run `hivemind app rollback \(key.name) --to N\(key.namespaceFlag)` to roll back further; \(hint)"
-            )
+                advice: "run `\(further)` to roll back further; \(hint)")
         }
         let worked = releases.dropFirst().filter { $0.rollout?.state == .succeeded }
         let present = releases.first?.inForce ?? []
@@ -201,11 +201,10 @@ enum RollbackChoice {
         }
         guard let release = first(hasVersions: false) ?? first(hasVersions: true) else {
             if let secret = replaced.outdated(in: worked.flatMap(\.services)).min() {
+                let set: FixAction = FixAction(.secretSet, [secret.name], namespace: key.namespace)
                 throw Problem(
                     .conflict, "the releases of app `\(key)` differ only in secrets that `secret set` has replaced",
-                    hint:
-                        "a rollback keeps those; to change one: hivemind secret set \(secret.name)\(key.namespaceFlag)"
-                )
+                    advice: "a rollback keeps those; to change one: \(set)")
             }
             throw Problem(
                 .conflict, "app `\(key)` has no earlier successful release that differs from the current release",

@@ -19,8 +19,9 @@ enum RollbackGaps {
         }.map(\.address)
         let replaced: Set<FileKey> = try view.replacedSecrets(of: key).outdated(in: target.services)
         let own: Set<FileKey> = try view.ownFiles(of: key)
-        return reasons(wanted: target.services, got: present, own: own, replaced: replaced, routes: routes)
-            + restoredSecrets(from: releases.first?.inForce ?? [], to: present)
+        return reasons(
+            in: key.namespace, wanted: target.services, got: present, own: own, replaced: replaced, routes: routes)
+            + restoredSecrets(from: releases.first?.inForce ?? [], to: present, in: key.namespace)
     }
 
     /// The secrets and configs of which a service gets another version.
@@ -38,7 +39,8 @@ enum RollbackGaps {
     ///   - own: the files that a rollback restores.
     ///   - routes: those that were added or changed after the release.
     static func reasons(
-        wanted: [ServiceSpec], got: [ServiceSpec], own: Set<FileKey>, replaced: Set<FileKey> = [], routes: [WebAddress]
+        in namespace: String, wanted: [ServiceSpec], got: [ServiceSpec], own: Set<FileKey>, replaced: Set<FileKey> = [],
+        routes: [WebAddress]
     ) -> [Reason] {
         var kept: Set<FileKey> = []
         for service in wanted {
@@ -52,7 +54,7 @@ enum RollbackGaps {
             if replaced.contains(file) { why = "`secret set` has replaced it" }
             return Reason(
                 .rolledBack, "\(file.kind.rawValue) `\(file.name)` was not rolled back: \(why)",
-                hint: "to change it: hivemind \(file.kind.rawValue) set \(file.name)")
+                advice: advice(toChange: file, in: namespace))
         }
         for service in got where wanted.contains(where: { $0.name == service.name && !$0.hasImage(of: service) }) {
             reasons.append(
@@ -66,13 +68,13 @@ enum RollbackGaps {
             reasons.append(
                 Reason(
                     .rolledBack, "routes outside the release are not rolled back; these changed after it: \(names)",
-                    hint: "hivemind route ls"))
+                    hint: "hivemind route ls\(ObjectKey.flag(namespace: namespace))"))
         }
         return reasons
     }
 
     /// Names the secrets that have an older version again.
-    static func restoredSecrets(from old: [ServiceSpec], to new: [ServiceSpec]) -> [Reason] {
+    static func restoredSecrets(from old: [ServiceSpec], to new: [ServiceSpec], in namespace: String) -> [Reason] {
         var names: Set<String> = []
         for service in new {
             let before = old.first { $0.name == service.name }
@@ -84,7 +86,13 @@ enum RollbackGaps {
         return names.sorted().map {
             Reason(
                 .rolledBack, "secret `\($0)` was rolled back to its earlier value",
-                hint: "to change it: hivemind secret set \($0)")
+                advice: advice(toChange: FileKey(.secret, $0), in: namespace))
         }
+    }
+
+    private static func advice(toChange file: FileKey, in namespace: String) -> Hint {
+        let key: ObjectKey = ObjectKey(namespace: namespace, name: file.name)
+        guard file.kind == .secret else { return "to change it: hivemind config set \(key.argument)" }
+        return "to change it: \(FixAction(.secretSet, key))"
     }
 }

@@ -12,8 +12,7 @@ internal import Store
 struct LocalTransport: Transport {
     let api: LocalAPI
     let caller: Caller
-    /// Nil below feature level 7.
-    let grant: StoredGrant?
+    let grant: StoredGrant
     let backend: NodeBackend
 
     func send(_ request: APIClient.APIRequest) async throws -> APIClient.APIReply {
@@ -58,7 +57,7 @@ struct LocalTransport: Transport {
     private func sender(of request: APIClient.APIRequest) async throws -> Caller {
         let limits = try request.headers[CallerLimits.header].map { try CallerLimits(parsing: $0) }
         let sender = try caller.narrowed(to: limits)
-        guard let grant, request.method != "GET" else { return sender }
+        guard request.method != "GET" else { return sender }
         let holder = try await backend.state.read { try backend.grants.resolve(grant, in: $0, now: Clock.now()) }
         if let end = holder.end { throw Problem(.unauthenticated, "\(caller) has lost its access: \(end)") }
         return try sender.narrowed(to: holder.caller.limits)

@@ -31,7 +31,7 @@ package struct AuthorLimits: Sendable {
         guard let fact, problem.code == .forbidden else { return problem }
         var result: Problem = problem
         result.detail = "\(fact): \(problem.detail)"
-        result.hint = hint
+        result.advice = Hint(text: hint)
         return result
     }
 

@@ -29,7 +29,7 @@ package struct KeptProjects: Sendable {
             guard let record = try $0.project(of: app) else {
                 throw Problem(
                     .notFound, "the cluster has no Compose file of app `\(app)`",
-                    hint: "deploy the app from a Compose file; `hivemind app export \(app.name)` writes one")
+                    hint: "deploy the app from a Compose file; `hivemind app export \(app.argument)` writes one")
             }
             return (record, try $0.drift(of: app, from: record.value))
         }

@@ -8,7 +8,7 @@ internal import Store
 struct SecretLinkGrants: StoredWorkSource {
     /// By secret. The link's own record is shown to viewers as it is, so it cannot hold the grant.
     static let records: RecordType<ObjectKey, StoredGrant> = RecordType(
-        "secret_source_grant", coding: .exact, level: .level7, owner: { .record(SecretSourceView.records.id($0)) })
+        "secret_source_grant", coding: .exact, owner: { .record(SecretSourceView.records.id($0)) })
 
     var kinds: [String] { ["link"] }
 

@@ -28,7 +28,6 @@ struct SecretLinks: Sendable {
     /// Reads the value first, so that a source that does not work changes nothing.
     /// - Returns: the secret, and whether it is new.
     func link(_ key: ObjectKey, to source: SecretSource) async throws -> (secret: SecretView, isNew: Bool) {
-        try await backend.core.require(.level6)
         try await SecretStore(backend).permit(toChangeSecret: key)
         let value: SecretBytes = try await StoreClient(source: source, key: key).read()
         let sealed: String = try await backend.seal.seal(
@@ -127,7 +126,7 @@ struct SecretLinks: Sendable {
                 backend.log.warning(
                     "cannot refresh a secret", metadata: ["secret": "\(key)", "error": "\(problem.detail)"])
             }
-            throw Problem(problem.code, "secret `\(key)` keeps its value: \(problem.detail)", hint: problem.hint)
+            throw Problem(problem.code, "secret `\(key)` keeps its value: \(problem.detail)", advice: problem.advice)
         }
         if after != before { try await writeUnaudited(ChangeRecords([try record.replaced(by: after)])) }
         return false
@@ -139,7 +138,7 @@ struct SecretLinks: Sendable {
         else {
             throw Problem(
                 .conflict, "the leader cannot decrypt the credentials of the store",
-                hint: "link the secret again: hivemind secret link \(key.name)")
+                hint: "link the secret again: hivemind secret link \(key.argument)")
         }
         return try JSON.decode(SecretSource.self, from: Data(text.utf8))
     }

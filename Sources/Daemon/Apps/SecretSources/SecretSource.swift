@@ -5,7 +5,7 @@ internal import Model
 
 /// Where a secret comes from, and who linked it. The state keeps it encrypted, because it contains credentials.
 struct SecretSource: Codable, Sendable {
-    /// A caller with limited permissions, for links without a grant, such as those of version 0.3.0.
+    /// A caller with limited permissions, for old links without a grant.
     struct Owner: Codable, Sendable {
         var kind: String
         var name: String

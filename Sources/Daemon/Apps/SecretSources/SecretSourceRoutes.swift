@@ -15,7 +15,6 @@ package enum SecretSourceRoutes {
                 request.audit(action: "link")
                 let key: ObjectKey = try request.secretKey()
                 let source = try SecretSource(try request.json(for: SecretSourceAPI.link), by: request.caller)
-                if source.request.vaultNamespace != nil { try await backend.core.require(.level7) }
                 let (secret, isNew): (SecretView, Bool) = try await links.link(key, to: source)
                 return try .json(secret, isNew ? .created : .ok, version: secret.version)
             },

@@ -80,7 +80,7 @@ struct TemplateDeploy: Sendable {
             } catch let failure as ProjectDeploy.Failure {
                 var problem: Problem = failure.problem
                 problem.detail = "template `\(instance.template.name)`: \(problem.detail)"
-                problem.hint = "check its variables with `hivemind template info \(instance.template.name)`"
+                problem.advice = "check its variables with `hivemind template info \(instance.template.name)`"
                 throw problem
             }
         }

@@ -38,7 +38,6 @@ package enum TemplateRoutes {
                 let body: TemplateSourceRequest = try request.json(for: TemplateAPI.putSource)
                 var source: TemplateSource = try CatalogDownload.source(
                     named: request.name, body, namespace: try request.namespace())
-                try await backend.core.require(.level7)
                 source.limits = try await authorLimits(of: source, storedBy: request.caller, backend)
                 let catalog: TemplateCatalog =
                     if let files: [String: String] = body.files {

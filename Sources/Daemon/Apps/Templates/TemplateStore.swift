@@ -10,10 +10,10 @@ internal import Store
 /// A source with the list of its templates. The templates themselves are in parts, so that a request decodes few of them.
 struct TemplateSource: Codable, Sendable {
     static let records: RecordType<String, TemplateSource> = RecordType(
-        "template_source", coding: .exact, level: .level7, limits: RecordLimits(perNamespace: 20))
+        "template_source", coding: .exact, limits: RecordLimits(perNamespace: 20))
     /// The key is `SOURCE/NUMBER`.
     static let parts: RecordType<String, [TemplateView]> = RecordType(
-        "template_part", coding: .exact, level: .level7,
+        "template_part", coding: .exact,
         owner: { key in .record(records.id(String(key.prefix { $0 != "/" }))) })
     private static let partBytes: Int = 128 << 10
 

@@ -31,7 +31,6 @@ package struct DeclarationCheck: DeployHook {
         }
         guard !changes.isEmpty else { return spec }
         // Quotas limit the number and size of schedules and backup rules.
-        try await backend.core.require(.level6)
         let outcome: Result<Void, any Error> = await CPUShare.value { [state = backend.state] in
             Result { _ = try state.preview(changes, now: Clock.now(), before: { _ in }, after: { _ in }) }
         }
@@ -90,7 +89,7 @@ package struct DeclarationCheck: DeployHook {
                 changes += try writes(for: item)
                 try checkReferences(of: item, deployedSecrets: secrets, view)
             } catch let problem as Problem {
-                throw Problem(problem.code, "\(item.id): \(problem.detail)", hint: problem.hint)
+                throw Problem(problem.code, "\(item.id): \(problem.detail)", advice: problem.advice)
             }
         }
         return (spec, changes)
@@ -128,10 +127,11 @@ package struct DeclarationCheck: DeployHook {
         guard let name = rule.bucket?.credentials, !deployedSecrets.contains(name),
             try view.secrets(namespace: namespace, name: name).isEmpty
         else { return }
+        let set: FixAction = FixAction(
+            .secretSet, [name], namespace: namespace, options: [("file", "FILE")], needsInput: true)
         throw Problem(
             .notFound, "no secret `\(name)`",
-            hint: "create it with the access keys or the password: hivemind secret set \(name) --file FILE"
-                + ObjectKey.flag(namespace: namespace)
+            advice: "create it with the access keys or the password: \(set)"
         ).about(Problem.Subject(kind: "secret", name: name, namespace: namespace))
     }
 }

@@ -112,7 +112,7 @@ package final class DeclarationController: Controller {
             else { return nil }
             return Alert(
                 rule: rule, kind: "app", namespace: view.namespace, name: app, message: reason.message,
-                hint: reason.hint)
+                advice: reason.advice)
         }
     }
 
@@ -206,7 +206,7 @@ package final class DeclarationController: Controller {
             }
             if isRemoval, problem?.code == .notFound { return }
             let text = "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
-            let reason = Reason(.waiting, String(text.prefix(2000)), hint: problem?.hint)
+            let reason = Reason(.waiting, String(text.prefix(2000)), advice: problem?.advice)
             backend.log.warning("a declaration failed", metadata: ["reason": "\(reason.message)"])
             let change = ChangeRecords([try DeclarationStatus.failures.put(work.record, reason)])
             try await backend.core.propose(.changeRecords(change), as: leader, deadline: .seconds(10))

@@ -100,7 +100,7 @@ package enum DeclarationRoutes {
         if kind == .backup, let given { part = try VolumeBackupOrder.place(given, nil) }
         if kind == .autoscale { part = try await Autoscaling(backend).scaledService(of: key, named: given).name }
         guard let found = declared.first(where: { part == nil || $0.id.part == part }) else { return }
-        let pause: String = kind == .schedule ? "; to suspend it, run `hivemind cron pause \(key.name)`" : ""
+        let pause: String = kind == .schedule ? "; to suspend it, run `hivemind cron pause \(key.argument)`" : ""
         throw Problem(
             .conflict, "\(found.id) is declared by app `\(found.app.name)`",
             hint:

@@ -11,7 +11,7 @@ internal import Store
 struct DeclarationStatus: Sendable {
     /// By app and the hash of the step.
     static let failures: RecordType<ObjectPart, Reason> = RecordType(
-        "declaration_failure", coding: .snakeCase, level: .level6)
+        "declaration_failure", coding: .snakeCase)
     private static let retryMilliseconds: Int64 = 60_000
 
     /// An item has no step while it waits for its retry.
@@ -22,7 +22,6 @@ struct DeclarationStatus: Sendable {
     private(set) var waitMilliseconds: Int64?
 
     init(_ view: StateView, namespace: String?, now: Timestamp) throws {
-        guard try view.meta().level >= .level6 else { return }
         var failures = try view.list(Self.failures, in: namespace).byKey
         for var item in try AutomationPlan.read(view, namespace: namespace).items(now: now) {
             // A pending schedule without a step waits until its next run has started.
@@ -51,7 +50,7 @@ struct DeclarationStatus: Sendable {
                 status.failures.append(
                     Reason(
                         .waiting, "a declaration failed: \(view.reason?.message ?? view.id.description)",
-                        hint: (view.reason?.hint.map { "\($0); " } ?? "") + "the cluster retries every minute"))
+                        advice: Hint.joined([view.reason?.advice, "the cluster retries every minute"])))
             case .active where view.kind == .standby && nodeCount < 2:
                 status.warnings.append(
                     Reason(

@@ -29,7 +29,7 @@ package struct AutomationPlan: Sendable {
     /// Volumes without a node or without their data. No node can check their backup target.
     package var unplacedVolumes: Set<ObjectKey> = []
 
-    /// Why a suspended backup rule waits for a restore of its volume, from feature level 7 on.
+    /// Why a suspended backup rule waits for a restore of its volume.
     package var waitingBackups: [DeclarationID: Reason] = [:]
 
     package init() {}
@@ -39,7 +39,7 @@ package struct AutomationPlan: Sendable {
         var items: [Item] = []
         for wanted in declarations {
             if let problem = wanted.conflict(with: existing[wanted.id], owner: owners[wanted.id]) {
-                let reason: Reason = Reason(.waiting, problem.detail, hint: problem.hint)
+                let reason: Reason = Reason(.waiting, problem.detail, advice: problem.advice)
                 items.append(
                     Item(view: DeclarationView(wanted.id, app: wanted.app.name, state: .failed, reason: reason)))
                 continue

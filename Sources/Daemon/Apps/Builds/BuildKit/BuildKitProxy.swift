@@ -188,7 +188,7 @@ struct BuildKitProxy: Sendable {
         else { return }
         throw Problem(
             .runtimeUnavailable, "the image is too large for the free disk space of node `\(backend.identity.name)`",
-            hint: "free disk space with `hivemind system prune`")
+            advice: "free disk space with `\(FixAction(.systemPrune))`")
     }
 
     /// A step can fill the disk and fail before the builder notices.
@@ -197,7 +197,7 @@ struct BuildKitProxy: Sendable {
         else { return nil }
         return Problem(
             .runtimeUnavailable, "the disk of node `\(backend.identity.name)`, which runs the builder, is nearly full",
-            hint: "free disk space with `hivemind system prune`")
+            advice: "free disk space with `\(FixAction(.systemPrune))`")
     }
 
     /// Passes on BuildKit's own errors. The client also gets ours as an event, with their code and hint.

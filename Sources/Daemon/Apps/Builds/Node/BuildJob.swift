@@ -7,7 +7,7 @@ enum BuildJob {
     static let name: String = "build"
     /// BuildKit's own memory, which counts toward the job's limit.
     static let overheadBytes: Int64 = 128 << 20
-    /// An eighth of the usual weight, so that apps and deploys come first on a busy node. Needs feature level 7.
+    /// An eighth of the usual weight, so that apps and deploys come first on a busy node.
     static let cpuShares: Int = 128
     private static let memoryBytesMin: Int64 = 256 << 20
     private static let cpuMillisMin: Int = 100

@@ -42,20 +42,20 @@ struct BuilderRun: Sendable {
         let digest = try await BuilderImage.assemble(backend, try BuildDirectory(configuration))
         let namespace = terms.namespace
         while true {
-            let (quota, use, level) = try await backend.state.read { view in
+            let (quota, use) = try await backend.state.read { view in
                 let quota = try view.quota(of: namespace)?.limits
-                return (quota, quota == nil ? NamespaceUse() : try view.use(of: namespace), try view.meta().level)
+                return (quota, quota == nil ? NamespaceUse() : try view.use(of: namespace))
             }
             let resources = BuildJob.resources(terms.limits, quota: quota, use: use)
             var spec = BuildJob.spec(
                 cacheKey: terms.cacheKey, digest: digest, files: files, resources: resources, node: backend.identity.id)
-            if level >= .level7 { spec.service.options?.cpuShares = BuildJob.cpuShares }
+            spec.service.options?.cpuShares = BuildJob.cpuShares
             // An idle builder must not hold the quota or the memory that the deploy after the build needs.
             if quota != nil || resources != Resources() { builder.endWhenIdle() }
             guard let refusal = quota?.refusal(in: namespace, before: use, after: use.adding(spec, id: BuildJob.name))
             else { return spec }
             guard BuildJob.isCounted(in: use) else {
-                throw Problem(.conflict, "cannot start the build: \(refusal.detail)", hint: refusal.hint)
+                throw Problem(.conflict, "cannot start the build: \(refusal.detail)", advice: refusal.advice)
             }
             try await wait(.milliseconds(500), showing: "waiting for another build to finish: \(refusal.detail)")
         }
@@ -165,7 +165,7 @@ struct BuilderRun: Sendable {
         if job.exitCode == BuilderScript.diskFull {
             return Problem(
                 .runtimeUnavailable, "the disk of the node that runs job `\(job.key.name)` is nearly full",
-                hint: "free disk space with `hivemind system prune`")
+                advice: "free disk space with `\(FixAction(.systemPrune))`")
         }
         let name = "\(job.key.name) --namespace \(job.key.namespace)"
         return Problem(

@@ -46,7 +46,7 @@ enum BuilderScript {
         umask 022
         mount -t tmpfs tmpfs /run
         cd /cache
-        # The files of the Buildah of release 0.4.0.
+        # An old cache may have the files of Buildah.
         rm -rf overlay vfs mounts || true
         read -r boot </proc/sys/kernel/random/boot_id
         if [ -e running ]; then

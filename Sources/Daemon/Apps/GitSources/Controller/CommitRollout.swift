@@ -45,7 +45,7 @@ package struct CommitRollout: Sendable {
         if let outcome: String = Self.fault(of: operation.rollout) {
             var failure: SourceFailure = SourceFailure(
                 "the deploy of `\(app.name)` \(outcome)",
-                hint: operation.rollout.reason?.hint ?? "run `hivemind app info \(app.name)` for details",
+                advice: operation.rollout.reason?.advice ?? "run `hivemind app info \(app.argument)` for details",
                 permanent: true)
             if let task: TaskID = operation.rollout.failedTask { failure.log = try? await log(of: task, in: app) }
             throw failure

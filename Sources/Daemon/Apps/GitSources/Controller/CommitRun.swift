@@ -216,7 +216,7 @@ struct CommitRun: Sendable {
                 hint: "fix the step that hangs, or raise --deploy-timeout",
                 permanent: !isRollingOut || deployment.failure?.commit == commit)
         } else if let own, own.problem.cause == .buildFailed {
-            failure.hint =
+            failure.advice =
                 "see its log in `hivemind app source info`; a step that was killed may need more --build-memory"
         } else if let own {
             failure.permanent = [.invalidSpec, .badRequest].contains(own.problem.code)
@@ -227,16 +227,14 @@ struct CommitRun: Sendable {
             if let variable: Problem.Subject = problem.subject, variable.kind == EmptiedValues.subject {
                 let flag: String = isPreview ? "--preview-env" : "--env"
                 failure.permanent = true
-                failure.hint =
-                    "set it with `hivemind app source set \(source.key.name) \(flag) \(variable.name)=VALUE`, or confirm "
-                    + "its removal with `\(flag)-rm \(variable.name)`"
+                failure.advice = """
+                    set it with `hivemind app source set \(source.key.argument) \(flag) \(variable.name)=VALUE`, or \
+                    confirm its removal with `\(flag)-rm \(variable.name)`
+                    """
             }
-            // Released wording: below feature level 7, the state's refusal has no subject.
-            let lacksSecret: Bool =
-                problem.subject.map { $0.kind == "secret" } ?? problem.detail.hasPrefix("no secret ")
             // The usual advice, `secret set`, would overwrite the secret of production.
-            if isPreview, lacksSecret {
-                failure.hint = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
+            if isPreview, problem.subject?.kind == "secret" {
+                failure.advice = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
             }
         }
         // A message with several lines is cut later, so the log keeps them.

@@ -34,6 +34,8 @@ struct GitClient: Sendable {
         #"!f() { printf 'username=%s\npassword=%s\n' "$GIT_USER" "$GIT_PASSWORD"; }; f"#
 
     let url: GitURL
+    /// False if nothing repeats a download that has failed.
+    var isRetried: Bool = true
     private let nodeName: String
     private let namespace: String
     private let directory: String
@@ -299,7 +301,7 @@ struct GitClient: Sendable {
     private var usualHint: String {
         url.scheme == .file
             ? "the repository must be at that path on every node that can lead; otherwise use an ssh or https URL"
-            : "check the URL, the server and --credentials; the cluster retries automatically"
+            : "check the URL, the server and --credentials" + (isRetried ? "; the cluster retries automatically" : "")
     }
 
     private func failure(_ error: RunLimitError) -> SourceFailure {
@@ -370,5 +372,5 @@ struct GitClient: Sendable {
 
 extension SourceFailure {
     static let diskFull = SourceFailure(
-        "the disk of the leader is nearly full", hint: "free disk space with `hivemind system prune`")
+        "the disk of the leader is nearly full", advice: "free disk space with `\(FixAction(.systemPrune))`")
 }

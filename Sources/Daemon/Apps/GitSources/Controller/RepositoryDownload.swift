@@ -21,7 +21,8 @@ package enum RepositoryDownload {
         let source: Source = Source(key, id: "", settings: try SourceSettings().applying(request), grant: grant)
         try SourceGrants.permit(caller, toRun: source)
         do {
-            let git: GitClient = try await GitClient(source, SourceStore(backend: backend), in: directory)
+            var git: GitClient = try await GitClient(source, SourceStore(backend: backend), in: directory)
+            git.isRetried = false
             let branches: Branches = try await git.branches(of: source)
             guard let branch: String = source.settings.branch ?? branches.defaultBranch else {
                 throw Problem(.invalidSpec, "\(git.url.text) has no default branch", hint: "choose one with --branch")
@@ -31,9 +32,8 @@ package enum RepositoryDownload {
             _ = try await git.checkOut(commit, to: folder, used: &used)
             return commit
         } catch let failure as SourceFailure {
-            // Nothing retries this download.
-            let hint: String? = failure.hint?.replacing("; the cluster retries automatically", with: "")
-            throw Problem(failure.permanent ? .invalidSpec : .providerUnreachable, failure.message, hint: hint)
+            throw Problem(
+                failure.permanent ? .invalidSpec : .providerUnreachable, failure.message, advice: failure.advice)
         }
     }
 }

@@ -53,7 +53,7 @@ package enum SourceReports {
                     alerts.append(
                         Alert(
                             rule: rule.rawValue, kind: "app", namespace: view.namespace, name: view.app,
-                            message: "app `\(source.key)`: \(reason.message)", hint: reason.hint))
+                            message: "app `\(source.key)`: \(reason.message)", advice: reason.advice))
                 }
                 // A git server may be away for a minute without an alert.
                 if let error = view.error, source.failingSince.map({ abs(now - $0) >= 60_000 }) ?? true {
@@ -103,16 +103,16 @@ package enum SourceReports {
     }
 
     private static func reason(_ error: SourceFailure) -> Reason {
-        guard let commit = error.commit else { return Reason(.waiting, error.message, hint: error.hint) }
-        return Reason(.startFailed, "commit \(commit.prefix(12)) failed: \(error.message)", hint: error.hint)
+        guard let commit = error.commit else { return Reason(.waiting, error.message, advice: error.advice) }
+        return Reason(.startFailed, "commit \(commit.prefix(12)) failed: \(error.message)", advice: error.advice)
     }
 
     private static func drift(_ view: SourceView) -> Reason? {
         guard !view.drift.isEmpty, let commit = view.commit else { return nil }
-        let scope: String = ObjectKey.flag(namespace: view.namespace)
+        let sync: FixAction = FixAction(.appSourceSync, [view.app], namespace: view.namespace)
         return Reason(
             .replaced, "drift from commit \(commit.prefix(12)): \(view.drift.joined(separator: "; ").prefix(500))",
-            hint: "commit the change, or undo it with `hivemind app source sync \(view.app)\(scope)`")
+            advice: "commit the change, or undo it with `\(sync)`")
     }
 }
 

@@ -33,7 +33,7 @@ struct SourceReview: Sendable {
                 try await review(in: $0, env: variables)
             }
         } catch let failure as SourceFailure {
-            throw Problem(.invalidSpec, oneLine(failure.message, 2_000), hint: failure.hint).at("git")
+            throw Problem(.invalidSpec, oneLine(failure.message, 2_000), advice: failure.advice).at("git")
         } catch let failure as ProjectDeploy.Failure { throw failure.problem }
     }
 

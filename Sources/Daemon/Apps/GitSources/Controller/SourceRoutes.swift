@@ -100,8 +100,6 @@ package enum SourceRoutes {
         let key: ObjectKey = try request.key("app")
         let body: SourceSettings = try await store.completingPreviews(try request.json(for: SourceAPI.set), of: key)
         try permitSetting(caller)
-        // A leader of version 0.3.0 would drop the domains.
-        try await backend.core.require(body.domains?.isEmpty == false ? .level7 : .level6)
         try await backend.readBarrier(.linearizable)
         let grant: StoredGrant = try await backend.currentGrant() ?? plainGrant(of: caller)
         let (secrets, count, hasEnv, owner): ([String], Int, Bool, Caller?) = try await backend.state.read { view in
@@ -147,7 +145,7 @@ package enum SourceRoutes {
             if let name: String = settings.secretNames.first(where: { !secrets.contains($0) }) {
                 throw Problem(
                     .notFound, "secret `\(name)` does not exist",
-                    hint: "create it: hivemind secret set \(name)\(key.namespaceFlag)")
+                    advice: "create it: \(FixAction(.secretSet, [name], namespace: key.namespace))")
             }
             guard source != nil || count < SourceStore.records.limits.perNamespace else {
                 throw Problem(
@@ -165,7 +163,6 @@ package enum SourceRoutes {
         return written?.revision == 1
     }
 
-    /// Also works below feature level 7, because sources have always had owners.
     private static func plainGrant(of caller: Caller) -> StoredGrant {
         var grant = StoredGrant(
             kind: caller.kind.rawValue, name: caller.label, role: caller.role, namespace: caller.namespace)
@@ -178,7 +175,7 @@ package enum SourceRoutes {
     private static func checkEdit(from old: Source, to new: Source, of owner: Caller, keepsEnv: Bool) throws(Problem) {
         let name: String = "`\(old.grant.name)`"
         let hint: String =
-            "give everyone who can push your permissions: hivemind app source set \(old.key.name) "
+            "give everyone who can push your permissions: hivemind app source set \(old.key.argument) "
             + "--namespace \(old.key.namespace)"
         guard new.grant != old.grant else {
             do throws(Problem) { try SourceGrants.permit(owner, toRun: new) } catch {

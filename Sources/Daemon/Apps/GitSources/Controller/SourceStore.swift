@@ -13,18 +13,19 @@ internal import Store
 /// Reads and writes the records of sources.
 struct SourceStore: Sendable {
     static let records: RecordType<ObjectKey, Source> = RecordType(
-        "app_source", coding: .exact, level: .level6, limits: RecordLimits(perNamespace: 200))
+        "app_source", coding: .exact, limits: RecordLimits(perNamespace: 200))
     /// The variables of production and of previews are the sealed parts, under the key of their source.
     static let env: RecordType<ObjectKey, NoValue> = RecordType(
-        "app_source_env", coding: .exact, level: .level6, owner: { .record(records.id($0)) })
+        "app_source_env", coding: .exact, owner: { .record(records.id($0)) })
     static let previewEnv: RecordType<ObjectKey, NoValue> = RecordType(
-        "app_source_preview_env", coding: .exact, level: .level6, owner: { .record(records.id($0)) })
+        "app_source_preview_env", coding: .exact, owner: { .record(records.id($0)) })
 
     let backend: NodeBackend
 
     static func missing(_ key: ObjectKey) -> Problem {
         Problem(
-            .notFound, "app `\(key)` has no git source", hint: "set one: hivemind app source set \(key.name) --git URL")
+            .notFound, "app `\(key)` has no git source",
+            hint: "set one: hivemind app source set \(key.argument) --git URL")
     }
 
     func source(_ key: ObjectKey) async throws -> Source? {
@@ -82,7 +83,7 @@ struct SourceStore: Sendable {
         let key = ObjectKey(namespace: source.key.namespace, name: name)
         guard let row: SecretVersionRow = try await backend.state.read({ try $0.newestSecret(key) }) else {
             throw Problem(
-                .notFound, "secret `\(key)` does not exist", hint: "create it: hivemind secret set \(key.argument)")
+                .notFound, "secret `\(key)` does not exist", advice: "create it: \(FixAction(.secretSet, key))")
         }
         _ = try await backend.calls.clusterKey()
         return try SecretResponder(state: backend.state, files: backend.seal.files).open(row)
@@ -110,6 +111,6 @@ extension SourceFailure {
     init(error: any Error) {
         self =
             error as? SourceFailure
-            ?? SourceFailure((error as? Problem)?.detail ?? failureText(error), hint: (error as? Problem)?.hint)
+            ?? SourceFailure((error as? Problem)?.detail ?? failureText(error), advice: (error as? Problem)?.advice)
     }
 }

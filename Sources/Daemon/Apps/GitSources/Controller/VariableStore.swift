@@ -66,7 +66,7 @@ struct VariableStore: Sendable {
         let field: String = (ofPreviews ? "preview_" : "") + (file == nil ? "variables" : "env")
         let kept: [String] = try Problem.at(field, after.apply(file: file, single))
         var warnings: [String] = []
-        // Earlier versions replaced all variables with the file.
+        // A user may expect the file to replace all variables.
         if file != nil, !kept.isEmpty {
             warnings.append("kept the stored variables that the file omits (\(flag)-rm removes one): \(list(kept))")
         }

@@ -35,9 +35,10 @@ package struct GitURL: Hashable, Sendable {
         let parts: [Substring] = authority.split(separator: "@", omittingEmptySubsequences: false)
         let scheme: Scheme = named ?? .ssh
         guard parts.count == 1 || scheme == .ssh && !parts[0].contains(":") else {
+            let set: FixAction = FixAction(.secretSet, ["NAME"], needsInput: true)
             throw Problem(
                 .badRequest, "the git URL must not contain a user name, password or token",
-                hint: "store it with `hivemind secret set NAME`, and add --credentials NAME")
+                advice: "store it with `\(set)`, and add --credentials NAME")
         }
         // Git decodes percent signs in the other schemes, which would let control characters through.
         let signs: String = scheme == .https || scheme == .http ? "/._-~+@%" : "/._-~+@"

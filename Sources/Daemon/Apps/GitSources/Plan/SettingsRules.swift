@@ -64,9 +64,10 @@ extension SourceSettings {
     private func validate() throws(Problem) {
         let scheme: GitURL.Scheme = try url().scheme
         if scheme == .ssh, credentials == nil {
+            let set: FixAction = FixAction(.secretSet, ["NAME"], options: [("file", "KEY")], needsInput: true)
             throw Problem(
                 .badRequest, "an ssh URL needs a private key",
-                hint: "store it with `hivemind secret set NAME --file KEY`, and add --credentials NAME"
+                advice: "store it with `\(set)`, and add --credentials NAME"
             ).at("credentials")
         }
         if scheme == .git, credentials != nil {

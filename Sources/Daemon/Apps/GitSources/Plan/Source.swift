@@ -4,19 +4,6 @@ package import Model
 
 /// The replicated state of an app's git source. All its methods are pure.
 package struct Source: Hashable, Codable, Sendable {
-    /// The part of a grant that version 0.3.0 stores and reads.
-    private struct Owner: Hashable, Codable, Sendable {
-        var name: String
-        var namespace: String?
-        var without: [APIRight]
-        var token: String?
-        var login: String?
-
-        init(_ grant: StoredGrant) {
-            (name, namespace, without) = (grant.name, grant.namespace, grant.without ?? [])
-            (token, login) = (grant.token, grant.login)
-        }
-    }
 
     static let previewsMax: Int = 10
     /// An expired preview keeps its entry while its branch exists, so that it is not deployed again.
@@ -25,8 +12,8 @@ package struct Source: Hashable, Codable, Sendable {
     /// Random, so that a preview's namespace cannot be one that already exists.
     package let id: String
     package var settings: SourceSettings
-    private var owner: Owner
-    /// Nil if version 0.3.0 wrote the record last.
+    private var owner: SourceOwner
+    /// Nil in old records.
     private var ownerGrant: StoredGrant?
     package var revision: Int = 1
     /// The revision for which the repository was last checked.
@@ -49,20 +36,13 @@ package struct Source: Hashable, Codable, Sendable {
     package init(_ app: ObjectKey, id: String, settings: SourceSettings, grant: StoredGrant) {
         self.id = id
         self.settings = settings
-        (owner, ownerGrant) = (Owner(grant), grant)
+        (owner, ownerGrant) = (SourceOwner(grant), grant)
         deployments = [Deployment(app: app, branch: settings.branch)]
     }
 
     /// The permissions of the source's owner.
     package var grant: StoredGrant {
-        if let ownerGrant { return ownerGrant }
-        // Only an admin could set a repository on the node's file system.
-        var grant = StoredGrant(
-            kind: owner.token == nil && owner.login == nil ? "socket" : "token", name: owner.name,
-            role: (try? settings.url())?.scheme == .file ? .admin : .operator, namespace: owner.namespace)
-        grant.without = owner.without.isEmpty ? nil : owner.without
-        (grant.token, grant.login) = (owner.login == nil ? owner.token : nil, owner.login)
-        return grant
+        ownerGrant ?? owner.grant(for: settings)
     }
 
     package var production: Deployment { deployments[0] }
@@ -131,7 +111,7 @@ package struct Source: Hashable, Codable, Sendable {
             // Without this, the first commit of another branch would look like a force-push.
             deployments[0].attempted = nil
         }
-        (settings, owner, ownerGrant, isDeleting) = (new, Owner(grant), grant, false)
+        (settings, owner, ownerGrant, isDeleting) = (new, SourceOwner(grant), grant, false)
         revision += 1
     }
 

@@ -54,7 +54,7 @@ extension Source {
         return SourceFailure(
             production.branch.map { "branch `\($0)` does not exist in the repository\(suggestion)" }
                 ?? "the repository has no default branch",
-            hint: "push the branch, or choose another one with `hivemind app source set \(key.name) --branch NAME`")
+            hint: "push the branch, or choose another one with `hivemind app source set \(key.argument) --branch NAME`")
     }
 
     private func notes(now: Timestamp) -> [String] {

@@ -5,7 +5,7 @@ package import Model
 
 /// The stored variables of a source or of its previews.
 ///
-/// They are stored as one `.env` file, which earlier versions also deploy. Its first line, a comment, lists the removed names.
+/// They are stored as one `.env` file. Its first line, a comment, lists the removed names.
 package struct SourceVariables: Equatable, Sendable {
     private static let removedMark: String = "# hivemind removed: "
     private static let countMax: Int = 1_000
@@ -17,7 +17,7 @@ package struct SourceVariables: Equatable, Sendable {
     /// Oldest first.
     private var removed: [String] = []
 
-    /// An earlier version may have stored invalid lines. No commit could be deployed with them, so a change drops them.
+    /// An old record may have invalid lines. No commit could be deployed with them, so a change drops them.
     package init(stored: Secret?) {
         let text: String = stored?.text ?? ""
         definitions = VariableDefinition.split(text).definitions

@@ -21,11 +21,9 @@ extension PutAppRequest {
 /// Secrets and configs that are part of a release.
 extension Deployer {
     /// Seals the secrets of a deploy, and leaves out content that the cluster has already.
-    /// - Parameter isPlan: nothing is sealed, because sealing may create the cluster's key. Below feature level 6 a plan has no
-    ///   files: the client then writes them one by one.
+    /// - Parameter isPlan: nothing is sealed, because sealing may create the cluster's key.
     func deployFiles(of request: PutAppRequest, app: ObjectKey, isPlan: Bool) async throws -> [ReleaseFile]? {
         guard let files = request.files, !files.isEmpty else { return nil }
-        do { try await backend.core.require(.level6) } catch is Problem where isPlan { return nil }
         try await backend.catchUp()
         var stored: [ReleaseFile] = []
         let separate: Set<FileKey> = request.backupSecrets
@@ -37,8 +35,7 @@ extension Deployer {
                         .invalidSpec, "files: the backup credentials `\(file.name)` need `data`",
                         hint: "send their content with the deploy, or use a secret from `hivemind secret set`")
                 }
-                // Level 6 can only create it with the release. `Deployer` updates an existing one afterwards.
-                (entry.shared, entry.detached) = try await backend.hasLevel7() ? (nil, true) : (true, nil)
+                (entry.shared, entry.detached) = (nil, true)
             }
             if let data = file.data {
                 entry.data = try await newData(data, of: file.key, app: app, isPlan: isPlan)
@@ -71,9 +68,8 @@ extension Deployer {
     }
 
     /// A line with the limits of a limited caller comes before the JSON. An edit of the files stays within them.
-    /// - Returns: nil below feature level 7, where a deploy works without keeping its project.
     func sealed(_ project: KeptProject?) async throws -> SealedProject? {
-        guard var project, try await backend.hasLevel7() else { return nil }
+        guard var project else { return nil }
         var json: Data = try JSON.encodeExact(project)
         // Escapes can make the JSON much larger than the text.
         if project.files.isEmpty || project.isTooLarge || json.count > 2 * KeptProject.bytesMax {
@@ -112,7 +108,6 @@ extension Deployer {
 
     package func stageFile(_ file: AppFile, for app: ObjectKey) async throws -> StagedFileView {
         guard let content = file.data else { throw Problem(.badRequest, "`data` is missing") }
-        try await backend.core.require(.level6)
         try await backend.catchUp()
         guard let data = try await newData(content, of: file.key, app: app, isPlan: false) else {
             return StagedFileView(staged: nil)

@@ -18,7 +18,7 @@ extension Deployer {
         try await backend.enforceScans(
             of: services.flatMap(\.containers).filter { $0.imageDigest != nil }, in: app.namespace)
         let news = try await self.news(among: given, in: app.namespace)
-        let outlook = try await self.outlook(of: deploy.command, news, then: deploy.routes.changes)
+        let outlook = try await self.outlook(of: deploy.command, news)
         let facts: PlanFacts = try facts(of: deploy, outlook)
         if let id = options.plan { try facts.check(id, of: app) }
 
@@ -37,7 +37,6 @@ extension Deployer {
             PlannedServices.masked)
         changes += view.services.flatMap(\.changes).filter(\.awaitsBuild)
         changes += Self.contents(of: deploy, outlook)
-        changes += try await routesOutsideRelease(of: deploy)
         changes += view.services.filter { $0.action == .restarted }.map {
             SpecChange(service: $0.name, field: "tasks", from: nil, to: "replaced")
         }
@@ -96,29 +95,12 @@ extension Deployer {
     /// The secrets and configs of an existing app that get new content.
     private static func contents(of deploy: PreparedDeploy, _ outlook: Outlook) -> [SpecChange] {
         guard outlook.version != nil else { return [] }
-        let backups: Set<FileKey> = deploy.request.backupSecrets
-        let written: [FileKey] = (deploy.command.files ?? []).filter { file in
-            file.data != nil && (file.shared != true || backups.contains(file.key))
+        let written: [FileKey] = (deploy.command.files ?? []).filter {
+            $0.data != nil && $0.shared != true
         }.map(\.key)
         return Set(written + outlook.changedFiles).sorted().map {
             SpecChange(service: "-", field: "\($0.kind.rawValue) \($0.name)", from: nil, to: "new content")
         }
-    }
-
-    /// Below feature level 7, routes are not part of the services.
-    private func routesOutsideRelease(of deploy: PreparedDeploy) async throws -> [SpecChange] {
-        var changes: [SpecChange] = []
-        for case .putWebRoute(let route) in deploy.routes.changes {
-            let known: WebRouteSpec? = try await backend.state.read { try $0.webRoute(route.address)?.spec }
-            guard known != route.spec else { continue }
-            func target(_ spec: WebRouteSpec) -> String { "\(spec.app)/\(spec.service ?? spec.app)" }
-            changes.append(
-                SpecChange(
-                    service: route.spec.service ?? route.spec.app, field: "route \(route.address)",
-                    from: known.map(target),
-                    to: target(route.spec)))
-        }
-        return changes
     }
 
     /// The images by name, each with the nodes that have it.

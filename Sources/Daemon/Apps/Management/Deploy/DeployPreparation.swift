@@ -22,19 +22,10 @@ struct PreparedDeploy: Sendable {
     /// For a plan: the images that were looked up, by name.
     var images: [String: ImagePlanView]
     var newVolumes: Set<String>
-    var routes: PreparedRoutes
     var warnings: [Reason]
 
     var given: [String: String] { request.given ?? [:] }
 
-    /// The backup credentials that a cluster at feature level 6 cannot update together with the release.
-    var laterSecrets: [(name: String, data: SecretBytes)] {
-        let keys: Set<FileKey> = request.backupSecrets.subtracting(
-            (command.files ?? []).filter { $0.detached == true }.map(\.key))
-        return (request.files ?? []).filter { keys.contains($0.key) }.compactMap { file in
-            file.data.map { (file.name, $0) }
-        }
-    }
 }
 
 extension Deployer {
@@ -45,11 +36,9 @@ extension Deployer {
     {
         let caller: Caller? = try RequestContext.required()?.caller
         if let caller { try Authorization.judge(caller, .write, .app, namespace: key.namespace) }
-        // A new node raises its feature level in its first second, and the checks below need the final one.
-        _ = try await backend.hasLevel7()
         let (version, present): (UInt64?, [ServiceSpec]) = try await backend.reader.read { view in
             if let delay = try Apps.delayOfDeletion(of: key, in: view) {
-                throw Problem(.conflict, "app `\(key)` is being deleted: \(delay.message)", hint: delay.hint)
+                throw Problem(.conflict, "app `\(key)` is being deleted: \(delay.message)", advice: delay.advice)
             }
             return (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
         }
@@ -72,10 +61,9 @@ extension Deployer {
         try await deployGuard.keepReplacedSecrets(in: &request)
 
         var command: PutApp = PutApp(spec: asked, condition: options.condition, canary: canary)
-        command.recreate = try await recreated(by: request, among: present)
+        command.recreate = try recreated(by: request, among: present)
         command.files = try await deployFiles(of: request, app: key, isPlan: isPlan)
         if command.files != nil { command.skipApps = request.skipApps }
-        // Only where it matters, because the field needs feature level 6.
         if options.exactSize, try await !backend.state.read({ try $0.serviceSizes(of: key) }).isEmpty {
             command.exactSize = true
         }
@@ -90,10 +78,9 @@ extension Deployer {
             ? try await chooseImages(of: asked, request, isPlan: isPlan) : (ImageChoice.ChosenApp(spec: asked), [:])
         chosen.spec = try await publishingExposedPorts(of: chosen.spec, over: present)
         let unbuilt: [String] = asked.services.map(\.image).filter { isPlan && request.given?["image/\($0)"] != nil }
-        let routes: PreparedRoutes = try await DeployRoutes(backend).prepareRoutes(
+        command.spec = try await DeployRoutes(backend).prepareRoutes(
             of: chosen.spec, request, unbuilt: Set(unbuilt))
-        command.spec = routes.spec
-        try await PortConflicts(backend).refuseWebPorts(of: routes.spec, routes: routes.outside)
+        try await PortConflicts(backend).refuseWebPorts(of: command.spec)
         let newVolumes: Set<String> = try await VolumeOwners(backend).checkVolumeOwners(
             chosen.spec, imageVolumes: chosen.imageVolumes, request.volumes)
         if !isPlan || request.strict == true {
@@ -105,7 +92,7 @@ extension Deployer {
         let taken: [Reason] = try await PortConflicts(backend).takenPorts(chosen.spec.services)
         return PreparedDeploy(
             request: request, version: version, present: present, asked: asked, chosen: chosen, command: command,
-            images: images, newVolumes: newVolumes, routes: routes, warnings: chosen.doubts + shared + taken)
+            images: images, newVolumes: newVolumes, warnings: chosen.doubts + shared + taken)
     }
 
     /// Warnings about volumes that another app writes as well.
@@ -164,8 +151,8 @@ extension Deployer {
         }
     }
 
-    /// - Returns: nil if no deployed service is named, because the field needs feature level 7.
-    private func recreated(by request: PutAppRequest, among present: [ServiceSpec]) async throws -> [String]? {
+    /// - Returns: nil if no deployed service is named.
+    private func recreated(by request: PutAppRequest, among present: [ServiceSpec]) throws -> [String]? {
         let names: Set<String> = Set(request.recreate ?? [])
         if let unknown = names.subtracting(request.services.map(\.name)).min() {
             throw Problem(.invalidSpec, "recreate: the app has no service \(Validation.shown(unknown))")
@@ -174,11 +161,6 @@ extension Deployer {
         guard !deployed.isEmpty else { return nil }
         guard request.canary == nil else {
             throw Problem(.invalidSpec, "`recreate` cannot be combined with a canary", hint: "omit one of them")
-        }
-        do { try await backend.core.require(.level7) } catch let problem as Problem {
-            throw Problem(
-                problem.code, "cannot recreate unchanged tasks in a deploy: \(problem.detail)",
-                hint: "finish the upgrade, or deploy without --force-recreate and then run `hivemind restart`")
         }
         return deployed
     }

@@ -83,10 +83,6 @@ package struct Deployer: Sendable {
 
     private func write(_ deploy: PreparedDeploy, idempotencyKey: String?) async throws -> Written<AppView> {
         var command: PutApp = deploy.command
-        // Routes outside the release must not be rejected once it is written.
-        if !deploy.routes.changes.isEmpty {
-            _ = try await outlook(of: command, [:], then: deploy.routes.changes)
-        }
         if DryRun.current == nil {
             try await stageLargeFiles(of: &command)
             command.project = try await sealed(deploy.request.project)
@@ -103,15 +99,11 @@ package struct Deployer: Sendable {
         try await VolumeOwners(backend).recordVolumeOwners(
             deploy.chosen.spec, imageVolumes: deploy.chosen.imageVolumes, deploy.request.volumes,
             created: deploy.newVolumes)
-        for (name, data) in deploy.laterSecrets {
-            _ = try await SecretStore(backend).putSecret(ObjectKey(namespace: key.namespace, name: name), data)
-        }
         for hook in backend.hooks { await hook.deployed(key, backend) }
         var written = Written(value: try await Apps(backend).app(key), created: false, index: index, operation: nil)
         if !deploy.warnings.isEmpty { written.value.warnings = (written.value.warnings ?? []) + deploy.warnings }
         if deploy.version != nil { written.value.losses = [] }
         if case .rollout(let id, let created) = effect { (written.operation, written.created) = (id, created) }
-        try await DeployRoutes(backend).applyRoutes(deploy.routes, after: written.operation)
         guard let id = written.operation, !written.created else { return written }
         // The state adjusts a release, and the app may have a newer one by now.
         let release: [ServiceSpec]? = try await backend.state.read { view in

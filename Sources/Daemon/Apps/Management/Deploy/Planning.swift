@@ -31,16 +31,15 @@ extension Deployer {
     }
 
     /// The app as it is and as it would be, from the state itself.
-    /// - Parameter later: changes that follow the deploy, and must be accepted too.
-    func outlook(of deploy: PutApp, _ given: [String: String], then later: [Change] = []) async throws -> Outlook {
+    func outlook(of deploy: PutApp, _ given: [String: String]) async throws -> Outlook {
         let (spec, key): (AppSpec, ObjectKey) = (deploy.spec, deploy.spec.key)
         let provided: [ObjectKey] = try await backend.state.read { view in
             try backend.serviceOperators.flatMap { try $0.providedSecrets(for: spec, in: view) }
         }
         var earlier: [Change] = provided.map { .putSecret(PutSecret(secret: $0, sealedData: "")) }
         if deploy.files == nil { earlier += Self.made(given, for: spec) }
-        let changes = earlier + [.putApp(deploy)] + later
-        if let level = changes.map(\.level).max(), level > .first { try await backend.core.require(level) }
+        let changes = earlier + [.putApp(deploy)]
+        if let level = changes.map(\.level).max(), level > .previous { try await backend.core.require(level) }
         let volumes = Set(
             spec.services.flatMap { $0.volumes(of: ReplicaVolumes.numbers(of: $0.replicas)) })
         let result: Result<Outlook, any Error> = await CPUShare.value { [state = backend.state, changes] in

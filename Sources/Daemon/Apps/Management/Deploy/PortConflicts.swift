@@ -64,8 +64,7 @@ struct PortConflicts: Sendable {
     }
 
     /// Rejects a release after which an app publishes a port that the proxy needs for a route.
-    /// - Parameter routes: those that are written beside the release.
-    func refuseWebPorts(of spec: AppSpec, routes: [PutWebRoute] = []) async throws {
+    func refuseWebPorts(of spec: AppSpec) async throws {
         let web: WebPorts = backend.webPorts
         try await backend.state.read { view in
             guard let before = try WebPortClaims(view, web: web, services: spec.services) else { return }
@@ -75,7 +74,6 @@ struct PortConflicts: Sendable {
             let kept: [DeclaredRoute] = spec.keepingRoutes(of: present).routes
             for address in try view.ownedRoutes(of: spec.key) { after.put(address, nil) }
             for route in kept { after.put(route.webAddress, route.spec) }
-            for route in routes { after.put(route.address, route.spec) }
             try after.refuseCollisions(since: before, by: spec.key)
         }
     }

@@ -14,11 +14,15 @@ extension Deployer {
         guard !coming.isEmpty else { return }
         let places = try await forecast(picture).services
         guard let short = places.first(where: { coming.contains($0.name) && $0.unplaced > 0 }) else { return }
+        let addNode: FixAction = FixAction(.nodeAdd, ["root@ADDRESS"], needsInput: true)
         throw Problem(
             .conflict,
             "not enough resources to run the new tasks of service `\(short.name)` of app `\(spec.key)` next to its "
                 + "current tasks: \(plural(short.unplaced, "replica")) cannot be scheduled"
                 + (short.refusal.map { " (\($0.message))" } ?? ""),
-            hint: "add a node, reserve fewer resources, or replace one replica at a time with --update-mode rolling")
+            advice: """
+                add a node with `\(addNode)`, reserve fewer resources, or replace one replica at a time with \
+                --update-mode rolling
+                """)
     }
 }

@@ -79,7 +79,7 @@ package struct Jobs: Sendable {
                     ? "waiting for another job to finish" : "waiting for \(row.waitsFor) other jobs to finish")
         case .queued:
             if let problem = try quotaProblem(of: row, state) {
-                return Reason(.waiting, problem.detail, hint: problem.hint)
+                return Reason(.waiting, problem.detail, advice: problem.advice)
             }
             let ahead = try state.jobsAhead(of: row.key)
             let slots = JobQueue.slots(try state.nodes())
@@ -244,7 +244,7 @@ package struct Jobs: Sendable {
             throw Problem(.notFound, "no job `\(id)`", hint: "run `hivemind job ls` to list the jobs")
         }
         guard row.state.isEnded else {
-            throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", hint: "hivemind job cancel \(id.argument)")
+            throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", advice: "\(FixAction(.jobCancel, id))")
         }
         try await backend.state.read { try JobAuthor.permit(retrying: row, backend.grants, in: $0) }
         var spec = row.spec

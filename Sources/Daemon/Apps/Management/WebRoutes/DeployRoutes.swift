@@ -3,24 +3,12 @@ internal import APIModel
 internal import Backend
 internal import DaemonSupport
 internal import HTTPAPI
-internal import Logging
 internal import Model
 internal import Orchestrator
 internal import Replication
 internal import Store
 
-/// A deploy whose routes have passed the checks of `route create` that the state machine cannot make.
-struct PreparedRoutes: Sendable {
-    /// Each route has its port. Below feature level 7 the spec has no routes.
-    var spec: AppSpec
-    /// Below feature level 7: the routes that this node writes outside the release.
-    fileprivate(set) var outside: [PutWebRoute] = []
-
-    /// The writes that follow the deploy, for its preview.
-    var changes: [Change] { outside.map(Change.putWebRoute) }
-}
-
-/// Checks and writes the routes that a deploy declares.
+/// Checks the routes that a deploy declares, as `route create` does where the state machine cannot.
 struct DeployRoutes: Sendable {
     let backend: NodeBackend
     private let validation: RouteValidation
@@ -46,27 +34,19 @@ struct DeployRoutes: Sendable {
 
     /// Checks the routes of a plan or a deploy with the permissions of the running request.
     /// - Parameter unbuilt: images that do not exist yet, so that their ports are unknown.
-    func prepareRoutes(of given: AppSpec, _ request: PutAppRequest, unbuilt: Set<String>) async throws -> PreparedRoutes
-    {
-        let key: ObjectKey = given.key
+    /// - Returns: the spec in which each route has its port.
+    func prepareRoutes(of given: AppSpec, _ request: PutAppRequest, unbuilt: Set<String>) async throws -> AppSpec {
         // A node that is behind would reject an address that was just freed through another node.
         if !given.routes.isEmpty || request.domains?.isEmpty == false { try await backend.catchUp() }
-        var result: PreparedRoutes = PreparedRoutes(spec: try await adding(request.domains ?? [], to: given))
-        let target: RouteTarget = RouteTarget(app: result.spec, files: request.files ?? [], unbuilt: unbuilt)
-        for (index, service) in result.spec.services.enumerated() {
+        var result: AppSpec = try await adding(request.domains ?? [], to: given)
+        let target: RouteTarget = RouteTarget(app: result, files: request.files ?? [], unbuilt: unbuilt)
+        for (index, service) in result.services.enumerated() {
             for (place, route) in (service.routes ?? []).enumerated() {
                 var spec: WebRouteSpec = route.spec
                 spec.service = service.name
-                result.spec.services[index].routes?[place].spec = try await check(spec, at: route.webAddress, target)
+                result.services[index].routes?[place].spec = try await check(spec, at: route.webAddress, target)
             }
         }
-        guard result.spec.services.contains(where: { $0.routes != nil }) else { return result }
-        if try await backend.state.read({ try $0.meta().level }) >= .level7 { return result }
-        let routes: [DeclaredRoute] = result.spec.routes
-        // A new cluster reaches the level within its first second.
-        if !routes.isEmpty, (try? await backend.core.require(.level7)) != nil { return result }
-        result.outside = routes.map { PutWebRoute(address: $0.webAddress, namespace: key.namespace, spec: $0.spec) }
-        for index in result.spec.services.indices { result.spec.services[index].routes = nil }
         return result
     }
 
@@ -168,65 +148,16 @@ struct DeployRoutes: Sendable {
             problem
             as Problem
         {
+            let create: FixAction = FixAction(
+                .routeCreate, ["\(address)"], namespace: key.namespace, options: [("app", key.name), ("port", "8080")],
+                needsInput: true)
             throw Problem(
                 problem.code, "nothing was deployed: \(problem.detail)",
-                hint: "set the port in the Compose file: {domain: \(address), port: 8080}; or deploy without "
-                    + "--domain, then run: hivemind route create \(address) --app \(key.name) --port 8080"
+                advice: """
+                    set the port in the Compose file: {domain: \(address), port: 8080}; or deploy without --domain, \
+                    then run: \(create)
+                    """
             ).at(problem.fields ?? [])
-        }
-    }
-
-    // MARK: - Below feature level 7
-
-    /// The longest wait for the end of a rollout, which a user can pause.
-    private static let lateRouteLimit: Duration = .seconds(3_600)
-
-    /// Writes the routes that the release cannot hold. A new domain is written immediately, and deleted if the deploy is
-    /// rolled back. The other routes wait for the rollout, also if the client has gone.
-    func applyRoutes(_ prepared: PreparedRoutes, after operation: String?) async throws {
-        guard !prepared.outside.isEmpty else { return }
-        let known: [WebRouteRow] = try await backend.state.read {
-            try $0.webRoutes(namespace: prepared.spec.key.namespace)
-        }
-        let domains: Set<String> = Set(known.map(\.address.domain))
-        let early: [PutWebRoute] = prepared.outside.filter {
-            operation == nil || domains.isDisjoint(with: [$0.address.domain, $0.address.wildcard])
-        }
-        for route in early { try await backend.writePrerequisite(.putWebRoute(route)) }
-        guard let operation else { return }
-        let late: [PutWebRoute] = prepared.outside.filter { !early.contains($0) }
-        backend.releaseChecks.setLateRoutes(of: operation, to: ReleaseStatus(waitsFor: "the routes to be written"))
-        Task {
-            var status: ReleaseStatus?
-            do { try await writeRoutes(late, after: operation, undoing: early) } catch {
-                let text: String = (error as? Problem)?.detail ?? failureText(error)
-                backend.log.warning("cannot write the routes of a deploy", metadata: ["error": "\(text)"])
-                status = ReleaseStatus(failures: [
-                    Reason(.networkFailed, "its routes could not be written: \(text)", hint: "deploy again")
-                ])
-            }
-            backend.releaseChecks.setLateRoutes(of: operation, to: status)
-        }
-    }
-
-    private func writeRoutes(_ routes: [PutWebRoute], after operation: String, undoing early: [PutWebRoute])
-        async throws
-    {
-        let end: ContinuousClock.Instant = .now + Self.lateRouteLimit
-        while true {
-            let outcome: RolloutView.State? = try await backend.state.read { try $0.rollout(id: operation)?.state }
-            if outcome == .succeeded {
-                for route in routes { try await backend.writePrerequisite(.putWebRoute(route)) }
-            }
-            if outcome == .rolledBack {
-                for route in early {
-                    try await backend.writePrerequisite(
-                        .removeWebRoute(WebRouteChange(address: route.address, namespace: route.namespace)))
-                }
-            }
-            guard outcome == .running else { return }
-            guard ContinuousClock.now < end else { throw Problem(.timeout, "the rollout did not end within an hour") }
-            try await Task.sleep(for: .milliseconds(200))
         }
     }
 }

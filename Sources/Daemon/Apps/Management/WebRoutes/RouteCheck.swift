@@ -49,7 +49,7 @@ package struct RouteCheck: Sendable {
         steps += try await nodeSteps(address)
         steps.append(request)
         if let loop = findings.first(where: { $0.code == ProxyRedirectLoop.code || $0.code == "redirect_loop" }) {
-            steps.append(Step("redirects", passed: false, loop.message, hint: loop.advice))
+            steps.append(Step("redirects", passed: false, loop.message, advice: loop.advice))
         }
         steps += try await delegation(address.domain)
         steps += try await tryName(address)
@@ -99,7 +99,7 @@ package struct RouteCheck: Sendable {
                         isOut
                             ? "excluded from serving routes by a node label"
                             : reasons.first?.message ?? "serves the route",
-                        hint: reasons.first?.hint))
+                        advice: reasons.first?.advice))
             } catch {
                 steps.append(Step("node \(node.name)", passed: false, "not responding: \(failureText(error))"))
             }
@@ -114,9 +114,9 @@ package struct RouteCheck: Sendable {
         if route.spec.redirect != nil || route.spec.maintenance == true {
             return Step("app", passed: true, "is not needed: the proxy responds itself")
         }
-        if let fault { return Step("app", passed: false, fault.message, hint: fault.advice) }
+        if let fault { return Step("app", passed: false, fault.message, advice: fault.advice) }
         if route.state != .ready, let reason = route.reason, !obstacles.contains(reason) {
-            return Step("app", passed: false, reason.message, hint: reason.hint)
+            return Step("app", passed: false, reason.message, advice: reason.advice)
         }
         return Step("app", passed: true, "no fault found")
     }
@@ -133,28 +133,31 @@ package struct RouteCheck: Sendable {
             detail += hasEnded ? ", expired at \(end)" : ", valid until \(end)"
             if hasEnded { passed = false }
         }
-        var hint: String?
+        var hint: Hint?
         if let refusal {
             detail += ": \(refusal.message)"
             hint = "the request to the certificate authority is retried automatically"
         } else if let reason = route.certificateReason {
             detail += ": \(reason.message)"
-            hint = reason.hint
+            hint = reason.advice
         } else if source == "local" {
-            hint =
-                "add the CA certificate from `hivemind route acme` to your browser, or use a public CA: "
-                + "`hivemind route acme --email you@\(route.domain)`"
+            hint = """
+                add the CA certificate from `hivemind route acme` to your browser, or use a public CA: \
+                `hivemind route acme --email you@\(route.domain)`
+                """
         }
-        return WebRouteCheckView.Step("certificate", passed: passed, detail, hint: hint)
+        return WebRouteCheckView.Step("certificate", passed: passed, detail, advice: hint)
     }
 
     /// As a browser sends it, through the proxy of this node.
     private func tryRequest(_ route: WebRouteView) async -> WebRouteCheckView.Step {
         guard route.spec.maintenance != true else {
+            let reopen: FixAction = FixAction(
+                .routeCreate, ["\(route.address)"], namespace: route.namespace, options: [("no-maintenance", "")])
             return WebRouteCheckView.Step(
                 "request", passed: false,
                 "the route is in maintenance mode: requests get the maintenance page with status 503",
-                hint: "hivemind route create \(route.address) --no-maintenance")
+                advice: "\(reopen)")
         }
         let (port, domain) = (routes.webObstacles.ports.http, route.domain.replacing("*", with: "any"))
         var request = HTTPRequest(

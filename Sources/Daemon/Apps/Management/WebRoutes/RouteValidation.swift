@@ -90,7 +90,7 @@ struct RouteValidation: Sendable {
         guard let service = WebPlan.service(named: spec.service, of: spec.app, services),
             let reason = WebPlan.seclusion(of: service)
         else { return }
-        throw Problem(.conflict, reason.message, hint: reason.hint)
+        throw Problem(.conflict, reason.message, advice: reason.advice)
     }
 
     /// - Parameter built: before a deploy, images that are made first: what they say is not known yet. Nil for an app that is there.

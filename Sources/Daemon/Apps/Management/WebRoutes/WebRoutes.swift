@@ -163,7 +163,8 @@ private struct GoalLook {
             .ready,
             bad.reason.map {
                 Reason(
-                    .networkFailed, "\($0.message); its share of the requests is sent to the other apps", hint: $0.hint)
+                    .networkFailed, "\($0.message); its share of the requests is sent to the other apps",
+                    advice: $0.advice)
             }
         )
     }
@@ -258,16 +259,19 @@ struct RouteLook {
             : "no publicly trusted certificate has been issued yet"
         return Reason(
             .waiting, "\(what): \(fault)",
-            hint: "the request is retried automatically; run `hivemind route check \(row.address)` to find the "
-                + "cause")
+            hint: "the request is retried automatically; run `hivemind route check \(row.address)"
+                + "\(ObjectKey.flag(namespace: row.namespace))` to find the cause")
     }
 
     private mutating func look(at goal: WebShare, of row: WebRouteRow) throws -> GoalLook {
         let app = ObjectKey(namespace: row.namespace, name: goal.app), served = try served(app)
         guard let service = WebPlan.service(named: goal.service, of: goal.app, served.services) else {
+            let create: FixAction = FixAction(
+                .routeCreate, ["\(row.address)"], namespace: row.namespace,
+                options: [("app", app.name), ("service", "NAME")], needsInput: true)
             let reason = Reason(
                 .waiting, "app `\(app)` has no service that matches this route",
-                hint: "specify a service: hivemind route create \(row.address) --app \(app.name) --service NAME")
+                advice: "specify a service: \(create)")
             return GoalLook(port: goal.port, state: .failing, reason: reason)
         }
         var look = GoalLook(port: WebPlan.port(goal.port, service))
@@ -281,7 +285,7 @@ struct RouteLook {
             look.state = .waiting
             look.reason = Reason(
                 .waiting, "no replica of service `\(service.name)` is ready yet",
-                hint: "run `hivemind why app \(app.name)` to see the cause")
+                hint: "run `hivemind why app \(app.argument)` to see the cause")
         } else if isAsked, let fault = closedPorts[ServicePort(app: app, service: service.name, port: look.port ?? 80)]
         {
             look.state = .failing

@@ -135,12 +135,9 @@ package struct Diagnoses: Sendable {
                     observed.silent.insert(node.id)
                     gaps["no answer", default: []].append(node.name)
                 case .failure(let error):
-                    let isOld: Bool = (error as? Problem)?.code == .badRequest
-                    gaps[isOld ? "an older version" : "no usable answer", default: []].append(node.name)
-                    if !isOld {
-                        backend.log.warning(
-                            "cannot inspect a node", metadata: ["node": "\(node.name)", "error": "\(error)"])
-                    }
+                    gaps["no usable answer", default: []].append(node.name)
+                    backend.log.warning(
+                        "cannot inspect a node", metadata: ["node": "\(node.name)", "error": "\(error)"])
                 }
             }
         }

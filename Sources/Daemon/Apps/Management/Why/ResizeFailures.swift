@@ -16,9 +16,8 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
         }
     }
 
-    /// Below level 7, a removed node leaves its record behind.
     static let records: RecordType<NodeID, ResizeFailures> = RecordType(
-        "resize_failures", coding: .snakeCase, level: .level6, limits: RecordLimits(keepNewest: 1000),
+        "resize_failures", coding: .snakeCase, limits: RecordLimits(keepNewest: 1000),
         owner: { .node($0) })
     private static let entriesMax: Int = 100
 
@@ -44,7 +43,7 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
             return Finding(
                 "resize_failed", .app(task.app, service: task.service),
                 "the container of \(task.shownName) still has its old limits: \(entry.reason)", severity: .warning,
-                fix: "replace the container", command: "hivemind app restart \(task.app.argument)")
+                fix: "replace the container", command: "\(FixAction(.appRestart, task.app))")
         }
     }
 }

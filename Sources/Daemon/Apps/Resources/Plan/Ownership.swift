@@ -44,7 +44,7 @@ extension ResourcePlanner {
         if let other = known?.app, other.createdAt == row.createdAt {
             throw Problem(
                 .conflict, "app `\(key)` already has another owner",
-                hint: "end that ownership first: hivemind resource own KIND NAME --app \(name) --remove")
+                hint: "end that ownership first: hivemind resource own KIND NAME --app \(key.argument) --remove")
         }
         var stored: OwnedApp = owned
         stored.grant = grant

@@ -8,9 +8,9 @@ package import Store
 package enum ResourceRecords {
     /// By `PLURAL.GROUP`.
     static let definitions: RecordType<String, ResourceDefinition> = RecordType(
-        "resource_definition", coding: .snakeCase, level: .level6, limits: RecordLimits(perNamespace: 500))
+        "resource_definition", coding: .snakeCase, limits: RecordLimits(perNamespace: 500))
     static let schemas: RecordType<String, JSONValue> = RecordType(
-        "resource_schema", coding: .document, level: .level6, owner: { .record(definitions.id($0)) })
+        "resource_schema", coding: .document, owner: { .record(definitions.id($0)) })
     static let resources: RecordType<ResourceKey, (resource: Resource, applied: JSONValue?)> = RecordType(
         FeatureRecord.resourceKind,
         coding: .document(
@@ -18,19 +18,18 @@ package enum ResourceRecords {
                 var members: [String: JSONValue] = ["object": value.resource.json]
                 members["applied"] = value.applied
                 return .object(members)
-            }, decode: { (try Resource($0["object"] ?? .null), $0["applied"]) }),
-        level: .level6)
+            }, decode: { (try Resource($0["object"] ?? .null), $0["applied"]) }))
     /// The history that watches follow, of all kinds together.
     static let changes: RecordType<ResourceChangeKey, JSONValue> = RecordType(
-        "resource_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: 1000))
+        "resource_change", coding: .document, limits: RecordLimits(keepNewest: 1000))
     /// The content of a large change, whose record in `changes` is empty. Few are kept, to save space.
     static let largeChanges: RecordType<ResourceChangeKey, JSONValue> = RecordType(
-        "resource_large_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: 64))
+        "resource_large_change", coding: .document, limits: RecordLimits(keepNewest: 64))
     package static let apps: RecordType<ObjectKey, OwnedApp> = RecordType(
-        "resource_app", coding: .snakeCase, level: .level6)
+        "resource_app", coding: .snakeCase)
     /// Rewritten whenever an existing resource or app gets an owner.
     static let ownership: RecordType<NoKey, NoValue> = RecordType(
-        "resource_ownership", namePrefix: "latest", coding: .exact, level: .level6)
+        "resource_ownership", namePrefix: "latest", coding: .exact)
 
     /// Nil if the record is not a resource.
     package static func resource(_ id: RecordID) -> ResourceKey? { resources.key(of: id) }

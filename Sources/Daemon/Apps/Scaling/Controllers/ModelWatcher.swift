@@ -12,18 +12,18 @@ package import Store
 package struct ModelWatcher: Controller {
     package static let name: String = "model_events"
     static let statuses: RecordType<ObjectKey, ModelStatus> = RecordType(
-        "model_status", coding: .snakeCase, level: .level6)
+        "model_status", coding: .snakeCase)
 
     private let backend: NodeBackend
 
     package init(backend: NodeBackend) { self.backend = backend }
 
     package func allKeys(in state: StateView) throws -> [ObjectKey] {
-        try state.meta().level >= .level6 ? state.modelApps() + state.keys(Self.statuses) : []
+        try state.modelApps() + state.keys(Self.statuses)
     }
 
     package func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
-        guard touched.hasCoreObjects, try state.meta().level >= .level6 else { return [] }
+        guard touched.hasCoreObjects else { return [] }
         let apps = try touched.apps.filter { try state.isModelApp($0) || state.version(Self.statuses, $0) != nil }
         // A node or the volume of its weights can change the status of any model.
         return try Array(apps) + (touched.nodes || !touched.volumes.isEmpty ? state.keys(Self.statuses) : [])

@@ -15,14 +15,14 @@ package struct WeightsUseRecorder: Controller {
     package init(backend: NodeBackend) { self.backend = backend }
 
     package func allKeys(in state: StateView) throws -> [WholeCluster] {
-        try state.meta().level >= .level6 && !WeightsUse.changes(in: state).isEmpty ? [WholeCluster()] : []
+        try WeightsUse.changes(in: state).isEmpty ? [] : [WholeCluster()]
     }
 
     package func keys(for touched: Touched, in state: StateView) throws -> [WholeCluster] {
         let hasModels = touched.changes.contains { if case .changeWeights = $0 { true } else { false } }
         // The record of the last model must go with it.
         let isConcerned: Bool = hasModels || !touched.volumes.isEmpty || !touched.apps.isEmpty
-        guard isConcerned, try state.meta().level >= .level6 else { return [] }
+        guard isConcerned else { return [] }
         return try hasModels || WeightsUse.isTracked(in: state) ? [WholeCluster()] : []
     }
 

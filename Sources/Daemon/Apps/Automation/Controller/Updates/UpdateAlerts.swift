@@ -18,14 +18,14 @@ package enum UpdateAlerts {
             else { return nil }
             return Alert(
                 rule: AlertRule.updateFailed.rawValue, kind: "app", namespace: app.namespace, name: app.name,
-                message: reason.message, hint: reason.hint)
+                message: reason.message, advice: reason.advice)
         }
     }
 
     private static func failure(among records: [Record], now: Timestamp) -> Reason? {
         for record in records where now - (record.value.failingSince ?? now) >= delayMilliseconds {
             guard let failure = record.value.failure else { continue }
-            return Reason(.waiting, "\(subject(record)) keeps failing: \(failure.message)", hint: failure.hint)
+            return Reason(.waiting, "\(subject(record)) keeps failing: \(failure.message)", advice: failure.advice)
         }
         return nil
     }

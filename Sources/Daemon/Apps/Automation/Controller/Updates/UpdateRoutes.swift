@@ -145,5 +145,5 @@ final class OutdatedReport: Sendable {
 
 func updateFailure(_ error: any Error) -> Reason {
     guard let problem = error as? Problem else { return reason(for: error) }
-    return Reason(.waiting, problem.detail, hint: problem.hint)
+    return Reason(.waiting, problem.detail, advice: problem.advice)
 }

@@ -61,20 +61,6 @@ extension CallerLimits {
 }
 
 extension HelmRelease {
-    /// Below feature level 7, a revision only records whether its author was limited to the namespace.
-    func grant(of revision: Revision) -> StoredGrant? {
-        guard revision.grant == nil, revision.restricted else { return revision.grant }
-        return StoredGrant(
-            kind: Caller.Kind.socket.rawValue, name: revision.updatedBy, role: .operator, namespace: namespace)
-    }
-
-    /// Version 0.3.0 did not record who listed an object, so it may have been any author of a revision.
-    mutating func inferLimits() {
-        guard history.contains(where: \.restricted) else { return }
-        for index in objects.indices where objects[index].limits == nil && objects[index].namespace == namespace {
-            objects[index].limits = CallerLimits(role: .operator, namespace: namespace)
-        }
-    }
 
     /// Sets the limits of all objects after a request has changed the list. Those that the client sent are ignored.
     /// - Parameters:
@@ -105,12 +91,6 @@ extension HelmRelease {
         for index in objects.indices { release.objects[index].limits = objects[index].limits?.restricting(caller) }
         release.replaced = replaced?.map { HelmObject($0.kind, $0.namespace, $0.name, keep: $0.keep) }
         return release
-    }
-
-    /// Whether a part of the release was stored by a caller with fewer permissions.
-    func restricts(_ caller: Caller) -> Bool {
-        let all: [CallerLimits] = history.compactMap(grant(of:)).map { CallerLimits($0) } + objects.compactMap(\.limits)
-        return all.contains { !$0.covers(caller.limits) }
     }
 
     /// The manifest of a release with objects in other namespaces may contain their secrets.

@@ -8,7 +8,7 @@ internal import Store
 /// Tells the objects of a release from later objects of the same name.
 ///
 /// A release creates objects only during an operation, and the end of each operation writes its record. So an object that was
-/// created after the last write of that record is not the release's. This also holds for the releases of older versions.
+/// created after the last write of that record is not the release's.
 struct HelmOwnership {
     enum Verdict {
         /// The release's object, or none at all.

@@ -25,14 +25,14 @@ enum HelmCall: NodeCall {
 /// Stores each release in one record, and the encrypted content of each revision in another.
 struct HelmRecords: Sendable {
     static let releases: RecordType<ObjectKey, HelmRelease> = RecordType(
-        "helm_release", coding: .snakeCase, level: .level6)
+        "helm_release", coding: .snakeCase)
     /// By release and number. The content is the sealed part.
     static let revisions: RecordType<ObjectPart, NoValue> = RecordType(
-        "helm_revision", coding: .exact, level: .level6, limits: RecordLimits(perNamespace: namespaceRevisionsMax),
+        "helm_revision", coding: .exact, limits: RecordLimits(perNamespace: namespaceRevisionsMax),
         owner: { .record(releases.id($0.object)) })
     /// The IDs of the objects that a release has left behind. The record outlives the release.
     static let keptObjects: RecordType<ObjectKey, [String]> = RecordType(
-        "helm_kept", coding: .exact, level: .level6, limits: RecordLimits(keepNewest: 2000))
+        "helm_kept", coding: .exact, limits: RecordLimits(keepNewest: 2000))
     static let keptObjectsMax: Int = 200
     /// Encrypted and in Base64, this still fits into a record.
     static let contentBytesMax: Int = 1400 << 10
@@ -64,7 +64,6 @@ struct HelmRecords: Sendable {
     func change(
         _ key: ObjectKey, sealed: String? = nil, _ edit: (inout HelmRelease) throws -> Void
     ) async throws -> HelmRelease {
-        try await backend.core.require(.level6)
         return try await backend.updateRecords(of: "release `\(key.name)`") { () -> (ChangeRecords?, HelmRelease) in
             let found: (release: HelmRelease, version: UInt64)? = try await find(key)
             let before: HelmRelease = found?.release ?? HelmRelease(key)
@@ -108,7 +107,7 @@ struct HelmRecords: Sendable {
             hint: "use another release name or namespace, or add --take-ownership to replace it")
     }
 
-    /// Rejects a chart early if its caller could not create one of its resources. Nodes of 0.3.0 rely on this check.
+    /// Rejects a chart early if its caller could not create one of its resources.
     func checkNamespaced(_ objects: [HelmObject], of key: ObjectKey) async throws {
         let known: [HelmObject] = try await find(key)?.release.objects ?? []
         let added: [HelmObject] = objects.without(known).filter { $0.kind == .resource }

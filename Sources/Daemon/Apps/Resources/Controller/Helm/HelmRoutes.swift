@@ -81,11 +81,16 @@ package enum HelmRoutes {
         let key: ObjectKey = try request.key("release")
         let body: HelmBegin = try request.json(for: HelmAPI.begin)
         request.audit(action: "helm-\(body.action.rawValue)")
-        try await records.backend.core.require(.level6)
+        // Such a CLI would lend its caller's permissions to a release that a limited caller stored.
+        guard body.appliesLimits == true || request.headers[.userAgent]?.hasPrefix("hivemind") != true else {
+            throw Problem(
+                .forbidden, "this CLI does not apply the limits of a release",
+                hint: "upgrade the CLI to the version of the cluster")
+        }
         if request.caller.namespace != nil { try await records.checkNamespaced(body.objects ?? [], of: key) }
         try await records.checkKept(body.reclaimed ?? [], by: key)
         let author: Caller = try request.caller.narrowed(to: body.content?.limits)
-        let grant: StoredGrant? = try await records.backend.state.read { [grants = records.backend.grants] in
+        let grant: StoredGrant = try await records.backend.state.read { [grants = records.backend.grants] in
             try grants.grant(of: author, in: $0)
         }
         var stored: HelmContent? = body.content
@@ -100,21 +105,14 @@ package enum HelmRoutes {
         }
         let text: Secret = Secret(String(decoding: content, as: UTF8.self))
         let sealed: String? = content.isEmpty ? nil : try await records.backend.seal.seal(text)
-        let isOldCLI: Bool = body.appliesLimits != true && request.headers[.userAgent]?.hasPrefix("hivemind") == true
         return try await records.change(key, sealed: sealed) { release in
             try release.permit(request.caller)
-            guard !isOldCLI || !release.restricts(request.caller) else {
-                throw Problem(
-                    .forbidden,
-                    "a caller with fewer permissions stored release `\(key.name)`, and this CLI would lend it yours",
-                    hint: "upgrade the CLI to the version of the cluster")
-            }
             let before: [HelmObject] = release.objects
             try release.begin(
                 body, by: author.label, restricted: author.namespace != nil, sizeBytes: content.count, now: Clock.now())
             if body.action != .uninstall {
                 release.history[release.history.count - 1].grant = grant
-                if grant != nil, body.content?.manifest.text.contains("helm.sh/hook") == true {
+                if body.content?.manifest.text.contains("helm.sh/hook") == true {
                     release.history[release.history.count - 1].hasHooks = true
                 }
                 release.attributeObjects(before: before, declared: body.objects ?? [], author: author.limits)

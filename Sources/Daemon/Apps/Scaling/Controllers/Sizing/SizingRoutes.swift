@@ -67,7 +67,7 @@ package enum SizingRoutes {
             throw Problem(
                 .badRequest,
                 "cannot size service `\(service.name)` automatically: its metrics add up several containers",
-                hint: "run `hivemind app recommend \(key.name)` to see their total usage")
+                hint: "run `hivemind app recommend \(key.argument)` to see their total usage")
         }
         var rule: AutosizeRule = given
         rule.service = nil

@@ -49,13 +49,9 @@ struct UsageReader: Sendable {
     private func read(_ app: ObjectKey, from: Int64, to: Int64, step: Int64, now: Int64) async throws -> Usage {
         let span: MetricSpan = try MetricSpan(from: from, to: to, step: step, now: now)
         var usage: Usage = Usage()
-        var metrics: [(Metric, WritableKeyPath<UsageHistory, [UsageHistory.Sample]>, Double)] = [
-            (.taskCPU, \.cpu, 10), (.taskMemoryMost, \.memory, 1),
+        let metrics: [(Metric, WritableKeyPath<UsageHistory, [UsageHistory.Sample]>, Double)] = [
+            (.taskCPU, \.cpu, 10), (.taskMemoryMost, \.memory, 1), (.taskThrottled, \.throttled, 0.01),
         ]
-        // Older nodes do not know this metric.
-        if try await backend.state.read({ try $0.meta().level }) >= .level6 {
-            metrics.append((.taskThrottled, \.throttled, 0.01))
-        }
         let queries: [MetricQuery] = try metrics.map {
             MetricQuery(
                 expression: try MetricExpression("max by (service) (\($0.0.rawValue){app=\"\(app.name)\"})"),
