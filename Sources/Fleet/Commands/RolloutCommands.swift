@@ -39,15 +39,7 @@ struct RolloutOptions: ParsableArguments {
                 "warning: \(cluster.name.printable) is disconnected; the rollout waits up to \(timeout) for it")
         }
         try confirm(clusters.count)
-        let rollout: FleetRollout
-        do { rollout = try await client.post("rollouts", body: request) } catch let error as CLIError
-            where error.exit == .usage && type.isOptional
-        {
-            // This program has already validated the request, so the hub has other rules.
-            throw CLIError(
-                .conflict, "the hub rejects the command `\(type.rawValue)`: \(error.message)",
-                hint: "upgrade the hub to version \(BuildInfo.version)")
-        }
+        let rollout: FleetRollout = try await client.post("rollouts", body: request)
         guard noWait else { return try await client.follow(rollout) }
         try client.show(rollout)
         client.output.next("rollout status \(rollout.id) --wait")

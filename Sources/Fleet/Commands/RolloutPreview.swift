@@ -61,9 +61,8 @@ struct RolloutPreview: Sendable {
             let command: CommandView = try await client.run(plan, on: cluster)
             step.plan = command.result?.output?.split(separator: "\n").map(String.init)
             if command.state == .expired { step.warning = command.error } else { step.error = command.error }
-        } catch let error as CLIError where error.exit == .usage || error.exit == .conflict {
-            // The hub or the cluster is older than 0.4.0.
-            step.warning = error.exit == .usage ? "the hub cannot request plans; upgrade it" : error.message
+        } catch let error as CLIError where error.exit == .conflict {
+            step.warning = error.message
         }
         return step
     }

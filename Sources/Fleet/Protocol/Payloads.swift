@@ -133,8 +133,8 @@ package struct ProjectPayload: Codable, Sendable {
     }
 }
 
-/// The payload of `plan` has this field, and those of the command that it plans. `plan` is a type of its own, because an
-/// older cluster would ignore a field such as `dry_run`, and deploy.
+/// The payload of `plan` has this field, and those of the command that it plans. `plan` is a type of its own, because a
+/// cluster that does not know a field such as `dry_run` would ignore it, and deploy.
 package struct PlanPayload: Codable, Sendable {
     package var of: CommandType
 

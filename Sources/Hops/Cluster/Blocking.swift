@@ -41,9 +41,7 @@ func translated(_ error: any Error) -> any Error {
             error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, message, hint: error.hint)
     }
     guard let error = error as? CLIError else { return error }
-    // Released wording: daemons up to 0.3.0 send no cause, and those before pass on SwiftNIO's description.
-    let signs: [String] = ["cannot connect to `", "SingleConnectionFailure", "NIOConnectionError"]
-    if error.cause == .nodeUnreachable || signs.contains(where: { error.message.containsBytes($0) }) {
+    if error.cause == .nodeUnreachable {
         return HopsError(
             .unreachable, "a node of the cluster accepts no connection",
             hint: "try again in a moment; `hops cluster pods` shows the state of the pods")

@@ -58,8 +58,7 @@ public struct Commit: Codable, Hashable, Sendable {
     public var rows: Int64
     public var bytes: Int64
     public var time: Timestamp
-    /// Nil in the replies of older servers.
-    public var kind: Kind?
+    public var kind: Kind
 
     public init(id: Int64, rows: Int64, bytes: Int64, time: Timestamp, kind: Kind) {
         (self.id, self.rows, self.bytes, self.time, self.kind) = (id, rows, bytes, time, kind)

@@ -14,7 +14,7 @@ extension OnlineRow {
     enum Version {
         case row(eventTime: Int64, object: Value)
         case absent
-        /// The group must be loaded again: its list has ended, or version 0.3.0 wrote the row.
+        /// The group must be loaded again: its list has ended, or an old row has none.
         case unknown
     }
 

@@ -84,7 +84,7 @@ extension StoreContext {
             let error = HopsError(
                 .invalid, "the event time `\(name)` is ambiguous: `\(low)` is a date or a count of time since 1970",
                 hint: "add --time-unit \(unit.rawValue) for a date, or --time-unit s or ms for a count")
-            // Earlier versions accepted such numbers, and the loaders of those groups must keep working.
+            // A group may already have such numbers, and its loaders must keep working.
             guard group.type == .stored, group.id != 0, try isAlways(unit, in: "(\(relation(of: group)))") else {
                 throw error
             }

@@ -46,9 +46,9 @@ public struct TrainingDataset: StoredRecord {
     public var readTime: Timestamp
     /// The table of labels that the rows are for. Nil for the rows of the view's first group.
     public var entities: EntityTable?
-    /// The rules that give its rows. Nil for those of version 0.3.0.
+    /// The rules that give its rows. Nil in old records.
     public var rules: Int? = 2
-    /// When the statistics were computed. Nil if version 0.3.0 did that.
+    /// When the statistics were computed. Nil in old records.
     public var fitted: Timestamp?
     public var seed: Int64 = 0
     public var splits: [Split] = []
@@ -96,14 +96,14 @@ extension FeatureStore {
     }
 
     /// The dataset whose statistics a read uses if it names none. It is the first one that was computed, so that
-    /// later ones do not change what existing callers get. Version 0.3.0 used the newest, and its datasets still do.
+    /// later ones do not change what existing callers get.
     public func defaultDataset(of view: FeatureView) throws -> TrainingDataset? {
         guard view.transformations.needsStatistics else { return nil }
         let computed = try datasets(of: view).filter { $0.statistics != nil }
         func rank(_ dataset: TrainingDataset) -> (Int, Int64) {
             (dataset.numRows == 0 ? 1 : 0, dataset.fitted?.microseconds ?? 0)
         }
-        return computed.last { $0.fitted == nil } ?? computed.min { rank($0) < rank($1) }
+        return computed.oldDefault ?? computed.min { rank($0) < rank($1) }
     }
 
     /// The statistics for a view's transformations, with a warning if the caller may have meant a newer dataset.

@@ -91,10 +91,10 @@ public struct VectorsReply: Codable, Sendable {
     /// The indexes of the entries for which no group has a valid row, or for which an INNER join fails.
     public var missing: [Int]
     /// Those of `missing` that training data cannot have, which a deployment rejects. The others only lack rows in
-    /// LEFT joins. Older servers send neither this nor `time`.
-    public var unknown: [Int]?
+    /// LEFT joins.
+    public var unknown: [Int]
     /// The time that windows and TTLs count back from.
-    public var time: Timestamp?
+    public var time: Timestamp
     public var warnings: [String]?
     /// The types of the features, which JSON cannot express.
     public var columns: [Field]?

@@ -21,13 +21,6 @@ ENTRIES_MAX = 10000
 EXACT_DECODER = json.JSONDecoder(parse_float=str)
 
 
-def model_inputs(result: Record) -> list[str]:
-    if "inputColumns" not in result:
-        hint = "upgrade hops to the version of this client"
-        raise HopsError("invalid", "this version of hops does not report a model's inputs", hint)
-    return list(result["inputColumns"])
-
-
 class FeatureView:
     """A version of a feature view. `info` is its record.
 
@@ -169,7 +162,7 @@ class FeatureView:
         result = reply["result"]
         table = tables.download(self._connection, result)
         if spine is not None and not with_spine:
-            table = table.select(model_inputs(result) + result["labelColumns"])
+            table = table.select(result["inputColumns"] + result["labelColumns"])
         return tables.to_frame(table, dataframe_type)
 
     def create_training_data(
@@ -356,9 +349,9 @@ class TrainingDataset:
         y has `labels`, or else the labels of the dataset and all columns that are computed from them.
         """
         result = self._rows(split, names(labels))
-        inputs, targets = model_inputs(result), result["labelColumns"]
+        inputs, targets = result["inputColumns"], result["labelColumns"]
         table = tables.download(self._view._connection, result)
-        # Up to 0.4.0, a function of a label and a feature could drop the feature.
+        # In an old dataset, a function of a label and a feature may have dropped the feature.
         if missing := set(inputs) - set(table.column_names):
             command = f"hops td compute {self._view.name} {self._view.version} --td-version {self.version}"
             raise HopsError("invalid", f"the dataset lacks the input `{min(missing)}`", f"run `{command}`")

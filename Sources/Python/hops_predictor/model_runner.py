@@ -210,7 +210,7 @@ class Features:
         features = store.call(f"/v1/models/{model['name']}/features", version=model["version"])
         self.keys: list[str] = features["keys"] + [value["name"] for value in features.get("requestValues", [])]
         self.types: dict[str, str] = {column["name"]: column["type"] for column in features["columns"]}
-        self.names: list[str] = features.get("inputColumns", list(self.types))
+        self.names: list[str] = features["inputColumns"]
         self.warnings: list[str] = []
         types = self.types | {value["name"]: value["type"] for value in features.get("requestValues", [])}
         self.real_keys = [name for name in self.keys if types.get(name) in ("float", "double")]
@@ -245,7 +245,7 @@ class Features:
             # A double cannot hold all digits of a decimal.
             text = b"".join(self.store.chunks(f"{self.path}/vectors", request))
             reply = json.loads(text, parse_float=decimal.Decimal)
-            if unknown := reply.get("unknown", reply["missing"]):
+            if unknown := reply["unknown"]:
                 entry = json.dumps(entries[start + unknown[0]], default=plain)
                 raise Failure(404, f"the online store has no features for {entry}")
             # A feature can get a wider type while the deployment runs.

@@ -52,7 +52,7 @@ extension HubTransaction {
                 .conflict,
                 "cluster \(Validation.shown(target.name)) (version \(target.version ?? "unknown")) does not support the "
                     + "command `\(type)`",
-                hint: "upgrade it to 0.4.0 or later, and check with `hivemind-fleet ls` that it is connected")
+                hint: "upgrade it, and check with `hivemind-fleet ls` that it is connected")
         }
         return target
     }

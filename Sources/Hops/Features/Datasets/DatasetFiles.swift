@@ -24,7 +24,7 @@ struct DatasetComputation {
     /// Checks the filter and the times against the view.
     init(_ dataset: TrainingDataset, of view: FeatureView, plan: JoinPlan) throws {
         var plan = plan
-        plan.usesOldRules = dataset.rules == nil
+        plan.usesOldRules = dataset.usesOldRules
         for table in plan.tables.indices {
             plan.tables[table].ttlSeconds = plan.tables[table].ttlSeconds(at: dataset.readTime)
         }

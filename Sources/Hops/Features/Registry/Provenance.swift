@@ -11,8 +11,8 @@ public struct ModelFeatures: Codable, Sendable {
     public var requestValues: [Field]?
     /// The features of a vector, after the transformations.
     public var columns: [Field]
-    /// The columns that the model gets. The labels of its dataset are not among them. Nil from a server of 0.4.0.
-    public var inputColumns: [String]?
+    /// The columns that the model gets. The labels of its dataset are not among them.
+    public var inputColumns: [String]
 }
 
 extension RegisteredModel {

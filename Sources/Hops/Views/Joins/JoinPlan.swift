@@ -63,7 +63,7 @@ public struct JoinPlan: Hashable, Sendable {
     /// Step `i` joins table `i + 1`.
     public var steps: [JoinStep]
     public var columns: [PlanColumn]
-    /// Gives the rows of version 0.3.0, so that its datasets keep their values: a join finds a row in each partition,
+    /// Gives the rows that old datasets have, so that they keep their values: a join finds a row in each partition,
     /// the newest row can be in the future, and a filter takes NaN for the greatest number.
     public var usesOldRules = false
 

@@ -9,7 +9,7 @@ struct PythonCall: Sendable {
     private let key = Files.randomName()
     private let definition: Value
 
-    /// - Parameter usesOldRules: passes columns as version 0.3.0 did, so that its datasets keep their values.
+    /// - Parameter usesOldRules: see `TrainingDataset.usesOldRules`.
     init(_ item: Transformation, _ all: TransformationStatistics, usesOldRules: Bool = false) throws {
         let statistics = try zip(item.definition.inputs, item.inputs)
             .filter { item.definition.statistics.contains($0.0) }

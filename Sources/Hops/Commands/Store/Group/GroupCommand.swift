@@ -98,7 +98,7 @@ struct GroupCommits: ParsableCommand {
     func run() throws {
         let commits = try global.client().call(GroupOperations.commits, target.reference)
         try global.output.list(commits, ["COMMIT", "TIME", "ROWS", "BYTES", "KIND"]) {
-            ["\($0.id)", "\($0.time)", "\($0.rows)", "\($0.bytes)", $0.kind?.rawValue ?? ""]
+            ["\($0.id)", "\($0.time)", "\($0.rows)", "\($0.bytes)", $0.kind.rawValue]
         }
     }
 }

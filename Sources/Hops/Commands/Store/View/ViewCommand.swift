@@ -98,7 +98,6 @@ struct ViewCreate: ParsableCommand {
         (request.version, request.description) = (version, description)
         (request.joins, request.transformations) = (joins.join, transform)
         (request.features, request.labels) = (features, labels)
-        // An older server rejects these keys.
         (request.windows, request.requestValues) = (
             window.isEmpty ? nil : window, requestValues.isEmpty ? nil : requestValues
         )
