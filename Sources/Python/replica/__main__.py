@@ -41,7 +41,7 @@ def main(command: str, *words: str) -> None:
 
         sys.exit(await_archive(os.path.basename(words[0]), None))
     elif command == "wal":
-        from .basebackups import fetch
+        from .migration import fetch
 
         fetch(*words)
     elif command == "psql":

@@ -166,7 +166,6 @@ class Bucket:
         if "url" in self.keys:
             fields = [{"name": name, "value": value} for name, value in query.items()]
             request = {"method": method, "key": key, "query": fields, "digest": digest, "headers": described}
-            # A daemon of 0.4.0 neither signs nor returns `described`, so the request then goes without them.
             signed = dict(ask_daemon(self.keys | {"request": request})["headers"])
         else:
             signed = self.signed(method, path, text, described, digest)

@@ -19,7 +19,7 @@ from .settings import START_MAX, is_disk_full, now
 Json = dict[str, Any]
 # Seconds after a renewal was sent. The operator waits `DatabaseKeeper.shortLeaseMilliseconds` after it has arrived.
 DEMOTE_AFTER, FENCE_AFTER, LEASE = 4.5, 5.4, 6
-# The lease of a primary with tools before 0.5.0.
+# The lease of a primary with old tools, which runs until the update of its tools has replaced it.
 OLD_LEASE = 9
 log = logging.getLogger(__name__)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A pgBackRest repository in a bucket, together with the backups that `basebackups.py` reads there."""
+"""A pgBackRest repository in a bucket, together with the backups that `migration.py` reads there."""
 
 import contextlib
 import json
@@ -11,7 +11,7 @@ import threading
 from collections import defaultdict
 from pathlib import Path
 
-from . import basebackups, relay, wal
+from . import migration, relay, wal
 from .bucket import Bucket, Missing
 from .link import Json
 from .server import execute
@@ -153,7 +153,7 @@ class PgBackRest:
 
     def backups(self, needed: str = "") -> list[Json]:
         """The backups of all stanzas, oldest first. Fails if it cannot read a stanza whose name starts with `needed`."""
-        found = [] if self.bucket.password else basebackups.backups(self.bucket)
+        found = [] if self.bucket.password else migration.backups(self.bucket)
         # `info` tests each lock by taking it for a moment.
         with CREATING[self.file.stem]:
             stanzas = json.loads(self.execute("--output=json", "info"))
@@ -185,7 +185,7 @@ class PgBackRest:
         """Those that lack files, or need a backup that does. The catalog lists them all the same."""
         sizes: dict[tuple[str, str], int] = {}
         described, lacking = set(), set()
-        for stanza in {backup["stanza"] for backup in backups if not basebackups.is_tar(backup)}:
+        for stanza in {backup["stanza"] for backup in backups if not migration.is_tar(backup)}:
             for name, size in self.bucket.sizes(f"backup/{stanza}").items():
                 label, _, file = name.partition("/")
                 if file.startswith("backup.manifest"):
@@ -194,8 +194,8 @@ class PgBackRest:
                     sizes[stanza, label] = sizes.get((stanza, label), 0) + size
         for backup in backups:
             key = (backup["stanza"], backup["label"])
-            if basebackups.is_tar(backup):
-                is_complete = basebackups.is_complete(self.bucket, backup)
+            if migration.is_tar(backup):
+                is_complete = migration.is_complete(self.bucket, backup)
             else:
                 is_complete = key in described and sizes.get(key, 0) >= backup["info"]["repository"]["delta"]
             if not is_complete:
@@ -209,24 +209,24 @@ class PgBackRest:
         ]
 
     def archive(self, stanza: str) -> dict[str, str]:
-        """The objects of a stanza's WAL, by file name. A database of 0.3.0 may have changed its format on the way."""
+        """The objects of a stanza's WAL, by file name. An old database may have changed its format on the way."""
         # A segment is stored as NAME-CHECKSUM.zst, and a history file as it is.
         paths = (f"archive/{stanza}/{name}" for name in self.bucket.names(f"archive/{stanza}"))
         found = {Path(path).name.partition("-")[0]: path for path in paths}
-        return found if self.bucket.password else basebackups.archive(self.bucket, stanza) | found
+        return found if self.bucket.password else migration.archive(self.bucket, stanza) | found
 
     def history(self, backup: Json, archive: dict[str, str], segment_bytes: int) -> wal.History:
         def read(name: str) -> str:
             if archive[name].startswith("archive/"):
                 return self.execute("repo-get", archive[name])
-            return basebackups.download(self.bucket, archive[name]).decode(errors="replace")
+            return migration.download(self.bucket, archive[name]).decode(errors="replace")
 
         return wal.History(set(archive), read, backup["archive"]["start"], segment_bytes)
 
     def unpack(self, backup: Json, target: Path, tablespaces: Path | None) -> None:
         """Only a test has a directory for `tablespaces`. Otherwise they get their original paths, which must be empty."""
-        if basebackups.is_tar(backup):
-            return basebackups.unpack(self.bucket, backup, target)
+        if migration.is_tar(backup):
+            return migration.unpack(self.bucket, backup, target)
         flags = [f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", processes(1 if tablespaces else 4)]
         # One page that was damaged before the backup must not cost all other data.
         flags += ["--no-checksum-page-error"]
@@ -242,7 +242,7 @@ class PgBackRest:
             steps.append((f"{TOOLS}/bin/pgbackrest {flags} archive-get %f %p", 1))
         if "wal" in formats:
             steps.append(
-                (basebackups.fetch_command(self.bucket, self.file.with_suffix(".json"), stanza), basebackups.ABSENT)
+                (migration.fetch_command(self.bucket, self.file.with_suffix(".json"), stanza), migration.ABSENT)
             )
         # PostgreSQL takes exit codes below 126 for the end of the archive. Only a missing file means that.
         return "".join(f"{step} && exit 0; [ $? = {absent} ] || exit 200; " for step, absent in steps) + "exit 1"

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from datetime import UTC, datetime
 from pathlib import Path
 
-from . import basebackups
+from . import migration
 from .archiver import Queue
 from .bucket import Bucket
 from .link import Json, Link
@@ -44,7 +44,7 @@ def retention(rule: Json, backups: list[Json], at: float) -> tuple[int, list[str
     """
     if rule["keep"] != 7 or rule.get("keep_only"):
         return rule["keep"], []
-    fulls = [one for one in reversed(backups) if one["type"] == "full" and not basebackups.is_tar(one)]
+    fulls = [one for one in reversed(backups) if one["type"] == "full" and not migration.is_tar(one)]
     days = [int(seconds // 86400) for seconds in [at, *(one["timestamp"]["stop"] for one in fulls)]]
     kept = set(range(7))
     for periods, count in (days, 7), ([(day + 3) // 7 for day in days], 4):
@@ -160,7 +160,7 @@ class Target:
         if own is None or is_requested or now() > self.check_at:
             own = self.check(self.open())
         entry, timeline = self.entry, self.link.report.get("timeline") or 0
-        fulls = [one["timestamp"]["stop"] for one in own if one["type"] == "full" and not basebackups.is_tar(one)]
+        fulls = [one["timestamp"]["stop"] for one in own if one["type"] == "full" and not migration.is_tar(one)]
         if is_new_primary := bool(own) and int(own[-1]["archive"]["stop"][:8], 16) < timeline:
             self.check(self.open())
         if not fulls or is_requested or is_due(entry, fulls[-1]):
@@ -201,10 +201,10 @@ class Target:
         repository.bucket.check()
         if self.incomplete and not before:
             self.fault = f"files of the backup {max(self.incomplete)} are missing; a new backup is in progress"
-        is_expiring = sum(one["type"] == "full" and not basebackups.is_tar(one) for one in before) >= keep
+        is_expiring = sum(one["type"] == "full" and not migration.is_tar(one) for one in before) >= keep
         # pgBackRest counts the incomplete backups too. A backup in the old format needs the WAL before its first one.
         keep += sum(label.endswith("F") for label in self.incomplete)
-        keep += not is_expiring and any(map(basebackups.is_tar, before))
+        keep += not is_expiring and any(map(migration.is_tar, before))
         with ONE_BACKUP:
             self.is_bridging, self.queue.has_hole = self.queue.has_hole, False
             try:
@@ -228,9 +228,9 @@ class Target:
         """The backups from before a restore, or in the old format, expire together with the first backup after them."""
         current = self.link.report["epoch"]
         earlier = [one for one in found if data_id(one) == self.link.state["id"] and epoch(one) <= current]
-        for stanza, is_tar in {(one["stanza"], basebackups.is_tar(one)) for one in earlier}:
+        for stanza, is_tar in {(one["stanza"], migration.is_tar(one)) for one in earlier}:
             if is_tar:
-                basebackups.delete(repository.bucket, stanza)
+                migration.delete(repository.bucket, stanza)
             elif stanza != repository.stanza:
                 repository.delete(stanza)
 

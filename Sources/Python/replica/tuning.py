@@ -114,7 +114,7 @@ class Tuning:
         return record
 
     def copy_from_primary(self) -> None:
-        """WAL does not carry ALTER SYSTEM. A primary of release 0.3.0 announces no digest, so it is asked regularly."""
+        """WAL does not carry ALTER SYSTEM. A primary with old tools announces no digest, so it is asked regularly."""
         own = self.configuration.altered()
         if self.record(self.link.state.get("holder")).get("altered") == digest(own):
             return self.after_replacement(own)

@@ -27,9 +27,6 @@ static const struct {
     {"backups.py", (const unsigned char[]){
 #embed "../../../../Python/replica/backups.py"
     , 0}},
-    {"basebackups.py", (const unsigned char[]){
-#embed "../../../../Python/replica/basebackups.py"
-    , 0}},
     {"bucket.py", (const unsigned char[]){
 #embed "../../../../Python/replica/bucket.py"
     , 0}},
@@ -47,6 +44,9 @@ static const struct {
     , 0}},
     {"link.py", (const unsigned char[]){
 #embed "../../../../Python/replica/link.py"
+    , 0}},
+    {"migration.py", (const unsigned char[]){
+#embed "../../../../Python/replica/migration.py"
     , 0}},
     {"pgbackrest.py", (const unsigned char[]){
 #embed "../../../../Python/replica/pgbackrest.py"
