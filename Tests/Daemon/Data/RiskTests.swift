@@ -114,6 +114,19 @@ import Testing
         #expect(!risk.unprotected)
     }
 
+    @Test func `a lost database gets a restore in its namespace, unless one is running`() throws {
+        var view = DatabaseView(try DatabaseSpec().service(named: "db"), of: ObjectKey(namespace: "team", name: "db"))
+        view.lost = true
+        func commands(isRecovering: Bool) -> [String]? {
+            let risk = facts.database(view, files: [], isRecovering: isRecovering).risk(of: [], down: [])
+            return AppRisk.all([risk].compactMap(\.self)).first?.actions?.map(\.command)
+        }
+        expectEqual(commands(isRecovering: false), ["hivemind database restore db --namespace team"])
+        expectEqual(commands(isRecovering: true), nil)
+        view.job = DatabaseView.Job(id: 1, kind: .restore)
+        expectEqual(commands(isRecovering: false), nil)
+    }
+
     @Test func `a database loses commits with its primary only without a synchronous standby`() throws {
         let safe = try #require(try database(synchronous: true, backupAt: 960_000).risk(of: [], down: []))
         expectEqual(safe.ifNodeDies.amount, .nothing)

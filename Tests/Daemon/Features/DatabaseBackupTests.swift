@@ -75,7 +75,7 @@ import Testing
         let view = scene.view
         expectEqual(scene.state.lost, .detected)
         expectEqual(view.status, .unavailable)
-        expectEqual(view.problems.first?.hint?.contains("database restore db"), true)
+        expectEqual(view.problems.first?.actions?.map(\.action), ["database.restore"])
         #expect(throws: Problem.self) { try scene.state.requestClusterBackup(view) }
         scene.hear(2, hasData: true)
         expectEqual(scene.state.lost, nil)

@@ -196,7 +196,7 @@ import Testing
     @Test func `deploys of images that cannot run the data are rejected`() throws {
         var scene = Scene()
         func rejects(_ image: DatabaseImage, over present: DatabaseImage) -> Bool {
-            (try? scene.state.check(image, replacing: present, name: "db")) == nil
+            (try? scene.state.check(image, replacing: present, of: ObjectKey(name: "db"))) == nil
         }
         #expect(rejects(Scene.new, over: Scene.old) && !rejects(Scene.image("team/postgres:2"), over: Scene.old))
         try scene.advance(to: .finished)
@@ -253,7 +253,7 @@ import Testing
         try scene.ask(DatabaseUpgradeRequest(image: Scene.new.name))
         expectEqual(scene.state, before)
         #expect(throws: Problem.self) { try scene.ask(DatabaseUpgradeRequest(image: "postgres:17")) }
-        #expect(throws: Problem.self) { try before.check(Scene.old, replacing: Scene.old, name: "db") }
+        #expect(throws: Problem.self) { try before.check(Scene.old, replacing: Scene.old, of: ObjectKey(name: "db")) }
         try scene.ask(DatabaseUpgradeRequest(undo: true))
         expectEqual(scene.phase, .failed)
     }

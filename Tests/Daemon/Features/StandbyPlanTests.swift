@@ -76,7 +76,7 @@ import Testing
             let service: ServiceRow = try #require(try view.services(of: key).first)
             let waiting: Reason? = Scheduler(try ClusterPicture(view), now: clock.wall).refusal(of: service)
             let reasons: [Reason?] = [try VolumeRecovery.reason(lost, in: view, now: clock.wall), waiting]
-            return reasons.flatMap { FixAction.all(in: $0?.hint) ?? [] }.map(\.action).filter { $0.hasPrefix("volume") }
+            return reasons.flatMap { $0?.actions ?? [] }.map(\.action).filter { $0.hasPrefix("volume") }
         }
     }
 
@@ -99,6 +99,18 @@ import Testing
         let file = VolumeBackupFile(at: at, path: path, node: "n2", bytes: 1)
         try apply(.putBackupPlace(PutBackupPlace(volume: key, place: "/b", file: file)))
         try expectEqual(offered(), ["volume.failover", "volume.restore"])
+    }
+
+    @Test func `a restore is offered only for the volume of a group that has lost its directory`() throws {
+        try plan { group, _ in group.edit { $0.copy = nil } }
+        let lost = ObjectKey(name: "b")
+        let id: DataID = try #require(try state.read { try $0.volume(lost)?.data?.id })
+        for finding: RecordVolumeData.Finding in [.found(id: id), .lost(fault: .missing)] {
+            let version: UInt64 = try #require(try state.read { try $0.volume(lost)?.version })
+            try apply(.recordVolumeData(RecordVolumeData(volume: lost, version: version, finding: finding)))
+        }
+        let views = try state.read { try StandbyGroup(of: key, $0).views($0, clocks: [:], now: clock.wall) }
+        expectEqual(views[0].alert?.actions?.map(\.command), ["hivemind volume restore b --from latest"])
     }
 
     @Test func `a group that is too large gets no standbys, and a tenant gets a share of them`() throws {

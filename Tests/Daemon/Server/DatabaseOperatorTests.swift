@@ -14,7 +14,7 @@ import Testing
             try await server.expect([("PUT", "/v1/quotas/default", #"{"tasks":1}"#, 201)])
             let answer = try await server.request("PUT", "/v1/databases/db", body: "{}")
             #expect(answer.status >= 400 && answer.text.contains("quota"), "\(answer.text)")
-            let states = RecordType<ObjectKey, NoValue>("database", coding: .snakeCase, level: .level6)
+            let states = RecordType<ObjectKey, NoValue>("database", coding: .snakeCase)
             #expect(try await server.node.backend.state.read { try $0.keys(states).isEmpty })
             try await server.expect([("GET", "/v1/secrets/db.password", "", 404)])
         }
@@ -48,7 +48,7 @@ import Testing
             try await eventually("the resource owns the app") {
                 try await backend.state.read { try !$0.ownedApps(namespace: key.namespace).isEmpty }
             }
-            let wrong = RecordType<ObjectKey, [Int]>("database", coding: .snakeCase, level: .level6)
+            let wrong = RecordType<ObjectKey, [Int]>("database", coding: .snakeCase)
             let volume = try #require(try await backend.state.read { try $0.keys(wrong).first })
             try await server.node.write(.changeRecords(ChangeRecords([try wrong.put(volume, [1])])))
             try await eventually("the operator has failed twice") {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIModel
 package import Model
 
 /// The greatest losses among the volumes, databases, directories and images of one app.
@@ -53,7 +52,7 @@ package struct AppRisk: Hashable, Codable, Sendable {
         worstSeconds = limits.count == stored.count ? limits.max() : nil
         let warned: DataRisk? = ordered.first { $0.warning != nil }
         warning = warned.map { "\($0.subject): \($0.warning ?? "")" }
-        hint = ([warned, all, one].compactMap(\.self) + ordered).map(\.hint).first { !$0.isEmpty } ?? ""
-        actions = FixAction.all(in: hint)
+        let advising: DataRisk? = ([warned, all, one].compactMap(\.self) + ordered).first { !$0.hint.isEmpty }
+        (hint, actions) = (advising?.hint ?? "", advising?.actions)
     }
 }

@@ -87,7 +87,7 @@ package struct ClusterBackupRequest: Hashable, Codable, Sendable {
         rule.keepOnly = BackupRetention.keepOnly(for: keep ?? old?.retention.chosen)
         if let schedule {
             do throws(Problem) { rule.schedule = try Validation.cronExpression(schedule) } catch {
-                throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
+                throw Problem(.badRequest, error.detail, advice: error.advice).at("schedule")
             }
         } else if let old, old.schedule != nil, old.target.url != chosen.url {
             throw Problem(

@@ -115,7 +115,6 @@ package struct ClusterRestoreView: Hashable, Codable, Sendable {
     package var startedAt: Timestamp?
     package var finishedAt: Timestamp?
     package var items: [Item]
-    /// Nil before version 0.5.0.
     package var apps: [App]?
     /// Whether this cluster has become the owner of the target, and backs up to it.
     package var ownsTarget: Bool = false

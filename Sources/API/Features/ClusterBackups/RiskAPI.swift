@@ -14,17 +14,21 @@ package struct RiskReport: Hashable, Codable, Sendable {
         package var code: String
         package var message: String
         package var hint: String
+        /// The commands in `hint`.
+        package var actions: [FixAction]?
 
-        package init(_ code: String, _ message: String, hint: String) {
-            (self.code, self.message, self.hint) = (code, message, hint)
+        package init(_ code: String, _ message: String, advice: Hint) {
+            (self.code, self.message, hint, actions) = (code, message, advice.text, advice.actions)
         }
+
+        package var advice: Hint { Hint(text: hint, actions: actions) }
     }
 
     /// The volumes, databases and images, the greatest loss first.
     package var items: [DataRisk]
     /// The cluster's own state. Nil in the report for one namespace or one node.
     package var state: DataRisk?
-    /// The items by app, the greatest loss first. Nil before version 0.5.0.
+    /// The items by app, the greatest loss first.
     package var apps: [AppRisk]?
     /// The risks of the cluster as a whole.
     package var warnings: [Warning]?
@@ -72,6 +76,8 @@ package struct DataRisk: Hashable, Codable, Sendable {
     package var risk: String = ""
     /// The command that closes the gap; empty if there is no gap.
     package var hint: String = ""
+    /// The commands in `hint`.
+    package var actions: [FixAction]?
     /// The node that the request names, or else the node whose loss costs most.
     package var node: String?
     package var ifNodeDies: Loss
@@ -92,6 +98,11 @@ package struct DataRisk: Hashable, Codable, Sendable {
     package init(_ kind: Kind, _ key: ObjectKey, ifNodeDies: Loss, ifAllDie: Loss) {
         (self.kind, namespace, name) = (kind, key.namespace, key.name)
         (self.ifNodeDies, self.ifAllDie) = (ifNodeDies, ifAllDie)
+    }
+
+    package var advice: Hint {
+        get { Hint(text: hint, actions: actions) }
+        set { (hint, actions) = (newValue.text, newValue.actions) }
     }
 
     /// Such as "volume `team/data`".

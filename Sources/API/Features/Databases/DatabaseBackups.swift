@@ -117,10 +117,10 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
 
     package func rule(replacing old: DatabaseBackupRule?) throws(Problem) -> DatabaseBackupRule {
         guard let chosen = try Problem.at("repository", repository?.validated()) ?? old?.repository else {
+            let now: FixAction = FixAction(.clusterBackup, options: [("now", "")])
             throw Problem(
                 .badRequest, "the database has no backup destination",
-                hint: "add --to s3://BUCKET/PREFIX --credentials SECRET; for the cluster's target, run "
-                    + "`hivemind cluster backup --now`"
+                advice: "add --to s3://BUCKET/PREFIX --credentials SECRET; for the cluster's target, run `\(now)`"
             ).at("repository.url")
         }
         var rule: DatabaseBackupRule = old ?? DatabaseBackupRule(repository: chosen, everySeconds: 86_400, keep: 7)
@@ -130,7 +130,7 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
         rule.testSchedule = testSchedule ?? rule.testSchedule
         if let testSchedule, testSchedule != DatabaseBackupRule.noTests {
             do throws(Problem) { _ = try Validation.cronExpression(testSchedule) } catch {
-                throw Problem(.badRequest, "invalid test schedule: \(error.detail)", hint: error.hint).at(
+                throw Problem(.badRequest, "invalid test schedule: \(error.detail)", advice: error.advice).at(
                     "test_schedule")
             }
         }
@@ -157,7 +157,7 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
         }
         let text: String
         do throws(Problem) { text = try Validation.cronExpression(schedule) } catch {
-            throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
+            throw Problem(.badRequest, error.detail, advice: error.advice).at("schedule")
         }
         let timed = DatabaseBackupRule(
             repository: rule.repository, schedule: text, zone: zone ?? rule.zone, keep: rule.keep)

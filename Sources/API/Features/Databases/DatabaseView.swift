@@ -20,7 +20,7 @@ package struct DatabaseView: Hashable, Codable, Sendable {
         package var state: String = "unknown"
         package var timeline: Int?
         package var lagBytes: Int64?
-        /// True if it may still run the Patroni and pgBackRest of release 0.3.0.
+        /// True if it may still run old tools, which do not report their version.
         package var hasOldTools: Bool?
         /// The major version of PostgreSQL in its image.
         package var version: Int?
@@ -91,7 +91,7 @@ package struct DatabaseView: Hashable, Codable, Sendable {
     package var dataId: String?
     /// True if its data should exist, but no replica has it. It then waits for a restore.
     package var lost: Bool?
-    /// Its own bucket first, then the cluster's target. Older nodes leave it out.
+    /// Its own bucket first, then the cluster's target.
     package var targets: [DatabaseTarget]?
     /// The latest one.
     package var verification: DatabaseVerification?
@@ -123,6 +123,17 @@ package struct DatabaseView: Hashable, Codable, Sendable {
     package func memberName(_ replica: Int) -> String { (app == service ? app : "\(app)/\(service)") + ".\(replica)" }
 
     /// - Parameter word: the name or number of a replica, its task or its node.
+    package var key: ObjectKey { ObjectKey(namespace: namespace, name: name) }
+    package var appKey: ObjectKey { ObjectKey(namespace: namespace, name: app) }
+    /// Its service, as the argument of `app scale` or `app restart`.
+    package var serviceKey: ObjectKey {
+        ObjectKey(namespace: namespace, name: app == service ? app : "\(app)/\(service)")
+    }
+    package var infoCommand: String { "hivemind database info \(key.argument)" }
+    package var whyCommand: String { "hivemind why \(appKey.argument)" }
+
+    package func logsCommand(of source: String) -> String { "hivemind logs \(source)\(key.namespaceFlag)" }
+
     package func member(_ word: String) throws(Problem) -> Member {
         let matching: [Member] = members.filter {
             [$0.name, "\($0.replica)", "\(service).\($0.replica)", $0.node, $0.task?.raw].contains(word)

@@ -7,7 +7,7 @@ package import Store
 /// The default hub. The record's sealed part is the token.
 package struct HubSettings: Hashable, Codable, Sendable {
     package static let record: RecordType<NoKey, HubSettings> = RecordType(
-        "hub", namePrefix: "settings", coding: .snakeCase, level: .level6)
+        "hub", namePrefix: "settings", coding: .snakeCase)
     package static let syncMillisecondsMin: Int64 = 60_000
 
     package var endpoint: String
@@ -37,7 +37,7 @@ package struct HubSettings: Hashable, Codable, Sendable {
 /// The most downloaded models of a hub. They are replicated, so that every node can list and search them.
 package struct HubTopModels: Hashable, Codable, Sendable {
     package static let record: RecordType<NoKey, HubTopModels> = RecordType(
-        HubSettings.record.kind, namePrefix: "top", coding: .snakeCase, level: .level6)
+        HubSettings.record.kind, namePrefix: "top", coding: .snakeCase)
     package static let tasks: [String] = ["text-generation", "sentence-similarity", "text-ranking"]
     package static let countMaxPerTask: Int = 50
 

@@ -8,7 +8,7 @@ package import Sessions
 package enum ModelCall: NodeCall {
     /// Opens a session that reads a file of a model in a volume there, from a place on.
     case openWeights(WeightsFile, of: ObjectKey, at: Int64)
-    /// Files of models. From feature level 5 on.
+    /// Files of models.
     case weights(WeightsCall)
 
     package struct Answer: SessionAnswer {

@@ -15,7 +15,7 @@ package enum WeightsCall: Codable, Sendable {
     case token(ObjectKey)
     /// What a hub answered there last.
     case recall(HubCatalogue.Question)
-    /// The token in the hub settings, from a node that holds the cluster key. From feature level 6 on.
+    /// The token in the hub settings, from a node that holds the cluster key.
     case storedToken
 }
 
@@ -55,7 +55,8 @@ struct WeightsResponder: Sendable {
             }
             guard isHere else {
                 throw Problem(
-                    .conflict, "volume `\(volume)` does not have all files of its model", hint: "hivemind model ls")
+                    .conflict, "volume `\(volume)` does not have all files of its model",
+                    hint: "hivemind model ls\(volume.namespaceFlag)")
             }
             try desk.want(volume)
             return ModelCall.Answer()

@@ -128,7 +128,7 @@ package struct WeightsKeeper: NodeLoop {
 
     package static func reason(of error: any Error) -> Reason {
         if let problem = error as? Problem, problem.code == .noSpace {
-            return Reason(.noSpace, problem.detail, hint: problem.hint)
+            return Reason(.noSpace, problem.detail, advice: problem.advice)
         }
         return VolumeCopy.fault(error)
     }
@@ -300,7 +300,8 @@ package struct WeightsKeeper: NodeLoop {
                         .digestMismatch,
                         "\(damaged.count) of \(plural(weights.files.count, "file")) "
                             + "\(damaged.count == 1 ? "is" : "are") corrupt or missing: \(names)",
-                        hint: "hivemind model install \(weights.source.model) --name \(row.weights)"))
+                        hint: "hivemind model install \(weights.source.model) --name \(row.weights)"
+                            + row.key.namespaceFlag))
             }
         } catch {
             let reason = Self.reason(of: error)

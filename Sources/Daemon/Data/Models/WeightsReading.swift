@@ -46,7 +46,9 @@ struct WeightsReading: Sendable {
     }
 
     private static func absent(_ file: WeightsFile, _ volume: ObjectKey) -> Problem {
-        Problem(.conflict, "volume `\(volume)` does not have `\(file.path)`", hint: "hivemind model ls")
+        Problem(
+            .conflict, "volume `\(volume)` does not have `\(file.path)`",
+            hint: "hivemind model ls\(volume.namespaceFlag)")
     }
 }
 

@@ -185,7 +185,7 @@ package struct BackupPlaces: Sendable {
         let secret = ObjectKey(namespace: volume.namespace, name: access.credentials)
         var client = try BucketClient(
             try BucketPlace(place), access, try BucketCredentials(try await open(secret), of: secret))
-        client.namespace = volume.namespace
+        (client.namespace, client.secret) = (volume.namespace, secret)
         return client
     }
 
@@ -212,8 +212,7 @@ package struct BackupPlaces: Sendable {
         guard let access = access ?? known else {
             throw Problem(
                 .notFound, "the credentials for `\(place)` are no longer configured",
-                hint: "add --credentials to the command: hivemind volume restore \(volume.argument) --from "
-                    + "\(place)/FILE")
+                hint: "add --credentials SECRET to the command")
         }
         return access
     }
@@ -238,7 +237,7 @@ package struct BackupPlaces: Sendable {
         guard let row else {
             throw Problem(
                 .notFound, "secret `\(secret)` with the backup credentials does not exist",
-                hint: "create it: hivemind secret set \(secret.argument)")
+                advice: "create it: \(FixAction(.secretSet, secret))")
         }
         do {
             return try await seal.open(

@@ -167,7 +167,7 @@ extension StateView {
         if let move = try volumeMove(of: key), !move.phase.isOver {
             throw Problem(
                 .conflict, "volume `\(key)` is being moved",
-                hint: "run `hivemind volume move \(key.name)` to see the progress")
+                hint: "run `hivemind volume move \(key.argument)` to see the progress")
         }
     }
 
@@ -182,8 +182,8 @@ extension StateView {
             let name: String = task.app.name
             throw Problem(
                 .conflict, "job `\(name)` \(task.goal == .run ? "" : "is still stopping and ")uses volume `\(key)`",
-                hint: task.goal == .run
-                    ? "wait until the job has ended, or cancel it: hivemind job cancel \(task.app.argument)"
+                advice: task.goal == .run
+                    ? "wait until the job has ended, or cancel it: \(FixAction(.jobCancel, task.app))"
                     : "try again in a few seconds")
         }
         guard let app = users.first?.app.name else { return }

@@ -5,11 +5,11 @@ internal import Workers
 
 extension Runtime {
     /// Opens the files of a volume or of its copy, within the share of the volume's namespace.
-    func openFiles(of key: ObjectKey, below directory: String, _ purpose: FilePurpose, sparse: Bool = false)
+    func openFiles(of key: ObjectKey, below directory: String, _ purpose: FilePurpose)
         async throws -> any ContainerSession
     {
         try await Worker.$share.withValue(key.namespace) {
-            try await openFiles(below: directory, purpose, sparse: sparse)
+            try await openFiles(below: directory, purpose, sparse: true)
         }
     }
 

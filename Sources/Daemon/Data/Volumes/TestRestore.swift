@@ -97,7 +97,7 @@ struct TestRestore: Sendable {
     }
 
     private func readBack(_ directory: String, of key: ObjectKey, complaint: String) async throws -> SummarizedSession {
-        let session = SummarizedSession(try await runtime.openFiles(of: key, below: directory, .read, sparse: true))
+        let session = SummarizedSession(try await runtime.openFiles(of: key, below: directory, .read))
         let result: Result<VolumeStream.Outcome, any Error>
         do {
             result = .success(try await VolumeStream.outcome(of: session))
@@ -109,10 +109,10 @@ struct TestRestore: Sendable {
     }
 
     private static func noRoom(for file: VolumeBackupFile, _ why: String) -> Problem {
-        Problem(
+        let prune: FixAction = FixAction(.systemPrune)
+        return Problem(
             .noSpace, "the volume's node does not have enough disk space for a test restore of `\(file.path)`: \(why)",
-            hint: "the backup itself may be fine; free disk space on that node: hivemind system df, hivemind "
-                + "system prune")
+            advice: "the backup itself may be fine; free disk space on that node: hivemind system df, \(prune)")
     }
 }
 

@@ -208,11 +208,7 @@ package struct VolumeBackupMaker: Service {
     {
         while !Task.isCancelled {
             do {
-                let row = try await state.read { view in
-                    // Below level 6 a volume has one schedule, whose target may have changed.
-                    try view.volumeBackup(
-                        of: made.volume, to: try view.meta().level >= .level6 ? made.rule.directory : nil)
-                }
+                let row = try await state.read { try $0.volumeBackup(of: made.volume, to: made.rule.directory) }
                 guard let row else { return }
                 var end = end
                 end.next = JobQueue.times(row.rule.schedule, zone: row.zoneRule, due: due, now: Clock.now()).next
@@ -227,8 +223,7 @@ package struct VolumeBackupMaker: Service {
     }
 
     private func propose(_ end: RecordVolumeBackup.End?, of row: VolumeBackupRow, due: Timestamp) async throws {
-        let place = try await state.read { try $0.meta().level >= .level6 } ? row.rule.directory : nil
-        let change = RecordVolumeBackup(volume: row.volume, due: due, end: end, place: place)
+        let change = RecordVolumeBackup(volume: row.volume, due: due, end: end, place: row.rule.directory)
         try await core.propose(.recordVolumeBackup(change), as: .duty("volume backups"), deadline: Self.deadline)
     }
 }

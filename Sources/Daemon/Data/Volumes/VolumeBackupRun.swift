@@ -62,7 +62,7 @@ struct VolumeBackupRun: Sendable {
                     let why = VolumeCopy.fault(error)
                     fault = Reason(
                         why.code, "the backup is complete, but the --after command failed: \(why.message)",
-                        hint: why.hint
+                        advice: why.advice
                     )
                 }
             }
@@ -70,7 +70,6 @@ struct VolumeBackupRun: Sendable {
         await shared.leave(key)
         do {
             let written = try result.get()
-            let level = try await state.read { try $0.meta().level }
             // Files that vanished while they were read must not pass for a backup.
             try await checkData(of: key, is: data)
             if case .stream(let file) = destination { try await file.finish() }
@@ -80,7 +79,7 @@ struct VolumeBackupRun: Sendable {
                 reason: fault)
             outcome.file.dataId = data
             outcome.consistency = written.consistency
-            if level >= .level7 { outcome.file.isConsistent = outcome.consistency?.isConsistent }
+            outcome.file.isConsistent = outcome.consistency?.isConsistent
             return outcome
         } catch {
             if case .stream(let file) = destination { await file.discard() }
@@ -198,7 +197,7 @@ struct VolumeBackupRun: Sendable {
         guard let task = running.first(where: { $0.writableVolumes.contains(key) }) ?? running.first else {
             throw Problem(
                 .conflict, "cannot run the backup command: app `\(tasks[0].app.name)` has no running container",
-                hint: "hivemind why app \(tasks[0].app.name)")
+                hint: "hivemind why app \(tasks[0].app.argument)")
         }
         return task
     }
@@ -244,7 +243,7 @@ struct VolumeBackupRun: Sendable {
             try Task.checkCancellation()
             throw Problem(
                 .timeout, "`\(shown)` timed out after 1 hour",
-                hint: "test the command in a shell: hivemind shell \(task.app.name)")
+                hint: "test the command in a shell: hivemind shell \(task.app.argument)")
         }
         guard outcome.code == 0 else {
             let text = await places.seal.filter(for: task.id, withVariables: true).hide(in: outcome.text)
@@ -252,7 +251,7 @@ struct VolumeBackupRun: Sendable {
                 .conflict,
                 "`\(shown)` exited with code "
                     + "\(outcome.code)\(text.isEmpty ? "" : ": \(text.prefix(500))")",
-                hint: "test the command in a shell: hivemind shell \(task.app.name)")
+                hint: "test the command in a shell: hivemind shell \(task.app.argument)")
         }
     }
 }

@@ -22,13 +22,13 @@ package enum VolumeBackupCall: Codable, Sendable {
     case look(ObjectKey)
     /// Whether one can be written.
     case check(ObjectKey, VolumeBackupOrder)
-    /// The backups in one place: those of the volume, or else all of its namespace. Needs feature level 6, like the next.
+    /// The backups in one place: those of the volume, or else all of its namespace.
     case search(ObjectKey, place: String, BucketAccess?)
     /// A session that makes the node the home of a volume that is lost or absent.
     case recover(ObjectKey, RecoverySource)
-    /// A session that gives the files of the volume as a tar stream: see `VolumeSnapshots.stream`. Needs feature level 7.
+    /// A session that gives the files of the volume as a tar stream: see `VolumeSnapshots.stream`.
     case stream(ObjectKey, freeze: Bool?)
-    /// Deletes backups from their targets. Needs feature level 7.
+    /// Deletes backups from their targets.
     case delete(ObjectKey, [VolumeBackupFile])
 }
 

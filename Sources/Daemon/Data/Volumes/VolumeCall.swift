@@ -14,13 +14,13 @@ package enum VolumeCall: NodeCall {
     case openVolume(ObjectKey, FilePurpose)
     /// What is in a directory of a volume there.
     case listFiles(ObjectKey, path: String)
-    /// The entries of a directory of that node. Nodes before 0.5.0 reject it.
+    /// The entries of a directory of that node.
     case listHostFiles(path: String)
     /// Copies all files of a volume of any node into a new one there. The session ends when that is over.
     case cloneVolume(ObjectKey, into: ObjectKey, freeze: Bool?)
     /// Backups of volumes there.
     case backups(VolumeBackupCall)
-    /// These three work on one file of a volume there, and need feature level 7.
+    /// These three work on one file of a volume there.
     case readVolumeFile(ObjectKey, path: String)
     case deleteVolumeFile(ObjectKey, path: String)
     /// Opens a session whose input becomes the file.

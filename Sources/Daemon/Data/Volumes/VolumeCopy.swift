@@ -112,7 +112,7 @@ package final class VolumeCopy: Sendable {
 
     package static func fault(_ error: any Error) -> Reason {
         if let unread = error as? VolumeStream.Unread { return fault(unread.problem) }
-        if let problem = error as? Problem { return Reason(.volumeFailed, problem.detail, hint: problem.hint) }
+        if let problem = error as? Problem { return Reason(.volumeFailed, problem.detail, advice: problem.advice) }
         if let error = error as? PeerError {
             return Reason(.volumeFailed, "the request to the other node failed: \(error.message)")
         }

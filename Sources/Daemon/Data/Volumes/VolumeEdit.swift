@@ -131,7 +131,7 @@ struct VolumeEdit: Sendable {
         Problem(
             number == ENOENT ? .notFound : [ENOSPC, EDQUOT].contains(number) ? .noSpace : .conflict,
             "cannot \(verb) \(title): \(String(cString: strerror(number)))",
-            hint: "list the files of the volume: hivemind volume ls-files \(volume.name)")
+            hint: "list the files of the volume: hivemind volume ls-files \(volume.argument)")
     }
 
     private final class Upload: ContainerSession {

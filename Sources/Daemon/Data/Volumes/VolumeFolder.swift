@@ -31,7 +31,7 @@ struct VolumeFolder: Sendable {
             Problem(
                 number == ENOENT ? .notFound : .conflict,
                 "cannot list \(Validation.shown(shown)) of volume `\(volume)`: \(String(cString: strerror(number)))",
-                hint: "list the files of the volume: hivemind volume ls-files \(volume.name)")
+                hint: "list the files of the volume: hivemind volume ls-files \(volume.argument)")
         }
         let top = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard top >= 0 else { throw failure(errno) }

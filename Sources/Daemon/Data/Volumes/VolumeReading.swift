@@ -16,9 +16,7 @@ struct VolumeReading: Sendable {
     /// - Parameter copy: a directory with a snapshot, which is read instead.
     func open(_ key: ObjectKey, _ purpose: FilePurpose, copy: String? = nil) async throws -> any ContainerSession {
         let path = try await path(of: key)
-        // Below level 6 the stream may go to a node that cannot read sparse files.
-        let sparse = try await state.read { try $0.meta().level } >= .level6
-        let session = try await runtime.openFiles(of: key, below: copy ?? path, purpose, sparse: sparse)
+        let session = try await runtime.openFiles(of: key, below: copy ?? path, purpose)
         // This node deletes nothing before its state says so: what is open now was never empty for that.
         do { try await check(key) } catch {
             await session.close()
@@ -42,7 +40,9 @@ extension StateView {
     /// - Throws: `notFound` when it is deleted, `conflict` when another node has it.
     func checkHome(of key: ObjectKey, is node: NodeID) throws {
         guard let volume = try volume(key), !volume.deleting else {
-            throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
+            throw Problem(
+                .notFound, "no volume `\(key)`",
+                hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
         }
         guard let home = volume.node, home != node else { return }
         throw Problem(

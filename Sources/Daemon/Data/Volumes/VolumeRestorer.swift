@@ -24,14 +24,9 @@ package final class VolumeRestorer: NodeLoop {
     private let log: Logger
     /// One restore at a time writes a volume's directory.
     private let claimed = Mutex<Set<ObjectKey>>([])
-    /// The volumes whose directories have restored files without a confirmed commit.
-    private let uncommitted: Mutex<[ObjectKey: RestoredFiles]> = Mutex([:])
+    /// The volumes whose directories have restored files without a confirmed commit, with the label of those files.
+    private let uncommitted: Mutex<[ObjectKey: DataLabel]> = Mutex([:])
     private let hasListedCopies: Atomic<Bool> = Atomic(false)
-
-    private struct RestoredFiles: Sendable {
-        /// Nil below feature level 7.
-        var label: DataLabel?
-    }
 
     package init(node: NodeID, core: CoreOwner, runtime: any Runtime, volumes: any VolumeDriver, log: Logger) {
         self.node = node
@@ -47,7 +42,7 @@ package final class VolumeRestorer: NodeLoop {
     /// - Parameter data: the data that the files continue; nil for new data.
     func open(_ key: ObjectKey, data: DataID? = nil, filling: Filling? = nil) async throws -> any ContainerSession {
         try await claim(key)
-        let files: any ContainerSession, label: DataLabel?
+        let files: any ContainerSession, label: DataLabel
         do {
             label = try await prepare(key, data: data)
             files = try await runtime.fill(try await volumes.stage(key), of: key, with: filling)
@@ -58,10 +53,10 @@ package final class VolumeRestorer: NodeLoop {
         let isOver = Flag()
         return VolumeReplacement(files) { [self] in
             try await checkNeedsHome(key)
-            guard label == nil ? true : try await volumes.inspect(key)?.hasFiles != true else {
+            guard try await volumes.inspect(key)?.hasFiles != true else {
                 throw Problem(
                     .conflict, "files appeared in the directory of volume `\(key)` during the restore; they were kept",
-                    hint: "check them with `hivemind volume info \(key.name)`, or run the restore again")
+                    hint: "check them with `hivemind volume info \(key.argument)`, or run the restore again")
             }
             try await commitStaged(key, as: label)
             if isOver.raise() { release(key) }
@@ -71,10 +66,10 @@ package final class VolumeRestorer: NodeLoop {
     }
 
     /// Moves the staged files into the volume's directory, and makes this node the volume's home.
-    func commitStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
+    func commitStaged(_ key: ObjectKey, as label: DataLabel) async throws {
         try await volumes.replaceByStaged(key, as: label)
-        uncommitted.withLock { $0[key] = RestoredFiles(label: label) }
-        try await propose(.commit, key, data: label?.id)
+        uncommitted.withLock { $0[key] = label }
+        try await propose(.commit, key, data: label.id)
         uncommitted.withLock { $0[key] = nil }
     }
 
@@ -82,16 +77,11 @@ package final class VolumeRestorer: NodeLoop {
     func startEmpty(_ key: ObjectKey) async throws {
         try await claim(key)
         do {
-            let label: DataLabel? = try await prepare(key, data: nil)
-            if let label {
-                // An empty disk that is mounted there stays.
-                _ = try await volumes.deleteCopy(of: key)
-                try await volumes.label(key, as: label)
-            } else {
-                try await volumes.delete(key)
-                _ = try await volumes.ensure(key)
-            }
-            try await propose(.commit, key, data: label?.id)
+            let label: DataLabel = try await prepare(key, data: nil)
+            // An empty disk that is mounted there stays.
+            _ = try await volumes.deleteCopy(of: key)
+            try await volumes.label(key, as: label)
+            try await propose(.commit, key, data: label.id)
         } catch {
             await abandon(key)
             throw error
@@ -100,9 +90,9 @@ package final class VolumeRestorer: NodeLoop {
     }
 
     /// Keeps the files that this node has under the volume's name as an old copy: nobody knows whether they exist elsewhere.
-    /// - Returns: the label of the new files; nil below feature level 7.
-    private func prepare(_ key: ObjectKey, data: DataID?) async throws -> DataLabel? {
-        guard let label = try await core.state.read({ try $0.label(replacing: key, with: data) }) else { return nil }
+    /// - Returns: the label of the new files.
+    private func prepare(_ key: ObjectKey, data: DataID?) async throws -> DataLabel {
+        let label: DataLabel = try await core.state.read { try $0.label(replacing: key, with: data) }
         guard try await volumes.inspect(key)?.hasFiles == true else { return label }
         let directories: [ObjectKey] = try await volumes.list()
         let name: String = try await core.state.read { view in
@@ -182,13 +172,13 @@ package final class VolumeRestorer: NodeLoop {
     private func retryDeletion(of key: ObjectKey) async {
         guard claimed.withLock({ $0.insert(key).inserted }) else { return }
         defer { release(key) }
-        guard let files = uncommitted.withLock({ $0[key] }) else { return }
+        guard let label = uncommitted.withLock({ $0[key] }) else { return }
         do {
             try await core.readBarrier()
             let restores: [VolumeRestoreRow] = try await core.state.read { [node] in try $0.volumeRestores(on: node) }
             // A commit can take effect as long as the state lists the restore.
             guard !restores.contains(where: { $0.volume == key }) else { return }
-            if let label = files.label, try await volumes.inspect(key)?.label?.id != label.id {
+            if try await volumes.inspect(key)?.label?.id != label.id {
                 // Other files have taken their place.
                 uncommitted.withLock { $0[key] = nil }
             } else {
@@ -217,9 +207,7 @@ package final class VolumeRestorer: NodeLoop {
     }
 
     package func round() async throws -> Wake {
-        guard core.isConfirmed.withLock({ $0 }), try await core.state.read({ try $0.meta().level >= .level6 }) else {
-            return .onTimer
-        }
+        guard core.isConfirmed.withLock({ $0 }) else { return .onTimer }
         let isBusy = try await tidy()
         if !hasListedCopies.load(ordering: .relaxed) { try await reportUnknownCopies() }
         hasListedCopies.store(true, ordering: .relaxed)

@@ -47,7 +47,7 @@ final class VolumeWork: ReadOnlySession {
             case .failure(let error):
                 progress.work.withLock { $0.isOver = true }
                 let reason = VolumeCopy.fault(error)
-                throw Problem(.conflict, reason.message, hint: reason.hint)
+                throw Problem(.conflict, reason.message, advice: reason.advice)
             case nil: break
             }
             if ContinuousClock.now >= end { return .output(Array("\(bytes)\n".utf8)) }

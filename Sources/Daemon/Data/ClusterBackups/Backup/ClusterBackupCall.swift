@@ -6,7 +6,7 @@ internal import Model
 internal import Replication
 internal import VolumeData
 
-/// Calls between nodes for the cluster's backups. They need feature level 7.
+/// Calls between nodes for the cluster's backups.
 enum ClusterBackupCall: NodeCall {
     case listLocalImages
     case listImageParts(ClusterBackupImage)
@@ -14,7 +14,6 @@ enum ClusterBackupCall: NodeCall {
     case claimBackupTarget(TargetClaim)
     /// Fails unless the node sees the same directory as the leader.
     case checkBackupDirectory(ClusterTarget, owner: String)
-    /// Nodes before version 0.5.0 reject it.
     case inspectHostPaths([String])
 
     struct Answer: Codable, Sendable {

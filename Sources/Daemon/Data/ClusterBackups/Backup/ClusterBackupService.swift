@@ -88,9 +88,11 @@ package struct ClusterBackupService: Sendable {
         ]
     }
 
+    private static let firstBackup: FixAction = FixAction(
+        .clusterBackup, options: FixAction.bucketPlaceholders + [("schedule", "@daily")], needsInput: true)
     private static let noBackups: Problem = Problem(
         .notFound, "the cluster has no backups",
-        hint: "hivemind cluster backup --to s3://BUCKET/PREFIX --credentials SECRET --schedule @daily")
+        advice: "\(firstBackup)")
 
     private func view() async throws -> ClusterBackupView {
         let (setup, databases, volumes) = try await backend.state.read { view in
@@ -123,7 +125,6 @@ package struct ClusterBackupService: Sendable {
     }
 
     private func put(_ request: ClusterBackupRequest) async throws {
-        try await backend.core.require(.level7)
         try await backend.readBarrier(.linearizable)
         let (old, known) = try await backend.state.read { view in
             (try view.get(ClusterBackupRule.records)?.value, try view.list(StoredTarget.records).map(\.value.target))
@@ -189,7 +190,6 @@ package struct ClusterBackupService: Sendable {
     private func setExclusion(_ isExcluded: Bool, _ request: APIRequest) async throws -> APIReply {
         guard request.name.hasPrefix("/") else { return try await setExclusion(isExcluded, of: request.key("volume")) }
         let path: String = request.name
-        try await backend.core.require(.level8)
         try await backend.readBarrier(.linearizable)
         let (records, id) = (ClusterBackupRule.excludedPaths, HostPath.id(of: path))
         let found: HostPath? = try await HostPathSurvey(backend).hostPaths().first { $0.path == path }
@@ -200,7 +200,7 @@ package struct ClusterBackupService: Sendable {
                 hint: "run `hivemind cluster risks` to list the host paths")
         }
         if !isExcluded, !isListed, found?.canBeIncluded == false, let reason = found?.leftOut {
-            throw Problem(.conflict, "cannot include `\(path)`: \(reason.message)", hint: reason.hint)
+            throw Problem(.conflict, "cannot include `\(path)`: \(reason.message)", advice: reason.advice)
         }
         var items: [ChangeRecords.Item] = [isExcluded ? try records.put(id, path) : records.delete(id)]
         let included: RecordType<String, String> = ClusterBackupRule.includedPaths
@@ -217,7 +217,9 @@ package struct ClusterBackupService: Sendable {
         try await backend.updateRecords(of: "volume `\(key)`") { () -> (ChangeRecords?, Void) in
             let (isReplica, isListed, reason) = try await backend.state.read { view in
                 guard let volume = try view.volume(key), !volume.deleting else {
-                    throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
+                    throw Problem(
+                        .notFound, "no volume `\(key)`",
+                        hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
                 }
                 return (
                     try view.operatorService(of: volume) != nil,

@@ -5,13 +5,13 @@ internal import Store
 
 extension ClusterBackupRule {
     static let records: RecordType<NoKey, ClusterBackupRule> = RecordType(
-        "cluster_backup", coding: .snakeCase, level: .level7)
+        "cluster_backup", coding: .snakeCase)
     /// The volumes that an admin has left out.
     static let exclusions: RecordType<ObjectKey, NoValue> = RecordType(
-        "cluster_backup_exclusion", coding: .snakeCase, level: .level7, owner: { .volume($0) })
+        "cluster_backup_exclusion", coding: .snakeCase, owner: { .volume($0) })
     /// The host paths that an admin has left out, by `HostPath.id`.
     static let excludedPaths: RecordType<String, String> = RecordType(
-        "cluster_backup_excluded_path", coding: .snakeCase, level: .level8)
+        "cluster_backup_excluded_path", coding: .snakeCase)
     /// The host paths outside of Compose projects that an admin has added, by `HostPath.id`.
     static let includedPaths: RecordType<String, String> = RecordType(
         "cluster_backup_included_path", coding: .snakeCase, level: .level9)
@@ -48,7 +48,7 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     }
 
     static let records: RecordType<NoKey, ClusterBackupStatus> = RecordType(
-        "cluster_backup_status", coding: .snakeCase, level: .level7)
+        "cluster_backup_status", coding: .snakeCase)
 
     /// The kept backups of the state, newest first.
     var backups: [ClusterBackupEntry] = []
@@ -61,7 +61,7 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var directories: [DirectoryBackup]?
     /// One of the host paths that the newest backup lacks, although no admin has excluded them.
     var missingPath: ClusterBackupPiece?
-    /// Nil if version 0.4.0 made the newest backup.
+    /// Nil in old records.
     var apps: BackedUpApps?
     /// When the next scheduled backup of the state is due.
     var nextAt: Timestamp?

@@ -113,7 +113,7 @@ struct RequestedRuns: Controller {
         guard !database.isStopped, database.hasData || isPatient && !run.isTest else {
             // Without a rule since before it stopped, its last commits are in no backup.
             guard !database.hasData || piece.status == .done && setup.rule.schedule != nil else {
-                return piece.failed(Reason(.stopped, "it is stopped", hint: "hivemind app start \(database.app.name)"))
+                return piece.failed(Reason(.stopped, "it is stopped", advice: "\(FixAction(.appStart, database.app))"))
             }
             piece.status = .skipped
             piece.reason = Reason(.stopped, database.hasData ? "it is stopped" : "it has no data yet")
@@ -142,7 +142,8 @@ struct RequestedRuns: Controller {
             {
             case .running: return piece
             case .failed(let text):
-                return piece.failed(Reason(.volumeFailed, text, hint: "hivemind database info \(database.key.name)"))
+                return piece.failed(
+                    Reason(.volumeFailed, text, hint: "hivemind database info \(database.key.argument)"))
             case .done:
                 piece.status = .done
                 return piece
@@ -183,7 +184,7 @@ extension BackupSetup {
         let piece: ClusterBackupPiece = ClusterBackupPiece(
             .database, "\(database.key)", file == nil ? .pending : .done, at: file?.finishedAt, bytes: file?.sizeBytes)
         let lost: Reason = Reason(
-            .volumeFailed, "its data is lost", hint: "hivemind database info \(database.key.name)")
+            .volumeFailed, "its data is lost", hint: "hivemind database info \(database.key.argument)")
         return (database.isLost ? lost : status.takeover).map(piece.failed) ?? piece
     }
 }

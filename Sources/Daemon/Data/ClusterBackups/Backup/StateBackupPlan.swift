@@ -58,12 +58,12 @@ enum StateBackupPlan {
     /// The backups of volumes and databases raise their own alerts.
     static func alerts(_ rule: ClusterBackupRule, _ status: ClusterBackupStatus, now: Timestamp) -> [Alert] {
         guard rule.schedule != nil else { return [] }
-        func alert(_ rule: AlertRule, _ message: String, _ hint: String?) -> Alert {
+        func alert(_ rule: AlertRule, _ message: String, _ advice: Hint?) -> Alert {
             Alert(
                 rule: rule.rawValue, kind: "cluster", name: "cluster", message: message,
-                hint: hint ?? "hivemind cluster backup ls")
+                advice: advice ?? "hivemind cluster backup ls")
         }
-        if let takeover = status.takeover { return [alert(.backupFailed, takeover.message, takeover.hint)] }
+        if let takeover = status.takeover { return [alert(.backupFailed, takeover.message, takeover.advice)] }
         var failures: [(what: String, reason: Reason)] = status.failure.map { [("back up the state", $0)] } ?? []
         for piece in status.missingImages where piece.status == .failed {
             if let reason = piece.reason { failures.append(("back up image `\(piece.name)`", reason)) }
@@ -76,13 +76,13 @@ enum StateBackupPlan {
         }
         failures += status.taskFailures.map { ($0.task.description, $0.reason) }
         var alerts: [Alert] = failures.prefix(1).map {
-            alert(.backupFailed, "cannot \($0.what): \($0.reason.message)", $0.reason.hint)
+            alert(.backupFailed, "cannot \($0.what): \($0.reason.message)", $0.reason.advice)
         }
         if alerts.isEmpty, let due = status.nextAt, now - due > patienceMilliseconds {
             alerts.append(alert(.backupOverdue, "the cluster's backup was due at \(due) and has not finished", nil))
         }
         if let failure = status.test?.failure {
-            let hint: String = "make a new backup with `hivemind cluster backup`, then test it with --test"
+            let hint: Hint = "make a new backup with `\(FixAction(.clusterBackup))`, then test it with --test"
             alerts.append(alert(.backupTestFailed, "the test of the cluster's backup failed: \(failure.message)", hint))
         }
         return alerts

@@ -101,7 +101,7 @@ struct DirectoryArchives: Sendable {
         backup.parents = path.facts?.parents ?? []
         if path.facts?.kind == .file { backup.isFile = true }
         backup.failure = copy?.fault.map {
-            Reason($0.code, "the backup was written, but may be inconsistent: \($0.message)", hint: $0.hint)
+            Reason($0.code, "the backup was written, but may be inconsistent: \($0.message)", advice: $0.advice)
         }
         return backup
     }

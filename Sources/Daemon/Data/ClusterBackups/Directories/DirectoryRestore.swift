@@ -23,10 +23,10 @@ struct DirectoryRestore: Sendable {
 
     private var path: String { part.item.name }
 
-    var hint: String {
-        let commands = directory.apps.map { "`hivemind start \($0.name)\($0.namespaceFlag)`" }
-        return "move any files at that path away; to keep them, or to do without the backup, create the directory and "
-            + "run \(commands.joined(separator: " and "))"
+    var hint: Hint {
+        let starts: Hint? = Hint.joined(directory.apps.map { "`\(FixAction(.appStart, $0))`" }, separator: " and ")
+        let lead: String = "move any files at that path away; to keep them, or to do without the backup"
+        return "\(lead), create the directory and run \(starts ?? "")"
     }
 
     func run(from repository: ClusterRepository, until limit: Timestamp?, _ transfers: VolumeTransfers) async throws
@@ -53,7 +53,7 @@ struct DirectoryRestore: Sendable {
         var item = part.item
         (item.node, item.dataAt) = (node.name, repository.newestBackup(ofDirectory: path, until: limit)?.at)
         if try await isOccupied(on: node) {
-            let conflict = Reason(.waiting, "it already has files, and a restore does not overwrite them", hint: hint)
+            let conflict = Reason(.waiting, "it already has files, and a restore does not overwrite them", advice: hint)
             item.reason = directory.isReadOnly == true ? Self.kept : conflict
         }
         return item

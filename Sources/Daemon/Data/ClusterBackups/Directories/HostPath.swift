@@ -31,11 +31,11 @@ struct HostPath: Hashable, Sendable {
         piece.hostPath = true
         if let leftOut {
             let isAccepted: Bool = isExcluded || facts?.kind == .missing
-            let hints: [String?] = [leftOut.hint, "to do without it, run: hivemind cluster backup exclude \(path)"]
+            let hints: [Hint?] = [leftOut.advice, "to do without it, run: hivemind cluster backup exclude \(path)"]
             piece.status = isAccepted ? .skipped : .failed
             piece.reason = Reason(
                 leftOut.code, "left out, because \(leftOut.message)",
-                hint: isAccepted ? leftOut.hint : hints.compactMap(\.self).joined(separator: "; "))
+                advice: isAccepted ? leftOut.advice : Hint.joined(hints))
         } else if let backup {
             (piece.at, piece.bytes) = (backup.file?.at, backup.file?.bytes)
             (piece.status, piece.reason) = (backup.failure == nil ? .done : .failed, backup.failure)

@@ -51,7 +51,7 @@ struct Undeletion: Sendable {
         guard !volume.deleting else {
             throw Problem(
                 .conflict, "cannot restore app `\(app)`: its volume `\(volume.key.name)` is still being deleted",
-                hint: "try again when `hivemind volume ls` no longer lists it")
+                hint: "try again when `hivemind volume ls\(app.namespaceFlag)` no longer lists it")
         }
         guard let other = volume.users.first(where: { !formerUsers.contains($0) }) else { return }
         throw Problem(

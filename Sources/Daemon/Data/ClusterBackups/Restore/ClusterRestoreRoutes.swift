@@ -31,12 +31,8 @@ package enum ClusterRestoreRoutes {
                 request.audit(action: body.dryRun == true ? "plan-restore" : "restore")
                 try Authorization.require(.secret, of: request.caller, to: "restore the secrets of a cluster")
                 let namespace: String = try request.namespace()
-                // A leader of version 0.4.0 would reject these requests.
-                let isNew: Bool =
-                    body.app != nil && (body.intoNamespace == nil || body.from == nil || body.recoveryCode == nil)
-                try await backend.core.require(isNew ? .level8 : .level7)
                 guard let grant = try await backend.currentGrant() else {
-                    throw Problem(.busy, "this node has not reached feature level 7 yet", hint: "try again in a moment")
+                    throw Problem(.internal, "the request for a restore has no caller")
                 }
                 let view: ClusterRestoreView = try await ask(
                     .startClusterRestore(body, namespace: namespace, caller: grant), backend)

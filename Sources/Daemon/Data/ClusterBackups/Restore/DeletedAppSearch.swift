@@ -13,7 +13,7 @@ struct DeletedAppSearch: Sendable {
 
     let backend: NodeBackend
     let app: ObjectKey
-    /// Nil if the cluster does not list it, such as after a backup by version 0.4.0.
+    /// Nil if the cluster does not list it, such as after an old backup.
     let known: DeletedApp?
 
     /// - Throws: `conflict` if the app exists, or if the target is another cluster's.
@@ -24,7 +24,7 @@ struct DeletedAppSearch: Sendable {
                 throw Problem(
                     .conflict, "cannot restore app `\(app)`: it \(row.deleting ? "is still being deleted" : "exists")",
                     hint: row.deleting
-                        ? "try again when `hivemind app ls` no longer lists it"
+                        ? "try again when `hivemind app ls\(app.namespaceFlag)` no longer lists it"
                         : "restore a copy with --into-namespace, or delete the app first")
             }
             // The original may still run there, with the same domains and the same backup targets.

@@ -90,7 +90,7 @@ package struct RestoreCopier: Controller {
                 memory.failingSince = since
                 return .after(.seconds(2))
             }
-            next = part.with(.failed, Reason(restoreFailure: error, hint: hint(for: part)), at: Clock.now())
+            next = part.with(.failed, Reason(restoreFailure: error, advice: hint(for: part)), at: Clock.now())
         }
         next.since = Clock.now()
         try await update(key) { [next] in $0 = next }
@@ -101,14 +101,17 @@ package struct RestoreCopier: Controller {
         try await repositories.answer(to: restore.value.id) { try await RestoreSource(restore, backend).open() }
     }
 
-    private func hint(for part: RestorePart) -> String {
+    private func hint(for part: RestorePart) -> Hint {
         if let directory = DirectoryRestore(part, backend) { return directory.hint }
         guard part.item.kind == .volume else {
             return "repair the target, or import the image with `hivemind image import`"
         }
-        let empty: String =
-            part.volume?.database.map { "hivemind database restore \($0) --empty\(part.key.namespaceFlag)" }
-            ?? VolumeRecovery.command("restore", part.key, "--empty")
+        var empty: FixAction = .emptyRestore(ofVolume: part.key)
+        if let database: String = part.volume?.database {
+            empty = FixAction(
+                .databaseRestore, [database], namespace: part.key.namespace, options: [("empty", "")],
+                label: "Restore database \(database) without its data")
+        }
         return "for an older backup add --to-time TIME; to start without the data: \(empty)"
     }
 

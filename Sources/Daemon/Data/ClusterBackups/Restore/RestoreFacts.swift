@@ -62,8 +62,8 @@ struct RestoreFacts {
     private func fact(ofApp key: ObjectKey) async throws -> RestorePlan.Fact {
         let app: AppView = try await Apps(backend).app(key)
         let reason: Reason = app.reason ?? Reason(.waiting, "its replicas are not ready")
-        let why: String = "run `hivemind why \(key.argument)`"
-        let cause: Reason = Reason(reason.code, reason.message, hint: reason.hint ?? why)
+        let why: Hint = "run `hivemind why \(key.argument)`"
+        let cause: Reason = Reason(reason.code, reason.message, advice: reason.advice ?? why)
         switch app.status {
         case .stopped: return .stopped
         case .deleting: return .gone
@@ -77,12 +77,12 @@ struct RestoreFacts {
             }
             guard serves else { return .unavailable(cause) }
             return .incomplete(
-                Reason(cause.code, "not all of its replicas are ready: \(cause.message)", hint: cause.hint))
+                Reason(cause.code, "not all of its replicas are ready: \(cause.message)", advice: cause.advice))
         case .running:
             let routes: [WebRouteView] = try await webRoutes.webRoutes(leadingTo: key)
             guard let route = routes.first(where: { $0.state != .ready }) else { return .ready }
             let text: String = "route \(route.url) is not served: \(route.reason?.message ?? route.state.rawValue)"
-            return .incomplete(Reason(.networkFailed, text, hint: route.reason?.hint ?? why))
+            return .incomplete(Reason(.networkFailed, text, advice: route.reason?.advice ?? why))
         }
     }
 
@@ -121,7 +121,7 @@ struct RestoreFacts {
     private func advance(_ part: RestorePart, _ database: RestorePart.Database, isLost: Bool) async throws
         -> RestorePlan.Fact
     {
-        let (key, scope): (ObjectKey, String) = (part.key, part.key.namespaceFlag)
+        let key: ObjectKey = part.key
         let app: AppView = try await Apps(backend).app(ObjectKey(namespace: key.namespace, name: database.app))
         if isLost, let service = app.services.first(where: { $0.name == database.service }),
             service.replicas.running == 0
@@ -134,15 +134,15 @@ struct RestoreFacts {
             ? .ownBucket
             : database.isVolumeCopy
                 ? .volumeCopy : .cluster(DatabaseRepository(url: place, bucket: .ofCluster, authority: nil))
-        let hint: String =
-            "for an earlier state add --to-time TIME; `hivemind database restore \(key.name)\(scope)` restores it from "
-            + "another bucket with --from, and with --empty starts it without data"
+        let restore: FixAction = FixAction(.databaseRestore, key, needsInput: true)
+        var hint: Hint = "for an earlier state add --to-time TIME; `\(restore)` restores it from another bucket "
+        hint.append("with --from, and with --empty starts it without data")
         do {
             switch try await DatabaseControl(backend).restore(
                 key, from: source, until: source == .volumeCopy ? nil : record.toTime, retries: database.retries)
             {
             case .running(let words): return isLost ? .restoring(words) : .incomplete(Reason(.replicasPerNode, words))
-            case .failed(let text): return .failed(Reason(.volumeFailed, text, hint: hint))
+            case .failed(let text): return .failed(Reason(.volumeFailed, text, advice: hint))
             case .done(let result): return .present(result?.reachedAt)
             }
         } catch let problem as Problem where !problem.isTransient { return .lost(Reason(restoreFailure: problem)) }

@@ -103,7 +103,7 @@ struct RestorePlan {
         guard let database = part.database, database.hasOwnBucket else { return part.with(.failed, reason, at: now) }
         if let first = database.firstFailure {
             return part.with(
-                .failed, Reason(reason.code, "\(first); also: \(reason.message)", hint: reason.hint), at: now)
+                .failed, Reason(reason.code, "\(first); also: \(reason.message)", advice: reason.advice), at: now)
         }
         var next: RestorePart = part.with(.running, nil, at: now)
         next.database?.firstFailure = reason.message
@@ -131,7 +131,7 @@ struct RestorePlan {
             let waited: Int64 = isCopying ? 0 : now - max(part.since, lastData ?? part.since)
             if part.app?.wasRunning == false, now - part.since > 20_000 {
                 let text: String = "it did not run at the time of the backup either: \(reason.message)"
-                return part.with(.skipped, Reason(reason.code, text, hint: reason.hint), at: now)
+                return part.with(.skipped, Reason(reason.code, text, advice: reason.advice), at: now)
             }
             if part.item.state == .running, waited > Self.patience(for: reason) {
                 return part.with(.failed, reason, at: now)
@@ -278,7 +278,7 @@ struct RestorePlan {
             item.reason = Reason(
                 .waiting,
                 "waits for the restore of \(names)\(missing.count > 3 ? " and \(missing.count - 3) more" : "")"
-                    + (failure.map { "; \($0.item.title) has failed" } ?? ""), hint: failure?.item.reason?.hint)
+                    + (failure.map { "; \($0.item.title) has failed" } ?? ""), advice: failure?.item.reason?.advice)
             return item
         }
     }

@@ -9,7 +9,7 @@ internal import VolumeData
 struct RestoreRecord: Hashable, Codable, Sendable {
     /// By the restore's name.
     static let records: RecordType<String, RestoreRecord> = RecordType(
-        "cluster_restore", coding: .snakeCase, level: .level7, limits: RecordLimits(perNamespace: 100))
+        "cluster_restore", coding: .snakeCase, limits: RecordLimits(perNamespace: 100))
     static let wholeName: String = "cluster"
 
     /// The ID of its import.
@@ -116,7 +116,7 @@ struct RestorePart: Hashable, Codable, Sendable {
 
     /// By `RESTORE/ID`.
     static let records: RecordType<String, RestorePart> = RecordType(
-        "cluster_restore_part", coding: .snakeCase, level: .level7, limits: RecordLimits(perNamespace: 50_000))
+        "cluster_restore_part", coding: .snakeCase, limits: RecordLimits(perNamespace: 50_000))
 
     var item: ClusterRestoreView.Item
     /// When it got its state.

@@ -86,9 +86,10 @@ extension RestoreSource {
             }
             if let row { return (key, try SecretResponder(state: backend.state, files: backend.seal.files).open(row)) }
         }
+        let create: FixAction = FixAction(.secretSet, [name], namespace: namespace)
         throw Problem(
             .notFound, "this cluster has no secret `\(name)`",
-            hint: "pass the keys with --credentials-file FILE, or create it: hivemind secret set \(name)")
+            advice: "pass the keys with --credentials-file FILE, or create it: \(create)")
     }
 }
 
@@ -115,9 +116,9 @@ extension TargetConnection {
 }
 
 extension Reason {
-    /// - Parameter hint: replaces that of the error.
-    init(restoreFailure error: any Error, hint: String? = nil) {
-        let own: String? = (error as? Problem)?.hint ?? (error as? any ReasonError)?.reason.hint
-        self.init(.volumeFailed, String(failureText(error).prefix(1_000)), hint: hint ?? own)
+    /// - Parameter advice: replaces that of the error.
+    init(restoreFailure error: any Error, advice: Hint? = nil) {
+        let own: Hint? = (error as? Problem)?.advice ?? (error as? any ReasonError)?.reason.advice
+        self.init(.volumeFailed, String(failureText(error).prefix(1_000)), advice: advice ?? own)
     }
 }

@@ -99,7 +99,6 @@ struct RestoreStart: Sendable {
             isUndelete: search == nil ? nil : true, startedAt: Clock.now())
         let saved: [DirectoryBackup] = (manifest.directories ?? []).filter { $0.file != nil }
         let directories: [DirectoryBackup] = try await search?.missing(saved) ?? saved
-        if scope == .everything, !directories.isEmpty { try await backend.core.require(.level8) }
         let importer: StateImporter = StateImporter(
             backend: backend, old: old, key: try ClusterKey.parse(recoveryCode: manifest.recoveryCode.text),
             scope: scope, id: record.id, directories: directories.map(\.path))
@@ -171,14 +170,13 @@ struct RestoreStart: Sendable {
             try Task.checkCancellation()
             let problem: Problem? = error as? Problem
             let older: ClusterBackupEntry? = repository.backups.drop { $0 != backup }.dropFirst().first
-            let hints: [String?] = [
-                problem?.hint, older.map { "to restore the state of \($0.at), add --backup \($0.id)" },
+            let hints: [Hint?] = [
+                problem?.advice, older.map { "to restore the state of \($0.at), add --backup \($0.id)" },
             ]
-            let hint: String = hints.compactMap(\.self).joined(separator: "; ")
             throw Problem(
                 problem?.code ?? .conflict,
                 "cannot read the backup \(backup.id) of \(backup.at): \(failureText(error))",
-                hint: hint.isEmpty ? "repair the target, then run the same command again" : hint)
+                advice: Hint.joined(hints) ?? "repair the target, then run the same command again")
         }
     }
 

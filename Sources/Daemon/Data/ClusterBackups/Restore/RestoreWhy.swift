@@ -52,7 +52,7 @@ extension StateView {
             .reason
             return Reason(
                 .waiting, found?.message ?? "waits for the restore to start it",
-                hint: found?.hint ?? "an admin can follow the restore by running `hivemind cluster restore` again")
+                advice: found?.advice ?? "an admin can follow the restore by running `hivemind cluster restore` again")
         }
         return nil
     }

@@ -18,7 +18,7 @@ struct HeldData: Sendable {
         var seconds: Int64?
         /// Such as "standby on `beta`".
         var label: String
-        var recovery: String?
+        var recovery: Hint?
 
         var node: String? {
             switch place {
@@ -39,10 +39,10 @@ struct HeldData: Sendable {
     var exclusion: String?
     var warning: Reason?
     /// The commands that add a copy outside the cluster, and a recent one on another node.
-    var backupCommand: String = ""
-    var copyCommand: String?
+    var backupCommand: Hint = ""
+    var copyCommand: Hint?
     /// What to do because the copy in use is gone already.
-    var rescue: String?
+    var rescue: Hint?
     var apps: [String] = []
     /// The longest time between two of its backups; nil without a schedule.
     var backupSeconds: Int64?
@@ -75,12 +75,12 @@ struct HeldData: Sendable {
             \.self
         )
         .joined(separator: "; ")
-        if let hint = rescue ?? warning?.hint {
-            risk.hint = hint
+        if let hint = rescue ?? warning?.advice {
+            risk.advice = hint
         } else if all.amount == .everything || all.amount == .uncertain {
-            risk.hint = backupCommand
+            risk.advice = backupCommand
         } else if risk.ifNodeDies.amount != .nothing {
-            risk.hint = copyCommand ?? ""
+            risk.advice = copyCommand ?? ""
         }
         return risk
     }
@@ -92,7 +92,7 @@ struct HeldData: Sendable {
         if let copy = best(copies.filter { $0.node.map(isDead) != true }) {
             return DataRisk.Loss(
                 copy.seconds == 0 ? .nothing : .recent, seconds: copy.seconds, text: "\(amount(copy)) (\(copy.label))",
-                recovery: copy.recovery)
+                recovery: copy.recovery?.text)
         }
         let shared: [Copy] = copies.filter { if case .directory = $0.place { true } else { false } }
         guard let copy = best(shared), case .directory(let path, let node) = copy.place else {
@@ -100,7 +100,8 @@ struct HeldData: Sendable {
         }
         return DataRisk.Loss(
             .uncertain, seconds: copy.seconds,
-            text: "\(amount(copy)) if `\(path)` outlives node `\(node)`, else everything", recovery: copy.recovery)
+            text: "\(amount(copy)) if `\(path)` outlives node `\(node)`, else everything", recovery: copy.recovery?.text
+        )
     }
 
     private func amount(_ copy: Copy) -> String {

@@ -24,15 +24,17 @@ struct RiskFacts: Sendable {
 
     private var clusterPause: Int64? { rule?.schedule.flatMap { pauses[$0] } }
 
-    private static let bucket: String = "--to s3://BUCKET/PREFIX --credentials SECRET"
-    private static let clusterRestore: String = "hivemind cluster restore --from TARGET --recovery-code-file FILE"
+    private static let hourly: FixAction.Options = FixAction.bucketPlaceholders + [("schedule", "@hourly")]
+    /// A restore or a failover by hand would fight the one that is running.
+    private static let patience: Hint = "do nothing: the cluster is bringing it back"
+    private static let clusterRestore: Hint = "hivemind cluster restore --from TARGET --recovery-code-file FILE"
 
     /// A directory cannot become safer by another backup to it.
-    private var clusterCommand: String {
+    private var clusterCommand: Hint {
         guard let rule, rule.schedule != nil, directory == nil else {
-            return "hivemind cluster backup \(Self.bucket) --schedule @hourly"
+            return "\(FixAction(.clusterBackup, options: Self.hourly, needsInput: true))"
         }
-        return "hivemind cluster backup --now"
+        return "\(FixAction(.clusterBackup, options: [("now", "")]))"
     }
 
     /// The cluster's target, if it is a path on the nodes.
@@ -47,7 +49,7 @@ struct RiskFacts: Sendable {
     /// A backup is never as new as the data.
     private func age(_ time: Timestamp) -> Int64 { max(1, (now - time) / 1_000) }
 
-    private func copies(_ files: [VolumeBackupFile], recovery: String) -> [HeldData.Copy] {
+    private func copies(_ files: [VolumeBackupFile], recovery: Hint) -> [HeldData.Copy] {
         files.map { file in
             HeldData.Copy(
                 place: file.isRemote ? .remote : .directory(file.place, node: file.node), seconds: age(file.at),
@@ -55,7 +57,7 @@ struct RiskFacts: Sendable {
         }
     }
 
-    private func clusterCopy(seconds: Int64, recovery: String?) -> [HeldData.Copy] {
+    private func clusterCopy(seconds: Int64, recovery: Hint?) -> [HeldData.Copy] {
         guard let rule else { return [] }
         return [
             HeldData.Copy(
@@ -64,10 +66,12 @@ struct RiskFacts: Sendable {
         ]
     }
 
-    /// - Parameter backups: those of its present data, newest first.
+    /// - Parameters:
+    ///   - backups: those of its present data, newest first.
+    ///   - isRecovering: an automatic failover or a restore of the cluster is bringing it back.
     func volume(
         _ row: VolumeRow, on node: String, lost: LostVolume?, backups: [VolumeBackupFile],
-        schedules: [VolumeBackupRow], standby: StandbyStatus?, exclusion: String?
+        schedules: [VolumeBackupRow], standby: StandbyStatus?, exclusion: String?, isRecovering: Bool
     ) -> HeldData {
         let key: ObjectKey = row.key
         var data: HeldData = HeldData(kind: .volume, key: key, volumes: [key.name], exclusion: exclusion)
@@ -86,34 +90,40 @@ struct RiskFacts: Sendable {
             data.copies.append(
                 HeldData.Copy(
                     place: .node(other), seconds: max(1, seconds), label: "standby on `\(other)`",
-                    recovery: VolumeRecovery.command("failover", key, "")))
+                    recovery: "\(FixAction(.volumeFailover, key))"))
         }
-        data.copies += copies(backups, recovery: VolumeRecovery.command("restore", key, "--from latest"))
+        let restore: FixAction = FixAction(.volumeRestore, key, options: [("from", "latest")])
+        data.copies += copies(backups, recovery: "\(restore)")
+        let backUp: FixAction = FixAction(.volumeBackup, key, options: Self.hourly, needsInput: true)
         data.backupCommand =
             isAdmin && exclusion == nil
-            ? clusterCommand : VolumeRecovery.command("backup", key, "\(Self.bucket) --schedule @hourly")
-        if standby == nil, nodes.count > 1 { data.copyCommand = VolumeRecovery.command("standby", key, "--every 1m") }
+            ? clusterCommand : "\(backUp)"
+        if standby == nil, nodes.count > 1 {
+            data.copyCommand = "\(FixAction(.volumeStandby, key, options: [("every", "1m")]))"
+        }
         if let lost {
             let best: HeldData.Copy? = data.copies.filter { $0.recovery != nil }
                 .min { $0.seconds ?? 0 < $1.seconds ?? 0 }
-            data.rescue =
-                best?.recovery ?? VolumeRecovery.command("restore", key, exclusion == nil ? "FILE" : "--empty")
+            let last: FixAction = exclusion == nil ? .fileRestore(ofVolume: key) : .emptyRestore(ofVolume: key)
+            data.rescue = isRecovering ? Self.patience : best?.recovery ?? "\(last)"
             let cause: String = lost.isNodeDown ? "its node `\(node)` is down" : "its data is lost already"
             data.warning = Reason(.volumeFailed, cause)
         } else if let failed = schedules.first(where: { $0.reason != nil }), let reason = failed.reason {
-            data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", hint: reason.hint)
+            data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", advice: reason.advice)
         } else if backups.first?.isConsistent == false {
             data.warning = Reason(.volumeFailed, "its latest backup was copied while its files changed")
         } else if !backups.isEmpty, !schedules.contains(where: { $0.nextAt != nil }), lost == nil, exclusion == nil {
-            data.warning = Reason(.volumeFailed, "it has no backup schedule", hint: data.backupCommand)
+            data.warning = Reason(.volumeFailed, "it has no backup schedule", advice: data.backupCommand)
         }
         return data
     }
 
-    /// - Parameter files: the backups of its replicas' volumes, newest first.
-    func database(_ view: DatabaseView, files: [VolumeBackupFile]) -> HeldData {
-        let key: ObjectKey = ObjectKey(namespace: view.namespace, name: view.name)
-        let restore: String = "hivemind database restore \(view.name)\(key.namespaceFlag)"
+    /// - Parameters:
+    ///   - files: the backups of its replicas' volumes, newest first.
+    ///   - isRecovering: a restore of the cluster is bringing it back.
+    func database(_ view: DatabaseView, files: [VolumeBackupFile], isRecovering: Bool = false) -> HeldData {
+        let key: ObjectKey = view.key
+        let restore: Hint = "\(FixAction(.databaseRestore, key))"
         var data: HeldData = HeldData(kind: .database, key: key, volumes: view.members.map(\.volume), needsBackup: true)
         let primaryFirst: [DatabaseView.Member] =
             view.members.filter { $0.role == .primary } + view.members.filter { $0.role != .primary }
@@ -134,18 +144,17 @@ struct RiskFacts: Sendable {
         data.copies += copies(files, recovery: Self.clusterRestore)
         let archives: Bool = (view.targets ?? []).contains { !$0.cluster || rule?.schedule != nil }
         (data.apps, data.backupSeconds) = ([view.app], archives ? Self.continuousSeconds : clusterPause)
-        data.backupCommand =
-            isAdmin ? clusterCommand : "hivemind database backup \(view.name) \(Self.bucket)\(key.namespaceFlag)"
+        let backUp = FixAction(.databaseBackup, key, options: FixAction.bucketPlaceholders, needsInput: true)
+        data.backupCommand = isAdmin ? clusterCommand : "\(backUp)"
         if view.replicas < 2, nodes.count > 1 {
-            let target: String = view.app == view.service ? view.app : "\(view.app)/\(view.service)"
-            data.copyCommand = "hivemind app scale \(target) \(min(3, nodes.count))\(key.namespaceFlag)"
+            data.copyCommand = "\(FixAction(.appScale, view.serviceKey, String(min(3, nodes.count))))"
         }
-        if view.lost == true { data.rescue = restore }
-        let info: String = "hivemind database info \(view.name)\(key.namespaceFlag)"
+        let isRestoring: Bool = isRecovering || view.job?.running == true && view.job?.kind == .restore
+        if view.lost == true { data.rescue = isRestoring ? Self.patience : restore }
         if let fault = view.targets?.compactMap(\.fault).first {
-            data.warning = Reason(.volumeFailed, "its backups fail: \(fault)", hint: info)
+            data.warning = Reason(.volumeFailed, "its backups fail: \(fault)", hint: view.infoCommand)
         } else if let error = view.verification?.error {
-            data.warning = Reason(.volumeFailed, "its last test restore failed: \(error)", hint: info)
+            data.warning = Reason(.volumeFailed, "its last test restore failed: \(error)", hint: view.infoCommand)
         }
         return data
     }
@@ -169,7 +178,7 @@ struct RiskFacts: Sendable {
         }
         if let reason = path.leftOut {
             data.exclusion = "`\(path.apps[0].name)` writes to it, and backups leave it out, because \(reason.message)"
-            data.backupCommand = reason.hint ?? "hivemind cluster backup include \(path.path)"
+            data.backupCommand = reason.advice ?? "hivemind cluster backup include \(path.path)"
             return data
         }
         (data.needsBackup, data.backupSeconds) = (path.facts?.kind != .missing, clusterPause)
@@ -177,11 +186,11 @@ struct RiskFacts: Sendable {
         let backup: DirectoryBackup? = status?.directories?.first { path.path.isWithin(directory: $0.path) }
         if let file = backup?.file { data.copies += clusterCopy(seconds: age(file.at), recovery: Self.clusterRestore) }
         if let reason = backup?.failure {
-            data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", hint: reason.hint)
+            data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", advice: reason.advice)
         } else if backup?.file?.isConsistent == false {
             data.warning = Reason(.volumeFailed, "its latest backup was copied while its files changed")
         } else if backup != nil, rule?.schedule == nil {
-            data.warning = Reason(.volumeFailed, "it has no backup schedule", hint: data.backupCommand)
+            data.warning = Reason(.volumeFailed, "it has no backup schedule", advice: data.backupCommand)
         }
         return data
     }
@@ -207,8 +216,8 @@ struct RiskFacts: Sendable {
             down.isEmpty ? "too_few_voters" : "quorum_at_risk",
             "if \(alive.map { "`\($0)`" }.joined(separator: " or ")) dies, the cluster loses its quorum: changes and the "
                 + "writes of databases stop until you run `hivemind cluster recover`",
-            hint: down.isEmpty
-                ? "a cluster needs three voters to outlive one; add a node with `hivemind node add`"
+            advice: down.isEmpty
+                ? "a cluster needs three voters to outlive one; add a node with `\(FixAction.anotherNode)`"
                 : "start \(down.map { "`\($0)`" }.joined(separator: " and ")) again, or replace it with a new node")
     }
 

@@ -53,30 +53,31 @@ package enum RiskRoutes {
                 Finding(
                     "no_backup", Finding.Object("backups", name: ""),
                     "there is no backup of \(names)\(rest); see `hivemind cluster risks`", severity: .warning,
-                    fix: first.hint)
+                    fix: first.advice)
             ] + others
         }
     }
 
+    private static let showCode: FixAction = FixAction(.showRecoveryCode)
     private static let unconfirmedCode: RiskReport.Warning = RiskReport.Warning(
         "recovery_code_unconfirmed",
         "the recovery code is not confirmed, and without it no backup can be restored on a new cluster",
-        hint: "store the output of `hivemind cluster recovery-code show` outside the cluster, then run: "
-            + "hivemind cluster recovery-code confirm")
+        advice: "store the output of `\(showCode)` outside the cluster, then run: \(FixAction(.confirmRecoveryCode))")
 
     private static func finding(_ warning: RiskReport.Warning) -> Finding {
-        Finding(Reason(.waiting, warning.message, hint: warning.hint), .cluster, code: warning.code, severity: .warning)
+        Finding(
+            Reason(.waiting, warning.message, advice: warning.advice), .cluster, code: warning.code, severity: .warning)
     }
 
     private static func findings(leftOutOf paths: [HostPath]) -> [Finding] {
         var seen: Set<String> = []
         return paths.compactMap { path in
             guard let reason = path.leftOut, !path.isExcluded, seen.insert(path.path).inserted else { return nil }
-            let accept: String = "to accept that: hivemind cluster backup exclude \(path.path)"
+            let accept: Hint = "to accept that: hivemind cluster backup exclude \(path.path)"
             return Finding(
                 "no_backup", Finding.Object("backups", name: ""),
                 "the host path `\(path.path)` of `\(path.apps[0])` is left out of backups, because \(reason.message)",
-                severity: .warning, fix: [reason.hint, accept].compactMap(\.self).joined(separator: "; "))
+                severity: .warning, fix: Hint.joined([reason.advice, accept]))
         }
     }
 
@@ -104,7 +105,8 @@ package enum RiskRoutes {
                 let files: [VolumeBackupFile] = try database.members.flatMap {
                     try view.ownBackups(of: ObjectKey(namespace: database.namespace, name: $0.volume))
                 }
-                held.append(facts.database(database, files: files))
+                let isRecovering: Bool = try RestoreAlerts.isPending(.database, database.key, in: view)
+                held.append(facts.database(database, files: files, isRecovering: isRecovering))
             }
             held += try imagesInUse(local, view, namespace, facts)
             // The runs of jobs are apps too, and schedules use images.
@@ -133,17 +135,14 @@ package enum RiskRoutes {
             let voters: [String] = rows.filter { $0.role == .voter }.map(\.name)
             let quorum: Reason? = facts.lostQuorum(of: voters, dying: dying)
             var warnings: [RiskReport.Warning] = []
-            // The nodes of version 0.4.0 cannot store a confirmation.
-            if namespace == nil, facts.rule != nil, try view.meta().level >= .level8,
-                try RecoveryConfirmation.current(in: view, key: key) == nil
-            {
+            if namespace == nil, facts.rule != nil, try RecoveryConfirmation.current(in: view, key: key) == nil {
                 warnings.append(unconfirmedCode)
             }
             if dying.isEmpty, let warning = facts.quorumWarning(voters: voters) { warnings.append(warning) }
             let texts: [String] = [(quorum ?? state.warning)?.message].compactMap(\.self) + warnings.map(\.message)
             if !texts.isEmpty {
-                let hint: String? = (quorum ?? state.warning)?.hint
-                state.warning = Reason(.waiting, texts.joined(separator: "; "), hint: hint)
+                let advice: Hint? = (quorum ?? state.warning)?.advice
+                state.warning = Reason(.waiting, texts.joined(separator: "; "), advice: advice)
             }
             var report: RiskReport = RiskReport(
                 items: items,
@@ -188,10 +187,13 @@ package enum RiskRoutes {
             guard !row.deleting, !ignored.contains(row.key), try view.operatorService(of: row) == nil,
                 let node = try lost?.nodeName ?? row.node.flatMap(view.node)?.name
             else { return nil }
+            let failsOver: Bool = try lost?.fault == nil && view.standbyCopy(of: row.key)?.isAutomatic == true
+            let isRecovering: Bool =
+                try lost != nil && (failsOver || RestoreAlerts.isPending(.volume, row.key, in: view))
             return facts.volume(
                 row, on: node, lost: lost, backups: try view.ownBackups(of: row.key),
                 schedules: try view.volumeBackups(of: row.key), standby: standbys[row.key],
-                exclusion: exclusions[row.key])
+                exclusion: exclusions[row.key], isRecovering: isRecovering)
         }
     }
 }

@@ -31,7 +31,7 @@ struct BackupSecrets: Sendable {
         guard let row else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
-                hint: "create it with the target's keys: hivemind secret set \(secret.argument) <~/.aws/credentials"
+                advice: "create it with the target's keys: \(FixAction.setBucketKeys(in: secret))"
             ).about(Problem.Subject(kind: "secret", secret))
         }
         return try SecretResponder(state: backend.state, files: backend.seal.files).open(row)

@@ -23,7 +23,7 @@ struct ClusterManifest: Hashable, Codable, Sendable {
     var images: [ClusterBackupImage]
     /// Nil for none.
     var directories: [DirectoryBackup]?
-    /// Nil before version 0.5.0.
+    /// Nil in old backups.
     var apps: BackedUpApps?
 
     static func decode(_ bytes: [UInt8]) throws -> ClusterManifest {

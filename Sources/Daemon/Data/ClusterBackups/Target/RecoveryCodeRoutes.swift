@@ -14,7 +14,7 @@ internal import Store
 /// An admin has entered the recovery code, so it exists outside the cluster.
 struct RecoveryConfirmation: Hashable, Codable, Sendable {
     static let records: RecordType<NoKey, RecoveryConfirmation> = RecordType(
-        "recovery_confirmation", coding: .snakeCase, level: .level8)
+        "recovery_confirmation", coding: .snakeCase)
 
     var at: Timestamp
     var by: String
@@ -74,10 +74,9 @@ struct RecoveryCodeRoutes: Sendable {
         guard RecoveryConfirmation.fingerprint(of: given) == fingerprint else {
             throw Problem(
                 .conflict, "this is not the recovery code of this cluster",
-                hint: "run `hivemind cluster recovery-code show`, and store the code that it prints"
+                advice: "run `\(FixAction(.showRecoveryCode))`, and store the code that it prints"
             ).at("recovery_code")
         }
-        try await backend.core.require(.level8)
         let record = RecoveryConfirmation(at: Clock.now(), by: caller.name, fingerprint: fingerprint)
         try await backend.write(.changeRecords(ChangeRecords([try RecoveryConfirmation.records.put(NoKey(), record)])))
     }

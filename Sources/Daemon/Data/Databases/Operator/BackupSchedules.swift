@@ -19,9 +19,7 @@ struct BackupSchedules: Sendable {
         else { return }
         let view: DatabaseView = outcome.view
         let change: ChangeRecords? = try await backend.state.read { [grants = backend.grants] state in
-            guard try state.meta().level >= .level7, let stored = try StoredState.find(database.volume, state) else {
-                return nil
-            }
+            guard let stored = try StoredState.find(database.volume, state) else { return nil }
             var next: DatabaseState = stored.state
             try Self.applyDeclaration(of: database, to: &next, grants, state)
             try next.scheduleBackups { try ZoneFile.rule(named: $0) }
@@ -38,11 +36,10 @@ struct BackupSchedules: Sendable {
     static func alert(of database: Database) -> Alert? {
         guard let error = database.view.verification?.failure else { return nil }
         let (name, namespace): (String, String) = (database.view.name, database.view.namespace)
-        let scope: String = ObjectKey.flag(namespace: namespace)
         var alert: Alert = Alert(
             rule: AlertRule.backupTestFailed.rawValue, kind: "database", namespace: namespace, name: name,
             message: "the test restore of database `\(name)` failed: \(error)",
-            hint: "hivemind database verify \(name)\(scope)")
+            hint: "hivemind database verify \(database.view.key.argument)")
         // A volume may have the same name.
         alert.id = "\(alert.rule)/\(namespace)/database/\(name)"
         return alert

@@ -63,7 +63,7 @@ struct DataRemoval: Sendable {
         guard let stored = found.first else {
             throw Problem(
                 .notFound, "no database \(Validation.shown(key.description))",
-                hint: "run `hivemind database ls` to list the databases")
+                hint: "run `hivemind database ls\(key.namespaceFlag)` to list the databases")
         }
         guard found.count == 1 else {
             throw Problem(

@@ -97,7 +97,7 @@ struct Database: Sendable {
             throw Problem(
                 .notFound, "no database \(Validation.shown(key.description))",
                 hint: near.isEmpty
-                    ? "run `hivemind database ls` to list the databases"
+                    ? "run `hivemind database ls\(key.namespaceFlag)` to list the databases"
                     : "use one of \(near.map(\.view.name).joined(separator: ", "))")
         }
         return near[0]

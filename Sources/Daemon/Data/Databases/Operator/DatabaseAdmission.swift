@@ -25,10 +25,7 @@ struct DatabaseAdmission: ServiceOperator {
             return
         }
         let hasDatabase: Bool = spec.services.contains(where: DatabaseService.isDatabase)
-        if hasDatabase {
-            try await backend.core.require(.level6)
-            try await backend.readBarrier(.linearizable)
-        }
+        if hasDatabase { try await backend.readBarrier(.linearizable) }
         try await backend.state.read { view in
             try Self.check(spec, view)
             let present: [ServiceSpec] = try view.services(of: spec.key).map(\.spec).filter(DatabaseService.isDatabase)
@@ -69,7 +66,7 @@ struct DatabaseAdmission: ServiceOperator {
         case .scale(let app, let service, let replicas):
             guard let database = try await backend.state.read({ try Database.find(app, service, $0) }) else { return }
             try DatabaseService.check(replicas: replicas)
-            try database.stored?.state.checkNoUpgrade(database.view.name)
+            try database.stored?.state.checkNoUpgrade(database.view.key)
         case .autoscale(let app, let service):
             guard try await hasDatabase(app, service, backend) else { return }
             throw Problem(
@@ -124,7 +121,7 @@ struct DatabaseAdmission: ServiceOperator {
     func providedSecrets(for spec: AppSpec, in view: StateView) throws -> [ObjectKey] {
         let names: [String] = spec.services.filter(DatabaseService.isDatabase).map { DatabaseView($0, of: spec.key) }
             .flatMap { [$0.secret, DatabaseSecrets.appSecret(of: $0.name)] }
-        guard !names.isEmpty, try view.meta().level >= .level7 else { return [] }
+        guard !names.isEmpty else { return [] }
         let used: [FileKey] = spec.services.flatMap(\.fileKeys)
         return try names.filter { used.contains(FileKey(.secret, $0)) }
             .map { ObjectKey(namespace: spec.key.namespace, name: $0) }.filter { try view.newestSecret($0) == nil }
@@ -184,7 +181,7 @@ struct DatabaseAdmission: ServiceOperator {
                         let present: Database? = try stored.database(view).flatMap { $0.isDeleted ? nil : $0 }
                         try stored.state.check(
                             DatabaseImage(of: spec), replacing: present.map { DatabaseImage(of: $0.service.spec) },
-                            name: stored.databaseName)
+                            of: stored.databaseKey)
                     }
                 } else if spec.environment["POSTGRES_INITDB_WALDIR"]?.isEmpty == false {
                     throw Problem(
@@ -287,7 +284,10 @@ struct DatabaseAdmission: ServiceOperator {
             if let volume = try stored.discardedVolumes(view).first {
                 throw Problem(
                     .conflict, "volume `\(volume.key)` of the previous database is still being deleted",
-                    hint: "wait until `hivemind volume ls` no longer shows it; its node must be up or removed")
+                    hint:
+                        "wait until `hivemind volume ls\(volume.key.namespaceFlag)` no longer shows it; "
+                        + "its node must be up or removed"
+                )
             }
             guard stored.state.synchronous != DatabaseService.isSynchronous(spec) else { return }
             throw Problem(

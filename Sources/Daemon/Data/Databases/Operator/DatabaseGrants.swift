@@ -84,7 +84,7 @@ struct DatabaseGrants: StoredWorkSource {
             throw Problem(
                 .conflict,
                 "this deploy gives \(name) privileges that `\(grant.name)` lacks, who chose the bucket of its backups",
-                hint: "turn off its backups; to keep the bucket, \(backups(of: stored, grant).takeOverHint)")
+                advice: "turn off its backups; to keep the bucket, \(backups(of: stored, grant).takeOverHint)")
         }
     }
 }

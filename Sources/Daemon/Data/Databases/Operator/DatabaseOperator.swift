@@ -112,7 +112,7 @@ package struct DatabaseOperator: Controller {
                     rule: AlertRule.databaseDegraded.rawValue, kind: "database", namespace: view.namespace,
                     name: view.name,
                     message: "database `\(view.name)`: \(problem.message)",
-                    hint: problem.hint ?? "hivemind why \(view.app)"))
+                    advice: problem.advice ?? "\(view.whyCommand)"))
         }
         return alerts
     }

@@ -33,7 +33,6 @@ package enum DatabaseRoutes {
             },
             Route(DatabaseAPI.backUp, dryRun: .supported) { request in
                 var body: DatabaseBackupRequest = try request.json(for: DatabaseAPI.backUp)
-                if body.testSchedule != nil || body.schedule != nil { try await backend.core.require(.level7) }
                 _ = try Problem.at("zone", ZoneFile.rule(named: body.zone))
                 body.repository = try await completed(body.repository, request, backend)
                 let grant: StoredGrant? = try await backend.currentGrant()
@@ -52,7 +51,6 @@ package enum DatabaseRoutes {
                 try .json(try await restore(request, backend), .accepted)
             },
             Route(DatabaseAPI.verify, dryRun: .supported) { request in
-                try await backend.core.require(.level7)
                 return try .json(
                     try await change(request, backend, usesData: false) {
                         try $0.requestVerification($1, now: Clock.now())
@@ -92,7 +90,6 @@ package enum DatabaseRoutes {
                 .badRequest, "the request names several sources",
                 hint: "use one of `repository`, `from_cluster` and `empty`; `empty` takes no other fields")
         }
-        if body.empty == true || body.dataId != nil { try await backend.core.require(.level7) }
         if body.empty == true { return try await change(request, backend) { try $0.startEmpty(id: newID(), $1) } }
         body.repository = try await completed(body.repository, request, backend)
         var source: DatabaseRepository?
@@ -127,7 +124,6 @@ package enum DatabaseRoutes {
             try $0.permit(
                 request.caller, dataOf: database.volume(of: 1), to: "upgrade database `\(database.view.name)`")
         }
-        try await backend.core.require(.level7)
         if database.stored?.state.isUpgrading != true {
             try await DatabaseUpgrades(backend: backend).admit(body, for: database)
         }

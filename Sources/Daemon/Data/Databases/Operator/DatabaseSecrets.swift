@@ -84,12 +84,8 @@ struct DatabaseSecrets: Sendable {
     /// Keeps the secret with the URL for apps. It is also the only place of that password, so deleting it rotates the password.
     func publishAppURL(of database: Database) async throws {
         let key: ObjectKey = database.key(Self.appSecret(of: database.view.name))
-        let (level, exists): (FeatureLevel, Bool) = try await backend.state.read {
-            (try $0.meta().level, try $0.newestSecret(key) != nil)
-        }
-        guard level >= .level7, let stored = database.stored, try await backend.calls.clusterKey() != nil else {
-            return
-        }
+        let exists: Bool = try await backend.state.read { try $0.newestSecret(key) != nil }
+        guard let stored = database.stored, try await backend.calls.clusterKey() != nil else { return }
         if stored.state.ownsAppSecret != true {
             guard !exists else { return }
             var state: DatabaseState = stored.state

@@ -24,7 +24,8 @@ struct DatabaseUpgrades: Sendable {
     func admit(_ asked: DatabaseUpgradeRequest, for database: Database) async throws {
         if asked.undo == true, database.view.status == .stopped {
             throw Problem(
-                .conflict, "database `\(database.view.name)` is stopped", hint: "hivemind start \(database.view.app)")
+                .conflict, "database `\(database.view.name)` is stopped",
+                advice: "\(FixAction(.appStart, database.view.appKey))")
         }
         guard let image = asked.image else { return }
         let (app, name): (ObjectKey, String) = (database.service.app, database.view.name)
@@ -34,7 +35,7 @@ struct DatabaseUpgrades: Sendable {
             guard ContinuousClock.now < end else {
                 throw Problem(
                     .conflict, "cannot upgrade database `\(name)` during a rollout of app `\(app.name)`",
-                    hint: "wait until `hivemind app info \(app.name)` no longer shows it")
+                    hint: "wait until `hivemind app info \(app.argument)` no longer shows it")
             }
             try await Task.sleep(for: .milliseconds(200))
         }

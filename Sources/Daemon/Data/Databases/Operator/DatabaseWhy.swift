@@ -60,12 +60,13 @@ extension Database {
     fileprivate var handovers: [Finding] {
         guard service.replicas > 1 else { return [] }
         let name: String = view.name
+        let another: FixAction = .anotherNode
         let reason: Reason =
             RolePlan.allowsDrain(replicas, isSynchronous: view.synchronous) || replicas.contains(where: \.isMoving)
             ? Reason(.nodeDrained, "stops when other replicas of database `\(name)` have taken over")
             : Reason(
                 .waiting, "stays because database `\(name)` could not accept writes without it",
-                hint: "bring back its other replicas, or add a node; see `hivemind database info \(name)`")
+                advice: "bring back its other replicas, or add a node with `\(another)`; see `\(view.infoCommand)`")
         return replicas.compactMap { (replica: Replica) -> Finding? in
             guard replica.nodeState == .drained, !replica.isStopping, let task = replica.task, let node = replica.node
             else { return nil }

@@ -16,7 +16,7 @@ internal import Store
 /// Assembles the tools image from the shipped Patroni and pgBackRest and our Python package. Other nodes fetch it like any
 /// imported image.
 actor ToolsImage {
-    /// Only clusters of mixed architectures send it, and older versions ran only on x86-64.
+    /// Only clusters of mixed architectures send it.
     enum Call: NodeCall {
         case ensureDatabaseTools
 
@@ -41,7 +41,7 @@ actor ToolsImage {
 
     /// Whether databases may move to this node's tools. Until then, a node of the previous release may lead them.
     static func mayUpdate(_ view: StateView) throws -> Bool {
-        try view.meta().level >= .level7 && Set(view.nodes().map(\.version)).count == 1
+        try Set(view.nodes().map(\.version)).count == 1
     }
 
     /// Gives the cluster a tools image, which is this node's version once the cluster has finished its upgrade.

@@ -91,7 +91,7 @@ struct ToolsUpdate: Controller {
         if let service = stopped.first {
             throw Problem(
                 .conflict, "database `\(database.view.name)` needs other tools, but service `\(service)` is stopped",
-                hint: "run `hivemind start \(app.name)`; the replicas then restart one at a time")
+                advice: "run `\(FixAction(.appStart, app))`; the replicas then restart one at a time")
         }
         var services: [ServiceSpec] = present
         services[index].pod?.containers?[container].spec.imageDigest = nil

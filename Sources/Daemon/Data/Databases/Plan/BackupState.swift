@@ -115,9 +115,8 @@ extension DatabaseState {
     package mutating func requestVerification(_ view: DatabaseView, now: Timestamp) throws(Problem) {
         try requireData(view)
         guard hasBackups else {
-            throw Problem(
-                .conflict, "database `\(view.name)` has no backups",
-                hint: "hivemind database backup \(view.name) --to s3://BUCKET/PREFIX --credentials SECRET")
+            let backUp = FixAction(.databaseBackup, view.key, options: FixAction.bucketPlaceholders, needsInput: true)
+            throw Problem(.conflict, "database `\(view.name)` has no backups", advice: "\(backUp)")
         }
         // The replica whose load matters least.
         let ready: [DatabaseView.Member] = [DatabaseView.Member.Role.replica, .sync, .primary].flatMap { role in
@@ -195,23 +194,17 @@ extension DatabaseState {
     /// - Parameter id: the lowest ID that the job may have.
     mutating func start(_ kind: DatabaseView.Job.Kind, _ next: Order, _ view: DatabaseView, id: Int = 1) throws(Problem)
     {
-        try checkNoUpgrade(view.name)
+        try checkNoUpgrade(view.key)
         if let job, job.running {
             throw Problem(
                 .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
-                hint: "wait until `hivemind database info \(view.name)` no longer shows it")
+                hint: "wait until `\(view.infoCommand)` no longer shows it")
         }
         (job, order) = (DatabaseView.Job(id: max(id, nextID), kind: kind), next)
     }
 
     static func noReplica(_ view: DatabaseView) -> Problem {
-        Problem(.conflict, "database `\(view.name)` has no running replica", hint: "run `hivemind why \(view.app)`")
-    }
-
-    static func oldTools(_ view: DatabaseView) -> Problem {
-        Problem(
-            .conflict, "the replicas of database `\(view.name)` still run the tools of an earlier version",
-            hint: "try again when they have been replaced; `hivemind database info \(view.name)` shows them")
+        Problem(.conflict, "database `\(view.name)` has no running replica", hint: "run `\(view.whyCommand)`")
     }
 
     private mutating func removeBackupRule() {

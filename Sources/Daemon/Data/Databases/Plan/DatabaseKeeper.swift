@@ -12,7 +12,7 @@ internal import Model
 package struct DatabaseKeeper: Sendable {
     /// `replica/link.py` stops the primary earlier than this.
     package static let shortLeaseMilliseconds: Int64 = 6_000
-    /// For a primary with tools before 0.5.0, and for one that a standby still hears.
+    /// For a primary with old tools, and for one that a standby still hears.
     package static let leaseMilliseconds: Int64 = 9_000
     static let silenceMilliseconds: Int64 = 4_000
     private static let patienceMilliseconds: Int64 = 60_000

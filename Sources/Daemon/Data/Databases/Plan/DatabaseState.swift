@@ -21,7 +21,7 @@ package struct DatabaseState: Hashable, Codable, Sendable {
 
     /// By the name of the data volumes, with the placeholder for the replica.
     package static let records: RecordType<ObjectKey, DatabaseState> = RecordType(
-        "database", coding: .snakeCase, level: .level6)
+        "database", coding: .snakeCase)
 
     /// Tells its backups from those of an earlier database with the same name.
     package var id: String
@@ -115,7 +115,7 @@ extension DatabaseState {
         var target: DatabaseView.Member?
         if let word = request.to { target = try view.member(word) }
         try requireData(view)
-        try checkNoUpgrade(view.name)
+        try checkNoUpgrade(view.key)
         guard holder != nil else {
             guard request.force == true, let target else { throw Self.noPrimary(view) }
             guard target.timeline != nil else {
@@ -132,8 +132,9 @@ extension DatabaseState {
         guard let chosen = target ?? ready.first(where: { $0.role == .sync }) ?? ready.first else {
             throw Problem(
                 .conflict, "database `\(view.name)` has no replica that can take over",
-                hint: view.replicas > 1
-                    ? "run `hivemind why \(app)`" : "add replicas: hivemind app scale \(app)/\(service) 3")
+                advice: view.replicas > 1
+                    ? "run `\(view.whyCommand)`"
+                    : "add replicas: \(FixAction(.appScale, ["\(app)/\(service)", "3"], namespace: view.namespace))")
         }
         guard switchoverTo == nil || switchoverTo == chosen.replica else {
             throw Problem(.conflict, "another switchover is in progress", hint: "try again in a moment")
@@ -141,13 +142,13 @@ extension DatabaseState {
         guard chosen.replica != holder else { return }
         guard ready.contains(chosen) else {
             throw Problem(
-                .conflict, "`\(chosen.name)` cannot take over: it is \(chosen.state)", hint: "run `hivemind why \(app)`"
+                .conflict, "`\(chosen.name)` cannot take over: it is \(chosen.state)", hint: "run `\(view.whyCommand)`"
             )
         }
         switchoverTo = chosen.replica
     }
 
     static func noPrimary(_ view: DatabaseView) -> Problem {
-        Problem(.conflict, "database `\(view.name)` has no primary", hint: "run `hivemind why \(view.app)`")
+        Problem(.conflict, "database `\(view.name)` has no primary", hint: "run `\(view.whyCommand)`")
     }
 }

@@ -62,28 +62,27 @@ extension RolePlan {
         if let successor {
             return Reason(
                 .waiting, "there is no primary: a failover is in progress",
-                hint: "wait for `\(successor)` to take over; if it does not, run `hivemind logs \(successor)`")
+                hint: "wait for `\(successor)` to take over; if it does not, run `\(view.logsCommand(of: successor))`")
         }
         let names: [String] = [state.lastPrimary, state.standby].compactMap { $0 }.map { "`\(view.memberName($0))`" }
         let hasFailed: Bool = [state.lastPrimary, state.standby].compactMap(member).contains {
             $0.replica.nodeState == .active && $0.replica.task != nil && $0.report?.hasData != false
         }
-        let scope: String = ObjectKey.flag(namespace: view.namespace)
-        var hint: String =
+        var hint: Hint =
             hasFailed
-            ? "see `hivemind logs \(view.name)`; if it fails since a deploy, deploy the previous image and settings"
+            ? "see `\(view.logsCommand(of: view.name))`; if it fails since a deploy, deploy the previous image and settings"
             : "bring that replica back"
         if !hasFailed, members.count == 1 {
-            hint += "; if its node is permanently lost, remove the node and run "
-            hint += "`hivemind database restore \(view.name)\(scope)`"
+            hint.append("; if its node is permanently lost, remove the node and run ")
+            hint.append("`\(FixAction(.databaseRestore, view.key))`")
         } else if !hasFailed || members.contains(where: { canTakeOver($0.number) }) {
-            hint += "; if its data is gone, accept the loss of commits with "
-            hint += "`hivemind database switchover \(view.name) --to REPLICA --force\(scope)`"
+            hint.append("; if its data is gone, accept the loss of commits with ")
+            hint.append("`hivemind database switchover \(view.name) --to REPLICA --force\(view.key.namespaceFlag)`")
         }
         return Reason(
             .waiting,
             "there is no primary: only \(names.joined(separator: " or ")) is known to have every acknowledged commit",
-            hint: hint)
+            advice: hint)
     }
 
     private func canTakeOver(_ number: Int?) -> Bool {
@@ -97,7 +96,7 @@ extension RolePlan {
         let name: String = view.memberName(member.number)
         guard let node = member.replica.node else { return Reason(.noNode, "replica `\(name)` has no node yet") }
         let subject: String = "replica `\(name)` on node `\(node)`",
-            logs: String = "check its logs: hivemind logs \(name)"
+            logs: String = "check its logs: \(view.logsCommand(of: name))"
         if member.report?.diskFull == true {
             return Reason(
                 .noSpace, "\(subject) has a full disk",
@@ -110,15 +109,18 @@ extension RolePlan {
         switch member.replica.nodeState {
         case .removed:
             return Reason(
-                .nodeLost, "\(subject) was lost with its node", hint: "add a node; the replica is then copied to it")
+                .nodeLost, "\(subject) was lost with its node",
+                advice: "add a node with `\(FixAction.anotherNode)`; the replica is then copied to it")
         case .down:
+            let remove: FixAction = FixAction(.nodeRemove, [node])
             let past: String = member.number == state.deposed ? "; it was the primary until its lease expired" : ""
             return Reason(
                 .nodeDown, "\(subject) is unreachable: the node is down or isolated by a network partition\(past)",
-                hint: "it rejoins when the node returns; if the node is permanently lost: hivemind node rm \(node)")
+                advice: "it rejoins when the node returns; if the node is permanently lost: \(remove)")
         case .drained where member.replica.task == nil, .cordoned where member.replica.task == nil:
             return Reason(
-                .nodeDrained, "\(subject) is stopped: the node accepts no tasks", hint: "hivemind node uncordon \(node)"
+                .nodeDrained, "\(subject) is stopped: the node accepts no tasks",
+                advice: "\(FixAction(.nodeUncordon, [node]))"
             )
         default:
             let word: String? =

@@ -21,7 +21,7 @@ extension Reason {
 extension RolePlan {
     /// The promises that the database does not keep although its replicas run.
     func brokenPromises(_ view: DatabaseView) -> [Reason] {
-        let logs: String = "check the logs: hivemind logs \(view.primary ?? view.name)"
+        let logs: String = "check the logs: \(view.logsCommand(of: view.primary ?? view.name))"
         var reasons: [Reason] = findings(of: "commits", view).map {
             Reason(
                 .waiting, "a failover can lose acknowledged commits: \($0.text)",
@@ -49,14 +49,14 @@ extension RolePlan {
 
     /// The settings that are not in effect on every replica.
     func unappliedSettings(_ view: DatabaseView) -> [Reason] {
-        let target: String = view.app == view.service ? view.app : "\(view.app)/\(view.service)"
-        let hints: [(kind: String, hint: String?)] = [
+        let restart: FixAction = FixAction(.appRestart, view.serviceKey)
+        let hints: [(kind: String, hint: Hint?)] = [
             ("rejected", "remove the setting, or correct it"),
-            ("pending", "run `hivemind restart \(target)`; the replicas restart one at a time"), ("waiting", nil),
+            ("pending", "run `\(restart)`; the replicas restart one at a time"), ("waiting", nil),
         ]
         return hints.flatMap { kind, hint in
             findings(of: kind, view).map {
-                Reason(.waiting, "\($0.text) (\($0.replicas))", hint: hint, subject: Reason.settingSubject)
+                Reason(.waiting, "\($0.text) (\($0.replicas))", advice: hint, subject: Reason.settingSubject)
             }
         }
     }

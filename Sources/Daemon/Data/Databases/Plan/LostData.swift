@@ -76,9 +76,10 @@ extension DatabaseState {
     /// Gives up the lost data. The new ID keeps its backups from expiring.
     package mutating func startEmpty(id newID: String, _ view: DatabaseView) throws(Problem) {
         guard lost != nil else {
+            let remove: FixAction = FixAction(.nodeRemove, ["NODE"], needsInput: true)
             throw Problem(
                 .conflict, "database `\(view.name)` is not lost, so it keeps its data",
-                hint: "if the nodes of its replicas are permanently lost, remove them first: hivemind node rm NODE")
+                advice: "if the nodes of its replicas are permanently lost, remove them first: \(remove)")
         }
         try start(.restore, Order(), view)
         finishJob(error: nil)
@@ -91,13 +92,14 @@ extension DatabaseState {
 
     func requireData(_ view: DatabaseView) throws(Problem) {
         guard lost != nil else { return }
-        throw Problem(.conflict, "the data of database `\(view.name)` is lost", hint: recoveryHint(view))
+        throw Problem(.conflict, "the data of database `\(view.name)` is lost", advice: recoveryHint(view))
     }
 
-    fileprivate func recoveryHint(_ view: DatabaseView) -> String {
-        let scope: String = ObjectKey.flag(namespace: view.namespace)
-        let place: String = hasBackups ? "" : " --from s3://BUCKET/PREFIX --credentials SECRET"
-        return "restore it: hivemind database restore \(view.name)\(place)\(scope); --empty starts it without data"
+    fileprivate func recoveryHint(_ view: DatabaseView) -> Hint {
+        guard order == nil else { return "wait for its restore; `\(view.infoCommand)` shows the progress" }
+        let place: FixAction.Options = hasBackups ? [] : [("from", "s3://BUCKET/PREFIX"), ("credentials", "SECRET")]
+        let restore: FixAction = FixAction(.databaseRestore, view.key, options: place, needsInput: !hasBackups)
+        return "restore it: \(restore); --empty starts it without data"
     }
 
     private mutating func forgetReplicas() {
@@ -136,7 +138,7 @@ extension RolePlan {
             var target: DatabaseTarget = known
             guard let report = primary?.report else { return target }
             guard let news = report.targets?.first(where: { $0.url == target.url }) else {
-                // The tools of 0.3.0 know only the database's own bucket.
+                // Old tools know only the database's own bucket.
                 guard report.hasData == nil else { return target }
                 target.fault = target.cluster ? "the primary runs the tools of an earlier version" : report.backupFault
                 return target
@@ -149,7 +151,7 @@ extension RolePlan {
         view.status = .unavailable
         let loss: Reason =
             state.order == nil
-            ? Reason(.volumeFailed, "its data is lost: no replica has it", hint: state.recoveryHint(view))
+            ? Reason(.volumeFailed, "its data is lost: no replica has it", advice: state.recoveryHint(view))
             : Reason(.waiting, "its data is lost, and a restore is in progress")
         view.problems = [loss] + view.problems.filter { [.noNode, .noSpace, .startFailed].contains($0.code) }
     }

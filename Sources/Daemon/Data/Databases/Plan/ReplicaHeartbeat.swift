@@ -30,10 +30,10 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var notices: [Reason]?
         /// Patroni's member record, which only other replicas read.
         package var patroni: String?
-        /// The version of its tools; nil for those of release 0.3.0.
+        /// The version of its tools; nil with old tools.
         package var tools: String?
         package var findings: [Finding]?
-        /// True if it stops as a primary within `DatabaseKeeper.shortLeaseMilliseconds`; nil with tools before 0.5.0.
+        /// True if it stops as a primary within `DatabaseKeeper.shortLeaseMilliseconds`; nil with old tools.
         package var shortLease: Bool?
         /// It hears the primary directly, and has promised not to take over.
         package var backsPrimary: Bool?

@@ -15,7 +15,7 @@ package struct TargetRequest: Hashable, Codable, Sendable {
     package var query: [Parameter]
     /// The SHA-256 of the body, in hexadecimal.
     package var digest: String
-    /// The headers that describe the body, which Amazon S3 accepts only if they are signed. The tools of 0.4.0 send none.
+    /// The headers that describe the body, which Amazon S3 accepts only if they are signed. Old tools send none.
     package var headers: [String: String]?
 
     /// Any other header could change the operation, as `x-amz-copy-source` does.

@@ -165,29 +165,29 @@ extension DatabaseState {
             }
             if request.undo == true, running.phase == .starting { return goBack("it was cancelled") }
         }
-        try checkNoUpgrade(view.name, isStrict: true)
+        try checkNoUpgrade(view.key, isStrict: true)
         if let job, job.running {
             throw Problem(
                 .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
-                hint: "wait until `hivemind database info \(view.name)` no longer shows it")
+                hint: "wait until `\(view.infoCommand)` no longer shows it")
         }
         if request.deleteOld == true { return (oldData, deletedOldData) = (nil, epoch) }
         guard let name = request.image else { return try startUndo(view, from: image, now: now) }
         guard view.status == .healthy, let holder, switchoverTo == nil else {
             throw Problem(
                 .conflict, "cannot upgrade database `\(view.name)`: it is \(view.status.rawValue)",
-                hint: "an upgrade needs all replicas; run `hivemind why \(app)`")
+                hint: "an upgrade needs all replicas; run `\(view.whyCommand)`")
         }
         guard view.members.allSatisfy({ $0.version != nil }) else {
             throw Problem(
                 .conflict,
                 "cannot upgrade database `\(view.name)`: a replica still runs the tools of an earlier version",
-                hint: "wait until its replicas have been replaced; run `hivemind why \(app)`")
+                hint: "wait until its replicas have been replaced; run `\(view.whyCommand)`")
         }
         guard oldData?.count ?? 0 < Self.oldDataMax else {
             throw Problem(
                 .conflict, "database `\(view.name)` keeps the data from before \(Self.oldDataMax) upgrades",
-                hint: "hivemind database upgrade \(view.name) --delete-old")
+                hint: "hivemind database upgrade \(view.key.argument) --delete-old")
         }
         // The epoch names a stanza. A state from an old backup does not know the epochs that came after it.
         let id: Int = max(nextID, Int(now.milliseconds / 1_000))
@@ -224,19 +224,19 @@ extension DatabaseState {
 
     /// An undo that waits for its replicas holds up nothing, because a restore may be the only way out.
     /// - Parameter isStrict: that undo counts too.
-    package func checkNoUpgrade(_ name: String, isStrict: Bool = false) throws(Problem) {
+    package func checkNoUpgrade(_ key: ObjectKey, isStrict: Bool = false) throws(Problem) {
         guard let running = upgrade?.progress, running.isRunning,
             isStrict || running.kind != .undo || running.phase != .starting
         else { return }
         throw Problem(
-            .conflict, "an upgrade of database `\(name)` is in progress",
-            hint: "wait until `hivemind database info \(name)` no longer shows it, "
-                + "or cancel it with `hivemind database upgrade \(name) --undo`")
+            .conflict, "an upgrade of database `\(key.name)` is in progress",
+            hint: "wait until `hivemind database info \(key.argument)` no longer shows it, "
+                + "or cancel it with `hivemind database upgrade \(key.argument) --undo`")
     }
 
     /// Rejects a deploy whose image cannot run the data.
     /// - Parameter present: the image of the service; nil if it is deleted.
-    package func check(_ image: DatabaseImage, replacing present: DatabaseImage?, name: String) throws(Problem) {
+    package func check(_ image: DatabaseImage, replacing present: DatabaseImage?, of key: ObjectKey) throws(Problem) {
         if let upgrade, isUpgrading, present != nil {
             let isDeployed: Bool = [.switching, .starting].contains(upgrade.progress.phase)
             if isDeployed, image.name == upgrade.target.name,
@@ -244,7 +244,7 @@ extension DatabaseState {
             {
                 return
             }
-            try checkNoUpgrade(name)
+            try checkNoUpgrade(key)
         }
         guard lost == nil else { return }
         // A tag may have moved, so the name counts only while the digest is unknown.
@@ -253,18 +253,18 @@ extension DatabaseState {
         if isUnfit(image.digest) || isNamed {
             throw Problem(
                 .conflict,
-                "image \(Validation.shown(image.name)) cannot run the data of database `\(name)`, "
+                "image \(Validation.shown(image.name)) cannot run the data of database `\(key.name)`, "
                     + "which `database upgrade` has moved to another image",
                 hint:
                     "use `image: \(fittingImage?.name ?? "")` in the Compose file or the deploy, also in place of a rollback; "
-                    + "`hivemind database upgrade \(name)` with --image or --undo changes the data")
+                    + "`hivemind database upgrade \(key.argument)` with --image or --undo changes the data")
         }
         guard !isKnown, let version, let other = DatabaseService.officialVersion(of: image.name), other != version
         else { return }
         throw Problem(
-            .conflict, "database `\(name)` has data for PostgreSQL \(version), but the image has \(other)",
+            .conflict, "database `\(key.name)` has data for PostgreSQL \(version), but the image has \(other)",
             hint: other > version
-                ? "run `hivemind database upgrade \(name) --image \(image.name)` first"
+                ? "run `hivemind database upgrade \(key.argument) --image \(image.name)` first"
                 : "keep the version, or copy the data with `hivemind database export` and `import`")
     }
 

@@ -93,7 +93,6 @@ package struct HubRefresher: Sendable {
                 try Announcement.change([event], with: records), as: .duty("model metadata"),
                 deadline: Self.hubReportDeadline)
         } catch {
-            // Also the case in a cluster with nodes of an older version.
             backend.log.info("cannot record a hub refresh", metadata: ["error": "\(failureText(error))"])
         }
     }

@@ -47,8 +47,10 @@ package enum Installations {
     package static func checkFollowable(_ model: WeightsView) throws(Problem) {
         guard !model.isReady else { return }
         let id = InstallationJob.id(of: model.name)
+        let job: ObjectKey = ObjectKey(namespace: model.namespace, name: id)
+        let next: Hint = model.isUnderWay ? "hivemind job wait \(job.argument)" : "\(FixAction(.jobRetry, job))"
         throw Problem(
             .conflict, "installation `\(id)` has not completed, and a queued job cannot wait for an installation",
-            hint: "hivemind job \(model.isUnderWay ? "wait" : "retry") \(id), then run this job")
+            advice: "\(next), then run this job")
     }
 }

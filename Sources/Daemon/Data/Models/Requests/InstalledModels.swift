@@ -30,7 +30,10 @@ package struct InstalledModels: Sendable {
     package func weights(_ key: ObjectKey) async throws -> WeightsView {
         guard let row = try await backend.state.read({ try $0.weights(key) }),
             var view = try await weightsViews([row], asking: { _ in true }).first
-        else { throw Problem(.notFound, "no model `\(key)`", hint: "run `hivemind model ls` to list the models") }
+        else {
+            throw Problem(
+                .notFound, "no model `\(key)`", hint: "run `hivemind model ls\(key.namespaceFlag)` to list the models")
+        }
         view.proposal = try await backend.state.read { try Self.proposal(for: row, in: $0) }
         return view
     }
@@ -73,10 +76,10 @@ package struct InstalledModels: Sendable {
                             + "on another node")
                 }
                 if volume.phase == .failed, reason?.code == .registryUnreachable {
-                    let retry: String =
-                        "`hivemind job retry \(InstallationJob.id(of: row.key.name))` resumes the download"
-                    let hints: [String?] = [reason?.hint, retry]
-                    reason?.hint = hints.compactMap { $0 }.joined(separator: "; ")
+                    let job: String = InstallationJob.id(of: row.key.name)
+                    let retry: FixAction = FixAction(.jobRetry, [job], namespace: row.key.namespace)
+                    let hints: [Hint?] = [reason?.advice, "`\(retry)` resumes the download"]
+                    reason?.advice = Hint.joined(hints)
                 }
                 return WeightsVolumeView(
                     volume: volume.key.name,
@@ -125,14 +128,8 @@ package struct InstalledModels: Sendable {
 
     /// Of all nodes that answer.
     package func weightsRooms() async throws -> [WeightsRoomView] {
-        let own = backend.identity.id
         let (nodes, rows, volumes, devices) = try await backend.state.read { view in
-            // Nodes of 0.1.0 do not understand the question.
-            let mayAsk = try view.meta().level >= .level5
-            return (
-                try view.nodes().filter { mayAsk || $0.id == own }, try view.weights(), try view.volumes(),
-                try view.devices()
-            )
+            (try view.nodes(), try view.weights(), try view.volumes(), try view.devices())
         }
         let unused = Set(volumes.filter(\.users.isEmpty).map(\.key))
         return await weightsAnswers(of: nodes).compactMap { node, answer in
@@ -166,7 +163,6 @@ package struct InstalledModels: Sendable {
         let key = ObjectKey(namespace: namespace, name: request.name ?? HubModelName.short(request.model))
         try HubModelName.check(name: key.name)
         try await backend.catchUp()
-        try await backend.core.require(.level5)
         let hubs = ModelHubs(backend)
         let hub: HubReader = try await hubs.hubReader(of: request.endpoint, request.token)
         let found = try await hubs.findModel(
@@ -207,7 +203,7 @@ package struct InstalledModels: Sendable {
             guard wanted.isEmpty || Set(wanted.map(\.id)) == Set(homes) else {
                 throw Problem(
                     .conflict, "model `\(key)` is already installed on other nodes",
-                    hint: "choose another name with --name, or inspect the model: hivemind model info \(key.name)")
+                    hint: "choose another name with --name, or inspect the model: hivemind model info \(key.argument)")
             }
             return known.volumes.compactMap { volume in
                 volume.node.map { PutWeights.Place(volume: volume.key.name, node: $0) }
@@ -262,13 +258,14 @@ package struct InstalledModels: Sendable {
     package func verifyWeights(_ key: ObjectKey) async throws -> WeightsView {
         let (row, nodes) = try await backend.state.read { (try $0.weights(key), try $0.nodes()) }
         guard let row else {
-            throw Problem(.notFound, "no model `\(key)`", hint: "run `hivemind model ls` to list the models")
+            throw Problem(
+                .notFound, "no model `\(key)`", hint: "run `hivemind model ls\(key.namespaceFlag)` to list the models")
         }
         let ready = row.volumes.filter { $0.phase == .ready }
         guard !ready.isEmpty else {
             throw Problem(
                 .conflict, "model `\(key)` is not fully installed yet",
-                hint: "run `hivemind model info \(key.name)` to see the progress"
+                hint: "run `hivemind model info \(key.argument)` to see the progress"
             )
         }
         for volume in ready {

@@ -27,7 +27,6 @@ extension ModelHubs {
 
     package func putHubSettings(_ request: HubSettingsRequest) async throws -> Written<HubSettingsView> {
         let settings: HubSettings = try HubSettings(request)
-        try await backend.core.require(.level6)
         try await backend.catchUp()
         let stored: StoredHub? = try await storedHub()
         let isSameHub: Bool = stored?.value.endpoint == settings.endpoint

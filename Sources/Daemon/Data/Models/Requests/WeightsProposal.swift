@@ -10,14 +10,12 @@ internal import Store
 extension InstalledModels {
     /// By `HUB/MODEL@COMMIT`.
     static let modelTraits: RecordType<String, ModelTraits> = RecordType(
-        "model_traits", coding: .snakeCase, level: .level6, limits: RecordLimits(keepNewest: 5000))
+        "model_traits", coding: .snakeCase, limits: RecordLimits(keepNewest: 5000))
 
     /// Stores what the hub says about a model, so that later proposals need no request to it.
     func keep(_ traits: ModelTraits?, of source: WeightsSource) async throws {
         guard let traits, DryRun.current == nil else { return }
-        let isNew: Bool = try await backend.state.read {
-            try $0.meta().level >= .level6 && Self.traits(of: source, $0) != traits
-        }
+        let isNew: Bool = try await backend.state.read { try Self.traits(of: source, $0) != traits }
         guard isNew else { return }
         let item: ChangeRecords.Item = try Self.modelTraits.put(AdmissionCheck.name(of: source), traits)
         try await backend.core.propose(
@@ -64,13 +62,16 @@ extension InstalledModels {
         if let missing = try keys.first(where: { try view.volume($0) == nil }) {
             return Item(
                 "weights", .fail, "no volume `\(missing.name)`",
-                hint: "install the weights first: hivemind model install OWNER/NAME")
+                hint: "install the weights first: hivemind model install OWNER/NAME\(missing.namespaceFlag)")
         }
         let volumes: [WeightsVolumeRow] = try view.weightsVolumes().filter { keys.contains($0.key) }
         if let volume = volumes.first(where: { $0.phase != .ready }) {
             return Item(
                 "weights", .fail, "volume `\(volume.key.name)` does not have all files of model `\(volume.weights)`",
-                hint: "run `hivemind model info \(volume.weights)` to see the download's progress or error")
+                hint:
+                    "run `hivemind model info \(volume.weights)\(volume.key.namespaceFlag)` "
+                    + "to see the download's progress or error"
+            )
         }
         let found: Item = Item("weights", .pass, "in volume `\(label.volume ?? "")`")
         guard let first = volumes.first,
@@ -79,7 +80,7 @@ extension InstalledModels {
         if let file = label.file, !row.files.contains(where: { $0.path == file || $0.path.hasPrefix("\(file)/") }) {
             return Item(
                 "weights", .fail, "model `\(row.key.name)` has no file \(Validation.shown(file))",
-                hint: "run `hivemind model info \(row.key.name)` to list its files")
+                hint: "run `hivemind model info \(row.key.argument)` to list its files")
         }
         let profile: ModelProfile = ModelProfile(try traits(of: row.source, view), files: row.files)
         guard let unfit = profile.compatibility.first(where: { $0.runtime == label.runtime && !$0.isCompatible }) else {
@@ -87,6 +88,6 @@ extension InstalledModels {
         }
         return Item(
             "weights", .warn, unfit.reason,
-            hint: "run `hivemind model init --weights \(row.key.name)` for a definition that fits")
+            hint: "run `hivemind model init --weights \(row.key.argument)` for a definition that fits")
     }
 }

@@ -4,7 +4,7 @@ package import Store
 
 /// The last use of installed models. A record says whether its model is in use, and was written when that changed.
 package enum WeightsUse {
-    static let records: RecordType<ObjectKey, Bool> = RecordType("weights_use", coding: .exact, level: .level6)
+    static let records: RecordType<ObjectKey, Bool> = RecordType("weights_use", coding: .exact)
 
     /// - Returns: `now` for a model that is in use, and no entry for one that was never used.
     static func times(of rows: [WeightsRow], in view: StateView, now: Timestamp) throws -> [ObjectKey: Timestamp] {

@@ -63,7 +63,7 @@ final class ChangeSession: ReadOnlySession {
             } catch {
                 let cause: Reason = reason(for: error)
                 let code: Problem.Code = error is CancellationError ? .busy : .conflict
-                queue.add(.failure(error as? Problem ?? Problem(code, cause.message, hint: cause.hint)))
+                queue.add(.failure(error as? Problem ?? Problem(code, cause.message, advice: cause.advice)))
             }
         }
     }
@@ -104,7 +104,7 @@ final class ChangeSession: ReadOnlySession {
                     }
                     break
                 } catch let problem as Problem where problem.code == .busy {
-                    guard attempt < 4 else { throw Problem(.conflict, problem.detail, hint: problem.hint) }
+                    guard attempt < 4 else { throw Problem(.conflict, problem.detail, advice: problem.advice) }
                     try await Task.sleep(for: .seconds(attempt))
                     try queue.check()
                 }

@@ -163,12 +163,13 @@ actor CopyKeeper {
     private func explain(_ error: any Error, source: NodeRow) -> Reason {
         if let own = (error as? DeltaError)?.reason {
             return Reason(
-                own.code, "the copy failed on standby node `\(backend.identity.name)`: \(own.message)", hint: own.hint)
+                own.code, "the copy failed on standby node `\(backend.identity.name)`: \(own.message)",
+                advice: own.advice)
         }
         let problem: Problem? = error as? Problem
         return Reason(
             problem?.code == .preconditionFailed ? .mountSourceMissing : .volumeFailed,
-            "cannot copy from node `\(source.name)`: \(failureText(error))", hint: problem?.hint)
+            "cannot copy from node `\(source.name)`: \(failureText(error))", advice: problem?.advice)
     }
 
     private nonisolated func fetch(
@@ -218,7 +219,7 @@ actor CopyKeeper {
             try Task.checkCancellation()
             let failure: Reason = Reason(
                 .startFailed, "the failover to node `\(backend.identity.name)` failed: \(failureText(error))",
-                hint: (error as? Problem)?.hint ?? "check the disk of that node, or restore a backup")
+                advice: (error as? Problem)?.advice ?? "check the disk of that node, or restore a backup")
             try await Standbys(backend).updateStandbys(group) { record, _ in
                 (record.claim, record.failure) = (nil, failure)
             }

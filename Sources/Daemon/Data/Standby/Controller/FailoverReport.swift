@@ -30,17 +30,18 @@ extension StateView {
             let old: OldCopyRow? = try oldCopies().last {
                 try $0.directory == standby.volume && volume($0.volume)?.node.flatMap(node)?.name == last.from
             }
-            let hint: String? = old.map { (copy: OldCopyRow) -> String in
+            let hint: Hint? = old.map { (copy: OldCopyRow) -> Hint in
                 copy.isPending
                     ? "shut `\(last.from)` down or reconnect it; it then keeps its data as volume `\(copy.volume.name)`"
                     : "to recover writes, mount or back up that node's old copy, volume `\(copy.volume.name)`"
             }
-            let restore: String? = newer.map {
-                "to read that backup: hivemind volume restore NEW_NAME --from \($0.path)"
+            let restore: Hint? = newer.map { (file: VolumeBackupFile) -> Hint in
+                let copy: ObjectKey = ObjectKey(namespace: standby.volume.namespace, name: "NEW_NAME")
+                let action = FixAction(.volumeRestore, copy, options: [("from", file.path)], needsInput: true)
+                return "to read that backup: \(action)"
             }
-            let hints: [String] = [restore, hint].compactMap { $0 }
             return Finding(
-                Reason(.replaced, message, hint: hints.isEmpty ? nil : hints.joined(separator: "; ")),
+                Reason(.replaced, message, advice: Hint.joined([restore, hint])),
                 Finding.Object("volume", standby.volume), code: "failed_over", severity: .note,
                 affects: users.map { .app(ObjectKey(namespace: standby.volume.namespace, name: $0)) })
         }

@@ -6,7 +6,7 @@ internal import Sessions
 internal import StandbyPlan
 internal import VolumeDelta
 
-/// Calls between the node of a volume and its standby. Standbys exist from feature level 6 on.
+/// Calls between the node of a volume and its standby.
 enum StandbyCall: NodeCall {
     struct Changes: Codable, Sendable {
         var bases: [CopyState]

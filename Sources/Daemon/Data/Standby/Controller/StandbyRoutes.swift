@@ -64,10 +64,13 @@ package enum StandbyRoutes {
 
     private static func missing(_ key: ObjectKey, _ view: StateView) throws -> Problem {
         guard try view.volume(key) != nil else {
-            return Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
+            return Problem(
+                .notFound, "no volume `\(key)`",
+                hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
         }
         return Problem(
-            .notFound, "volume `\(key)` has no standby", hint: VolumeRecovery.command("standby", key, "--every 1m"))
+            .notFound, "volume `\(key)` has no standby",
+            advice: "\(FixAction(.volumeStandby, key, options: [("every", "1m")]))")
     }
 }
 

@@ -10,12 +10,13 @@ extension StandbyGroup {
     package mutating func claim(_ view: StateView) throws {
         let key: ObjectKey = members[0].volume
         guard try loss(view) != nil else {
-            let node: String = try records[0].target.flatMap(view.node)?.name ?? "NODE"
+            let node: String? = try records[0].target.flatMap(view.node)?.name
+            let move = FixAction(.volumeMove, key, options: [("to", node ?? "NODE")], needsInput: node == nil)
             throw Problem(
                 .conflict, "the node of volume `\(key)` is not down, and a failover would lose its latest writes",
-                hint: "move the volume without loss: \(VolumeRecovery.command("move", key, "--to \(node)"))")
+                advice: "move the volume without loss: \(move)")
         }
-        if let reason = try missingCopy(view) { throw Problem(.conflict, reason.message, hint: reason.hint) }
+        if let reason = try missingCopy(view) { throw Problem(.conflict, reason.message, advice: reason.advice) }
         let number: UInt64 = try records[0].claim ?? view.meta().appliedIndex
         edit { ($0.claim, $0.failure) = (number, nil) }
     }
@@ -38,9 +39,7 @@ extension StandbyGroup {
         }
         var change: ChangeRecords? = try StoredStandby.change(next.members)
         change?.takeover = VolumeTakeover(volumes: members.map(\.volume), from: home, to: node)
-        if try view.meta().level >= .level7 {
-            change?.takeover?.copiedAt = records.compactMap(\.copy?.taken.wall).min()
-        }
+        change?.takeover?.copiedAt = records.compactMap(\.copy?.taken.wall).min()
         return change
     }
 
@@ -48,11 +47,14 @@ extension StandbyGroup {
     func missingCopy(_ view: StateView) throws -> Reason? {
         let holder: NodeRow? = try records.compactMap(\.copy?.node).first.flatMap(view.node)
         if let member = members.first(where: { holder == nil || $0.record.copy?.node != holder?.id }) {
-            let flags: String = "--from latest" + (holder.map { " --node \($0.name)" } ?? "")
+            // If only one directory is lost, the other volumes of the group have newer data than their backups.
+            let lost: LostVolume? = try loss(view)
+            let damaged: ObjectKey? = lost?.fault == nil ? nil : lost?.volume.key
+            let node: FixAction.Options = holder.map { [("node", $0.name)] } ?? []
+            let restore = FixAction(.volumeRestore, damaged ?? member.volume, options: [("from", "latest")] + node)
             return Reason(
                 .volumeElsewhere, "volume `\(member.volume)` has no complete standby copy",
-                hint: "start its node, or restore a backup: \(VolumeRecovery.command("restore", member.volume, flags))"
-                    + " (--empty starts without its data)")
+                advice: "start its node, or restore a backup: \(restore) (--empty starts without its data)")
         }
         return holder.flatMap(Self.outage)
     }
@@ -64,17 +66,17 @@ extension StandbyGroup {
 
     /// Why the failover of a lost volume is left to the user: it would be unsafe, or lose writes without starting the app.
     func automaticObstacle(_ view: StateView, now: Timestamp) throws -> Reason? {
-        let command: String = VolumeRecovery.command("failover", members[0].volume, "")
+        let command: FixAction = FixAction(.volumeFailover, members[0].volume)
         if let loss = try loss(view), let fault = loss.fault {
             // A disk that is mounted again has all writes.
             return Reason(
                 .volumeElsewhere, VolumeRecovery.fact(fault, of: loss.volume.key, on: loss.nodeName),
-                hint: "bring its directory back, or start the app from the copy: \(command)")
+                advice: "bring its directory back, or start the app from the copy: \(command)")
         }
         guard records.allSatisfy(\.isArmed) else {
             return Reason(
                 .waiting, "the node went down before automatic failover was in force, so the app may still run there",
-                hint: "check that the node is off, then run: \(command)")
+                advice: "check that the node is off, then run: \(command)")
         }
         if let bindMount { return bindMount }
         guard let node = try records[0].copy.flatMap({ try view.node($0.node) }),
@@ -82,7 +84,7 @@ extension StandbyGroup {
         else { return nil }
         return Reason(
             refusal.code, "the app cannot run on standby node `\(node.name)`: \(refusal.message)",
-            hint: "correct that, or fail over anyway: \(command)")
+            advice: "correct that, or fail over anyway: \(command)")
     }
 
     var bindMount: Reason? {

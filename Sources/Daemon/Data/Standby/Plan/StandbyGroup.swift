@@ -191,7 +191,7 @@ package struct StandbyGroup: Sendable {
             throw Problem(
                 .conflict,
                 "\(loss.fault == nil ? "node" : "data on node") `\(loss.nodeName)` is lost, so the standby may be the only copy of volume `\(key)`",
-                hint: "fail over first: \(VolumeRecovery.command("failover", key, ""))")
+                advice: "fail over first: \(FixAction(.volumeFailover, key))")
         }
         members[index].record.ownRule = new
     }
@@ -199,15 +199,19 @@ package struct StandbyGroup: Sendable {
     private func check(_ new: StandbyRule, of key: ObjectKey, _ view: StateView) throws {
         try new.validate()
         guard exists else {
-            throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
+            throw Problem(
+                .notFound, "no volume `\(key)`",
+                hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
         }
         if let database = users.first(where: { $0.spec.operatorName != nil }) {
             throw Problem(
                 .conflict,
                 "volume `\(key)` belongs to a database of app `\(database.app.name)`, which replicates its own data",
-                hint: "run `hivemind database ls` to see its replicas")
+                hint: "run `hivemind database ls\(key.namespaceFlag)` to see its replicas")
         }
-        if new.failover == .auto, let reason = bindMount { throw Problem(.conflict, reason.message, hint: reason.hint) }
+        if new.failover == .auto, let reason = bindMount {
+            throw Problem(.conflict, reason.message, advice: reason.advice)
+        }
         // After a failover, the node that the rule names has the volume itself.
         guard let name = new.node, name != members.first(where: { $0.volume == key })?.record.ownRule?.node else {
             return
@@ -226,7 +230,7 @@ package struct StandbyGroup: Sendable {
         if let other = members.first(where: { $0.volume != key && $0.record.ownRule?.node ?? name != name }) {
             throw Problem(
                 .conflict, "volume `\(other.volume)` is mounted by the same tasks, and its standby names another node",
-                hint: VolumeRecovery.command("standby", other.volume, "--any-node"))
+                advice: "\(FixAction(.volumeStandby, other.volume, options: [("any-node", "")]))")
         }
     }
 }

@@ -7,7 +7,7 @@ package import Store
 package struct StandbyRecord: Hashable, Codable, Sendable {
     /// By volume. The state machine renames it with its volume.
     package static let records: RecordType<ObjectKey, StandbyRecord> = RecordType(
-        FeatureRecord.standbyKind, coding: .snakeCase, level: .level6, owner: { .volume($0) })
+        FeatureRecord.standbyKind, coding: .snakeCase, owner: { .volume($0) })
 
     package struct Copy: Hashable, Codable, Sendable {
         package var node: NodeID

@@ -75,7 +75,7 @@ extension StandbyGroup {
             node.availability == .active ? "does not meet its placement rules" : "is \(node.availability.rawValue)"
         return Reason(
             .waiting, "the app could not start on standby node `\(node.name)`, which \(cause)",
-            hint: VolumeRecovery.command("standby", member.volume, "--node NODE"))
+            advice: "\(FixAction(.volumeStandby, member.volume, options: [("node", "NODE")], needsInput: true))")
     }
 
     /// For a lost volume.
@@ -85,7 +85,7 @@ extension StandbyGroup {
         if member.record.claim == nil, member.record.rule.failover == .manual, try loss(view)?.fault == nil {
             return Reason(
                 .volumeElsewhere, "the volume's node is lost, and failover is manual",
-                hint: "start the app from the copy: \(VolumeRecovery.command("failover", member.volume, ""))")
+                advice: "start the app from the copy: \(FixAction(.volumeFailover, member.volume))")
         }
         if member.record.claim == nil, let reason = try automaticObstacle(view, now: now) { return reason }
         let wait: Reason = Reason(.waiting, "failing over as soon as the lease of the lost node has expired")
@@ -99,7 +99,7 @@ extension StandbyGroup {
             $0.endedAt == nil && $0.alert.rule == AlertRule.diskFilling.rawValue && $0.alert.name == name
         }
         guard let row else { return reason }
-        return Reason(reason.code, "\(reason.message); \(row.alert.message)", hint: row.alert.hint)
+        return Reason(reason.code, "\(reason.message); \(row.alert.message)", advice: row.alert.advice)
     }
 }
 
@@ -112,6 +112,6 @@ extension StandbyView {
         if status.state == .failingOver, reason.code != .startFailed { return nil }
         return Alert(
             rule: AlertRule.standbyStale.rawValue, kind: "volume", namespace: namespace, name: volume,
-            message: "standby of volume `\(volume)`: \(reason.message)", hint: reason.hint)
+            message: "standby of volume `\(volume)`: \(reason.message)", advice: reason.advice)
     }
 }

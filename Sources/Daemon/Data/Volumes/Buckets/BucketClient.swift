@@ -20,8 +20,8 @@ struct BucketClient: Sendable {
     let host: BucketHost
     let region: String
     let credentials: BucketCredentials
-    /// Name of their secret, for people; nil for keys from a file.
-    var secret: String?
+    /// Their secret, for errors; nil for keys from a file.
+    var secret: ObjectKey?
     /// The requests count against its share.
     var namespace: String = ""
     private var http: HTTPClient { Self.http.counted(in: namespace) }
@@ -32,7 +32,7 @@ struct BucketClient: Sendable {
         self.place = place
         host = try BucketHost(access, bucket: place.bucket)
         region = access.region ?? BucketAccess.standardRegion
-        (self.credentials, secret) = (credentials, access.credentials)
+        (self.credentials, secret) = (credentials, ObjectKey(name: access.credentials))
     }
 
     struct Request: Sendable {

@@ -31,10 +31,9 @@ package struct BucketCredentials: Hashable, Sendable {
         let found = isFile ? Self.profile(lines) : lines.map { Self.value($0[...]) }
         guard (2...3).contains(found.count), found.allSatisfy({ !$0.isEmpty && Self.isPlain($0) }) else {
             let source: String = secret.map { "secret `\($0)`" } ?? "the file with the keys"
-            throw Problem(
-                .badRequest, "\(source) does not contain bucket access keys",
-                hint: "store an AWS credentials file, or the key id and secret key on separate lines"
-                    + (secret.map { ": hivemind secret set \($0.argument)" } ?? ""))
+            var advice: Hint = "store an AWS credentials file, or the key id and secret key on separate lines"
+            if let secret { advice.append(": \(FixAction(.secretSet, secret))") }
+            throw Problem(.badRequest, "\(source) does not contain bucket access keys", advice: advice)
         }
         self.init(id: found[0], key: Secret(found[1]), token: found.count > 2 ? Secret(found[2]) : nil)
     }

@@ -53,10 +53,10 @@ struct BucketFault: Error, Hashable, Sendable {
     ///   - what: was asked for, `s3://bucket/prefix/name`.
     ///   - host: that answered.
     ///   - now: by the clock of this node.
-    func problem(_ what: String, _ host: String, _ credentials: String?, now: Timestamp) -> Problem {
+    func problem(_ what: String, _ host: String, _ credentials: ObjectKey?, now: Timestamp) -> Problem {
         let keys: String = credentials.map { "the keys in secret `\($0)`" } ?? "the given keys"
-        func make(_ problem: Problem.Code, _ text: String, _ hint: String) -> Problem {
-            Problem(problem, "\(text) (\(code)\(message.isEmpty ? "" : ": \(message)"))", hint: hint)
+        func make(_ problem: Problem.Code, _ text: String, _ hint: Hint) -> Problem {
+            Problem(problem, "\(text) (\(code)\(message.isEmpty ? "" : ": \(message)"))", advice: hint)
         }
         switch code {
         case "AccessDenied", "AllAccessDisabled", "AccountProblem", "Forbidden":
@@ -66,7 +66,7 @@ struct BucketFault: Error, Hashable, Sendable {
         case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
             return make(
                 .forbidden, "`\(host)` rejected \(keys)",
-                credentials.map { "set the keys again: hivemind secret set \($0)" }
+                credentials.map { "set the keys again: \(FixAction(.secretSet, $0))" }
                     ?? "check the file of --credentials-file, or name a secret with --credentials")
         case "NoSuchBucket":
             return make(

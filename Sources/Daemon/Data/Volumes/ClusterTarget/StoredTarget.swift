@@ -9,7 +9,7 @@ package import Store
 package struct StoredTarget: Hashable, Codable, Sendable {
     /// The sealed part is `TargetKeys`.
     package static let records: RecordType<String, StoredTarget> = RecordType(
-        "cluster_backup_target", coding: .snakeCase, level: .level7)
+        "cluster_backup_target", coding: .snakeCase)
 
     package var target: ClusterTarget
     /// The secret that the credentials were copied from.

@@ -18,14 +18,14 @@ package struct TargetConnection: Codable, Sendable {
         guard let credentials else {
             throw Problem(
                 .badRequest, "no credentials are configured for `\(target)`",
-                hint: "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
+                advice: "run `\(FixAction.setBucketKeys(in: ObjectKey(name: "NAME")))`, then add --credentials NAME")
         }
         return try BucketCredentials(credentials, of: secret)
     }
 
     func bucket() throws(Problem) -> BucketClient {
         var client: BucketClient = try BucketClient(try BucketPlace(target.url), access, try bucketKeys())
-        client.secret = secret?.name
+        client.secret = secret
         return client
     }
 

@@ -87,15 +87,16 @@ extension TargetConnection {
         if let last = Self.confirmed.withLock({ $0[key] }), ContinuousClock.now - last < noteInterval / 5 { return }
         let start: ContinuousClock.Instant = .now
         guard let owner = try await read(.owner) else {
+            let mount: String = target.isDirectory ? "mount the same directory there on every node, or " : ""
+            let start: FixAction = FixAction(.clusterBackup, options: [("to", "\(target)")])
             throw Problem(
-                .notFound, "`\(target)` contains no cluster backup",
-                hint: (target.isDirectory ? "mount the same directory there on every node, or " : "")
-                    + "start again with `hivemind cluster backup --to \(target)`")
+                .notFound, "`\(target)` contains no cluster backup", advice: "\(mount)start again with `\(start)`")
         }
         guard owner.cluster == cluster else { throw takenOver(by: owner) }
         Self.confirmed.withLock { $0[key] = start }
     }
 
+    /// It offers no action: a takeover would end the backups of the other cluster, if that still runs.
     package func takenOver(by owner: TargetNote) -> Problem {
         Problem(
             .conflict,

@@ -218,7 +218,7 @@ private final class Server: Sendable {
             let path: String = Validation.shown(String(decoding: node.path.dropFirst(tree.name.count), as: UTF8.self))
             let reason: Reason = Reason(
                 error.reason.code, "\(path) changed before it was read: \(error.reason.message)",
-                hint: error.reason.hint)
+                advice: error.reason.advice)
             loss.withLock { $0 = $0 ?? SnapshotMount.Loss(inodeNumber: content.inode.number, reason: reason) }
             throw error
         }

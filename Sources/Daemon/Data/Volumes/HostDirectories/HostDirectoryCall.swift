@@ -5,7 +5,7 @@ package import Model
 internal import Sessions
 package import Store
 
-/// Opens a directory of a node for the cluster's backups. The name in a key is its path. It needs feature level 8.
+/// Opens a directory of a node for the cluster's backups. The name in a key is its path.
 ///
 /// No API route makes these calls, so a token that may read or restore volumes gets no access to the host.
 package enum HostDirectoryCall: Codable, Sendable {
@@ -88,7 +88,7 @@ extension VolumeTransfers {
             if snapshot.hasFiles {
                 let directory: String = try await local.volumes.ensure(scratch).path
                 try await filling(directory)
-                stream = try await local.runtime.openFiles(of: key, below: directory, .read, sparse: true)
+                stream = try await local.runtime.openFiles(of: key, below: directory, .read)
             } else {
                 stream = try await repository.open(snapshot.name, snapshot: snapshot.id)
             }

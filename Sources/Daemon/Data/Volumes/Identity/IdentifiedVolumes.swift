@@ -76,7 +76,7 @@ package struct IdentifiedVolumes: VolumeDriver {
         let name: String = try await state.read { [node] in try $0.node(node)?.name ?? node.raw }
         return Reason(
             .volumeFailed, VolumeRecovery.fact(fault, of: volume.key, on: name),
-            hint: "to see how to restore it: \(VolumeRecovery.command("info", volume.key, ""))")
+            hint: "to see how to restore it: hivemind volume info \(volume.key.argument)")
     }
 
     /// Also by a former name. Nil while the volume is being deleted.
@@ -107,10 +107,9 @@ extension DataID {
 }
 
 extension StateView {
-    /// The label for files that replace those of a volume on purpose; nil below feature level 7.
+    /// The label for files that replace those of a volume on purpose.
     /// - Parameter id: the data that they continue; nil for new data.
-    func label(replacing key: ObjectKey, with id: DataID?) throws -> DataLabel? {
-        guard try meta().level >= .level7 else { return nil }
-        return DataLabel(id ?? .random(), replaces: try volume(key)?.data?.id)
+    func label(replacing key: ObjectKey, with id: DataID?) throws -> DataLabel {
+        DataLabel(id ?? .random(), replaces: try volume(key)?.data?.id)
     }
 }

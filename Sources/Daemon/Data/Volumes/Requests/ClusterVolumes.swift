@@ -103,14 +103,15 @@ package struct ClusterVolumes: Sendable {
     }
 
     static func noVolume(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
+        Problem(
+            .notFound, "no volume `\(key)`", hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
     }
 
     /// - Throws: `conflict` with the way to restore the volume, if it is lost.
     static func refuseLost(_ key: ObjectKey, in state: StateView) throws {
         guard let loss = try state.volume(key).flatMap(state.loss) else { return }
         let reason = try VolumeRecovery.reason(loss, in: state, now: Clock.now())
-        throw Problem(.conflict, reason.message, hint: reason.hint)
+        throw Problem(.conflict, reason.message, advice: reason.advice)
     }
 
     /// They are kept for their output, and use nothing any more.

@@ -32,9 +32,10 @@ package struct VolumeBackups: Sendable {
         }
         guard !rows.isEmpty || !places.isEmpty else {
             guard volume != nil else { throw ClusterVolumes.noVolume(key) }
+            let example: FixAction.Options = [("schedule", "0 3 * * *"), ("to", "/mnt/backup")]
             throw Problem(
                 .notFound, "no backups are configured for volume `\(key)`",
-                hint: "hivemind volume backup \(key.name) --schedule \"0 3 * * *\" --to /mnt/backup")
+                advice: "\(FixAction(.volumeBackup, key, options: example, needsInput: true))")
         }
         // Those of a rule stand by themselves where only the state is asked.
         let known = VolumeBackupPlan.present(
@@ -79,7 +80,6 @@ package struct VolumeBackups: Sendable {
     /// Deletes all backups of data that no volume has any more, from all known targets of a volume's name.
     /// - Returns: the deleted backups.
     package func deleteBackups(of data: DataID, named key: ObjectKey) async throws -> [VolumeBackupFile] {
-        try await backend.core.require(.level7)
         try await backend.core.readBarrier()
         func list() async throws -> [VolumeBackupFile] {
             let view: VolumeBackupsView = try await volumeBackups(key, looks: true)
@@ -102,7 +102,7 @@ package struct VolumeBackups: Sendable {
         guard !files.isEmpty, let usual = targetNode(of: volumes.first { $0.key == key }, among: nodes) else {
             throw Problem(
                 .notFound, "volume `\(key)` has no backups of data \(data)",
-                hint: "run `hivemind volume backup ls \(key.name)` to see the IDs")
+                hint: "run `hivemind volume backup ls \(key.argument)` to see the IDs")
         }
         for (name, files) in Dictionary(grouping: files, by: { $0.isRemote ? usual.name : $0.node }) {
             // A directory of a node that is gone may be a share that other nodes have, too.
@@ -177,7 +177,7 @@ package struct VolumeBackups: Sendable {
         } catch {
             await note(use.undo, of: key)
             if let problem = error as? Problem {
-                throw Problem(problem.code, "node `\(node.name)`: \(problem.detail)", hint: problem.hint).at(
+                throw Problem(problem.code, "node `\(node.name)`: \(problem.detail)", advice: problem.advice).at(
                     "directory")
             }
             throw Problem(
@@ -187,18 +187,16 @@ package struct VolumeBackups: Sendable {
         }
         // It is there now; one that goes later is missed, and not made anew.
         rule.creates = nil
-        let (before, hasSeveral) = try await backend.state.read {
-            (try $0.volumeBackups(of: key).map(\.rule), try $0.meta().level >= .level6)
-        }
+        let before: [VolumeBackupRule] = try await backend.state.read { try $0.volumeBackups(of: key).map(\.rule) }
         let isWaiting: Bool = try await waitsForRestore(key, rule, on: node)
         let (index, effect) = try await backend.write(
             .putVolumeBackup(
                 PutVolumeBackup(
                     volume: key, rule: rule, zoneRule: zone.description,
                     nextAt: isWaiting ? nil : isFirstNow ? Clock.now() : next,
-                    place: hasSeveral ? rule.directory : nil)))
+                    place: rule.directory)))
         var view = try await volumeBackups(key, looks: false, to: rule.directory)
-        view.replaced = before.first { !hasSeveral || $0.directory == rule.directory }
+        view.replaced = before.first { $0.directory == rule.directory }
         return Written(value: view, created: effect == .created, index: index)
     }
 
@@ -236,11 +234,7 @@ package struct VolumeBackups: Sendable {
             try await rejectClusterTarget(place, of: key)
         }
         try await backend.permit(changingBackupsOf: key, to: place)
-        var change = PutVolumeBackup(volume: key, rule: nil, place: place, forgets: forgets ? true : nil)
-        let isOnly = try await backend.state.read { view in
-            try view.meta().level < .level6 && view.volumeBackup(of: key)?.rule.directory == place
-        }
-        if isOnly { change.place = nil }
+        let change = PutVolumeBackup(volume: key, rule: nil, place: place, forgets: forgets ? true : nil)
         return try await backend.write(.putVolumeBackup(change)).index
     }
 
@@ -277,8 +271,6 @@ package struct VolumeBackups: Sendable {
     // MARK: - Places
 
     func backupHome(of key: ObjectKey) async throws -> NodeRow {
-        // A node of 0.1.0 does not know what it is asked.
-        try await backend.core.require(.level5)
         let (volume, nodes) = try await backend.state.read { (try $0.volume(key), try $0.nodes()) }
         guard let volume, !volume.deleting else { throw ClusterVolumes.noVolume(key) }
         try await backend.state.read { try ClusterVolumes.refuseLost(key, in: $0) }
@@ -299,7 +291,10 @@ package struct VolumeBackups: Sendable {
         guard VolumeBackupOrder.isSealed(place) else { return BucketUse() }
         let isBucket = place.hasPrefix(BucketPlace.scheme)
         let content = isBucket ? "the bucket's access keys" : "the repository password"
-        let source = isBucket ? " <~/.aws/credentials" : ""
+        func set(_ name: String, isPlaceholder: Bool = false) -> FixAction {
+            let secret: ObjectKey = ObjectKey(namespace: key.namespace, name: name)
+            return isBucket ? .setBucketKeys(in: secret) : FixAction(.secretSet, secret, needsInput: isPlaceholder)
+        }
         let caller = try await backend.currentGrant()
         let (own, choice) = try await backend.state.read { [grants = backend.grants] view in
             var user = caller
@@ -315,10 +310,10 @@ package struct VolumeBackups: Sendable {
         // Other credentials must not replace the mark of the cluster's target.
         if own?.bucket?.isOfCluster == true { return BucketUse(access: own?.bucket) }
         guard let access = choice.access else {
+            let create: FixAction = set("NAME", isPlaceholder: true)
             throw Problem(
                 .badRequest, "no credentials are configured for `\(place)`",
-                hint: "add --credentials NAME, where NAME is a secret with \(content): hivemind secret set "
-                    + "NAME\(source)"
+                advice: "add --credentials NAME, where NAME is a secret with \(content): \(create)"
             ).at("bucket.credentials")
         }
         let secret = ObjectKey(namespace: key.namespace, name: access.credentials)
@@ -326,7 +321,7 @@ package struct VolumeBackups: Sendable {
         guard access.isOfCluster || !versions.isEmpty else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
-                hint: "create it with \(content): hivemind secret set \(secret.argument)\(source)"
+                advice: "create it with \(content): \(set(secret.name))"
             ).at("bucket.credentials").about(Problem.Subject(kind: "secret", secret))
         }
         if let record = choice.record { try await backend.writePrerequisite(.changeRecords(ChangeRecords([record]))) }

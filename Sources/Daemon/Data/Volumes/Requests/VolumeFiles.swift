@@ -20,7 +20,7 @@ extension VolumeTransfers {
     }
 
     package func volumeFile(_ key: ObjectKey, _ path: String) async throws -> VolumeFileContent {
-        let node = try await editingHome(key)
+        let node = try await volumeHome(key)
         guard let file = try await ask(.readVolumeFile(key, path: path), of: node, about: key).file else {
             throw Problem(.internal, "node `\(node.name)` returned no file")
         }
@@ -29,7 +29,7 @@ extension VolumeTransfers {
 
     package func deleteVolumeFile(_ key: ObjectKey, _ path: String) async throws {
         try await backend.permit(toOverwrite: key)
-        _ = try await ask(.deleteVolumeFile(key, path: path), of: try await editingHome(key), about: key)
+        _ = try await ask(.deleteVolumeFile(key, path: path), of: try await volumeHome(key), about: key)
     }
 
     /// - Parameter upload: a file of this node with the content; nil for an empty file.
@@ -37,7 +37,7 @@ extension VolumeTransfers {
         async throws
     {
         try await backend.permit(toOverwrite: key)
-        let node = try await editingHome(key)
+        let node = try await volumeHome(key)
         let session: any ContainerSession =
             node.id == backend.identity.id
             ? try await local.putFile(key, path, if: condition)
@@ -62,12 +62,6 @@ extension VolumeTransfers {
             throw error
         }
         await session.close()
-    }
-
-    private func editingHome(_ key: ObjectKey) async throws -> NodeRow {
-        let node = try await volumeHome(key)
-        if node.id != backend.identity.id { try await backend.core.require(.level7) }
-        return node
     }
 
     private func ask(_ call: VolumeCall, of node: NodeRow, about key: ObjectKey) async throws -> VolumeCall.Answer {

@@ -24,6 +24,7 @@ extension ClusterVolumes {
                         + "uses it",
                     hint:
                         "hivemind app deploy NAME --volume \(key.name):/data --constraint node.hostname==\(target.name)"
+                        + key.namespaceFlag
                 )
             }
             guard home.id != target.id else {
@@ -89,7 +90,7 @@ extension ClusterVolumes {
             if let reason = scheduler.refusal(of: own, on: target.id, with: keys) {
                 throw Problem(
                     .conflict, "app `\(service.app.name)` cannot run on node `\(target.name)`: \(reason.message)",
-                    hint: reason.hint ?? "choose another node")
+                    advice: reason.advice ?? "choose another node")
             }
         }
         return bound.sorted()
@@ -104,13 +105,17 @@ extension ClusterVolumes {
         return total
     }
 
+    private static func move(_ key: ObjectKey) -> FixAction {
+        FixAction(.volumeMove, key, options: [("to", "NODE")], needsInput: true)
+    }
+
     /// The one that is under way, or the last one.
     package func volumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
         let (row, nodes) = try await backend.state.read { (try $0.volumeMove(of: key), try $0.nodes()) }
         guard let row else {
             throw Problem(
                 .notFound, "volume `\(key)` has no current or past move",
-                hint: "hivemind volume move \(key.name) --to NODE")
+                advice: "\(Self.move(key))")
         }
         func name(_ id: NodeID) -> String { nodes.first { $0.id == id }?.name ?? id.raw }
         return VolumeMoveView(
@@ -141,15 +146,14 @@ extension ClusterVolumes {
                         .conflict,
                         "cannot cancel the move: volume `\(key)` is in use on its new node, and new data "
                             + "would be lost",
-                        hint: "wait for the move to finish, then move the volume back: hivemind volume move "
-                            + "\(key.name) --to NODE")
+                        advice: "wait for the move to finish, then move the volume back: \(Self.move(key))")
                 }
                 next = .returning
             case .returning: return try await volumeMove(key)
             case .cleaning, .done, .failed:
                 throw Problem(
                     .conflict, "volume `\(key)` is no longer being moved",
-                    hint: "run `hivemind volume info \(key.name)` to see its node")
+                    hint: "run `hivemind volume info \(key.argument)` to see its node")
             case nil: return try await volumeMove(key)
             }
             guard let row else { break }

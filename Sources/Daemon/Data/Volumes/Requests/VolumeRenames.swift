@@ -31,7 +31,7 @@ extension ClusterVolumes {
                     .conflict,
                     "cannot rename the volume: a file system is mounted at `\(facts.path)`, and that path "
                         + "would be missing at the next boot",
-                    hint: "copy the volume instead: hivemind volume clone \(key.name) \(name)")
+                    hint: "copy the volume instead: hivemind volume clone \(key.name) \(name)\(key.namespaceFlag)")
             }
         }
         var index = try await backend.write(.renameVolume(RenameVolume(volume: key, name: name))).index

@@ -61,11 +61,7 @@ extension VolumeTransfers {
         _ key: ObjectKey, _ request: VolumeRestoreRequest, chosen: BackupSource? = nil
     ) async throws -> (any ContainerSession, node: String) {
         let isTest = request.test == true
-        let (needsHome, exists, level) = try await backend.state.read {
-            (try $0.needsHome(key), try $0.volume(key) != nil, try $0.meta().level)
-        }
-        // The client then creates the volume first.
-        if !exists, level < .level6 { throw ClusterVolumes.noVolume(key).about(Problem.Subject(kind: "volume", key)) }
+        let (needsHome, exists) = try await backend.state.read { (try $0.needsHome(key), try $0.volume(key) != nil) }
         let node = try await needsHome ? newHome(of: key, request) : presentHome(of: key, request)
         let begin = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .begin))
         if needsHome { try await backend.write(begin) }
@@ -94,7 +90,7 @@ extension VolumeTransfers {
             // The volume's files are at stake, so an older backup is the user's choice.
             throw Problem(
                 .conflict, "cannot read the latest backup of volume `\(key)`, `\(skipped.path)`",
-                hint: "run `hivemind volume backup ls \(key.name)` to see the cause, or restore the previous "
+                hint: "run `hivemind volume backup ls \(key.argument)` to see the cause, or restore the previous "
                     + "backup with --from \(source.file.path)"
             )
         }
@@ -104,7 +100,7 @@ extension VolumeTransfers {
             guard let line else { return await backups.note(use.undo, of: key) }
             guard isTest else {
                 let resume = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .resumeBackups))
-                return await backups.note(needsHome || level < .level6 ? nil : resume, of: key)
+                return await backups.note(needsHome ? nil : resume, of: key)
             }
             guard let proof = try? JSON.decode(VolumeProof.self, from: Data(line)) else { return }
             if proof.reason != nil { await backups.note(use.undo, of: key) }
@@ -118,15 +114,15 @@ extension VolumeTransfers {
     private func presentHome(of key: ObjectKey, _ request: VolumeRestoreRequest) async throws -> NodeRow {
         let node = try await backups.backupHome(of: key)
         if let name = request.node, try await backend.nodeRow(name).id != node.id {
+            let move: FixAction = FixAction(.volumeMove, key, options: [("to", name)])
             throw Problem(
                 .conflict, "volume `\(key)` is on node `\(node.name)`, which is up",
-                hint: "omit --node, or move the volume first: "
-                    + "\(VolumeRecovery.command("move", key, "--to \(name)"))")
+                advice: "omit --node, or move the volume first: \(move)")
         }
         guard request.namesPlace || request.from == VolumeRestoreRequest.latest else {
             throw Problem(
                 .conflict, "volume `\(key)` is not lost: node `\(node.name)` is up",
-                hint: "to replace its files: \(VolumeRecovery.command("restore", key, "FILE --stop"))")
+                advice: "to replace its files: \(FixAction.fileRestore(ofVolume: key, options: [("stop", "")]))")
         }
         if request.test != true { try await backend.state.read { try $0.checkUnused(key) } }
         return node
@@ -160,14 +156,11 @@ extension VolumeTransfers {
     private func backupSource(
         of request: VolumeRestoreRequest, for key: ObjectKey, on node: NodeRow, exists: Bool
     ) async throws -> (BackupSource, BucketUse) {
-        let (ready, own, all, level) = try await backend.state.read { view in
+        let (ready, own, all) = try await backend.state.read { view in
             let rules = try view.volumeBackups().filter { $0.volume.namespace == key.namespace }
             let all: [VolumeBackupFile] =
                 try rules.flatMap(\.files) + view.backupPlaces(namespace: key.namespace).flatMap(\.files)
-            return (
-                try view.nodes().filter { $0.liveness == .ready }, try view.knownBackups(of: key), all,
-                try view.meta().level
-            )
+            return (try view.nodes().filter { $0.liveness == .ready }, try view.knownBackups(of: key), all)
         }
         func source(
             _ file: VolumeBackupFile, _ use: BucketUse, skipped: VolumeBackupFile? = nil, among: [VolumeBackupFile] = []
@@ -204,7 +197,7 @@ extension VolumeTransfers {
         }
         // Of another volume, perhaps: then what was written is known as well.
         let known = all.first { $0.path == request.from }
-        if known == nil, level >= .level6, !BackupSearch.isArchive(request.from) {
+        if known == nil, !BackupSearch.isArchive(request.from) {
             let use = try await backups.bucketUse(of: request.from, request.bucket, for: key)
             do {
                 let seen = try await backups.listed(.search(key, place: request.from, use.access), on: node)
@@ -285,7 +278,7 @@ struct BackupSearch {
         }
         if let fault = seen.lazy.compactMap(\.fault).first {
             throw Problem(
-                .conflict, "cannot list the backups of volume `\(volume)`: \(fault.message)", hint: fault.hint)
+                .conflict, "cannot list the backups of volume `\(volume)`: \(fault.message)", advice: fault.advice)
         }
         let places: [String] = seen.map { "`\($0.place)`" }
         throw Problem(

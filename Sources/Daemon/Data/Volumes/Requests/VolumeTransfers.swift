@@ -21,7 +21,6 @@ package struct VolumeTransfers: Sendable {
 
     /// Only for the cluster's backups and restores: it checks no permission.
     package func openHostDirectory(_ call: HostDirectoryCall, on node: NodeRow) async throws -> any ContainerSession {
-        try await backend.core.require(.level8)
         guard node.id != backend.identity.id else { return try await local.open(call) }
         return try await RemoteSession(VolumeCall.openHostDirectory(call), on: node, backend.calls)
     }
@@ -35,10 +34,7 @@ package struct VolumeTransfers: Sendable {
     ) {
         let node = try await volumeHome(key)
         if purpose == .write { try await backend.state.read { try $0.checkUnused(key) } }
-        // An older node reads the files as they are, and the client notes that.
-        if purpose == .read,
-            try await backend.state.read({ try $0.meta().level }) >= .level7 || node.id == backend.identity.id
-        {
+        if purpose == .read {
             return (try await open(.stream(key, freeze: freeze), of: key, on: node, BucketUse()), node.name)
         }
         if node.id == backend.identity.id {
@@ -53,9 +49,8 @@ package struct VolumeTransfers: Sendable {
     }
 
     /// The node that has a volume.
-    /// - Throws: also when that is another one that would not know what it is asked.
     func volumeHome(_ key: ObjectKey) async throws -> NodeRow {
-        let (volume, nodes, meta) = try await backend.state.read { (try $0.volume(key), try $0.nodes(), try $0.meta()) }
+        let (volume, nodes) = try await backend.state.read { (try $0.volume(key), try $0.nodes()) }
         guard let volume, !volume.deleting else { throw ClusterVolumes.noVolume(key) }
         try await backend.state.read { try ClusterVolumes.refuseLost(key, in: $0) }
         // One that no task has used yet is here when there is no other node.
@@ -66,9 +61,6 @@ package struct VolumeTransfers: Sendable {
         }
         guard let node = nodes.first(where: { $0.id == home }) else {
             throw Problem(.notFound, "the node of volume `\(key)` was removed from the cluster")
-        }
-        guard home == backend.identity.id || meta.level >= .level5 else {
-            throw LevelPlan.gap(to: .level5, meta, nodes).problem
         }
         return node
     }

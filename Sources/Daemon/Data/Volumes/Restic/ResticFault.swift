@@ -72,29 +72,27 @@ struct ResticFault: Hashable, Sendable {
     /// - Parameter secret: with the password; nil for a repository in the target of the cluster's backups.
     func problem(_ place: ResticPlace, _ secret: ObjectKey?) -> Problem {
         guard let secret else {
-            let hint =
+            let hint: Hint =
                 switch code {
                 case .busy: "try again when the other operation has finished; a stale lock expires after 30 minutes"
                 case .forbidden: "the repository belongs to another cluster, or its key file is damaged"
                 case .noSpace: "free space at the target, or keep fewer backups; existing backups are not deleted"
-                default: "check the target, then run `hivemind cluster backup`"
+                default: "check the target, then run `\(FixAction(.clusterBackup))`"
                 }
-            return Problem(code, "cannot use `\(place)`: \(reason)", hint: hint)
+            return Problem(code, "cannot use `\(place)`: \(reason)", advice: hint)
         }
-        let hint =
+        let hint: Hint =
             switch code {
             case .busy:
-                "try again when the other operation has finished; to remove a stale lock, run `restic unlock "
-                    + "--remove-all`"
-            case .forbidden: "store the repository password in the secret: hivemind secret set \(secret.argument)"
+                "try again when the other operation has finished; to remove a stale lock, run `restic unlock --remove-all`"
+            case .forbidden: "store the repository password in the secret: \(FixAction(.secretSet, secret))"
             case .notFound: "check the repository location, or add --init to `hivemind volume backup` to create it"
             case .noSpace:
-                "free disk space at the backup destination, or keep fewer backups; existing backups are not "
-                    + "deleted"
+                "free disk space at the backup destination, or keep fewer backups; existing backups are not deleted"
             default: "to see the cause, run this on the volume's node: restic -r \(place.location) snapshots"
             }
         let text =
             code == .forbidden ? "secret `\(secret)` has the wrong password for `\(place)`" : "cannot use `\(place)`"
-        return Problem(code, "\(text): \(reason)", hint: hint)
+        return Problem(code, "\(text): \(reason)", advice: hint)
     }
 }

@@ -22,10 +22,10 @@ struct ResticSecret: Sendable {
         guard let password = values["RESTIC_PASSWORD"], !password.text.isEmpty,
             values.values.allSatisfy({ !$0.text.utf8.contains(0) })
         else {
+            let set: FixAction = FixAction(.secretSet, secret)
             throw Problem(
                 .badRequest, "secret `\(secret)` does not contain a repository password",
-                hint: "store only the password, or lines such as RESTIC_PASSWORD=…: hivemind secret set "
-                    + secret.argument)
+                advice: "store only the password, or lines such as RESTIC_PASSWORD=…: \(set)")
         }
         self.values = values
     }

@@ -38,13 +38,13 @@ struct SnapshotPlan: Sendable {
     }
 
     static func failure(of key: ObjectKey, _ cause: Reason) -> Problem {
-        let other: String =
+        let other: Hint =
             key.isHostDirectory
             ? "stop its app for the backup" : "use --stop, or accept an inconsistent copy with --no-freeze"
         return Problem(
             .conflict,
             "cannot copy \(key.isHostDirectory ? "`\(key.name)`" : "volume `\(key)`") consistently: \(cause.message)",
-            hint: cause.hint.map { "\($0); or \(other)" } ?? other)
+            advice: Hint.joined([cause.advice, other], separator: "; or "))
     }
 
     /// Splits the backups that are due into groups that share one snapshot, because one task writes to their volumes.

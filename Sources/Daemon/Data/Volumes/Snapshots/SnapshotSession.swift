@@ -31,7 +31,7 @@ final class SnapshotSession: ReadOnlySession {
         let opened: Opened
         do { opened = try await opening.value } catch {
             let cause: Reason = VolumeCopy.fault(error)
-            throw error as? Problem ?? Problem(.conflict, cause.message, hint: cause.hint)
+            throw error as? Problem ?? Problem(.conflict, cause.message, advice: cause.advice)
         }
         let output: SessionOutput? = try await opened.files.read()
         guard case .ended(let code) = output else { return output }
