@@ -247,7 +247,7 @@ function place(form, error) {
   if (form.isConflict) return;
   const named = error.problem?.fields ?? (error.field ? [{ path: error.field, detail: error.message }] : []);
   const placed = named.map(({ path, detail }) => [fieldFor(form, path), detail]).filter(([path]) => path);
-  for (const [path, detail] of placed) form.errors.set(path, isTaken ? 'This name is already in use.' : [detail, named.length === 1 && error.hint && hintText(error.hint)].filter(Boolean).map(sentence).join(' '));
+  for (const [path, detail] of placed) form.errors.set(path, isTaken ? 'This name is already in use.' : [detail, named.length === 1 && error.hint && hintText(error)].filter(Boolean).map(sentence).join(' '));
   if (placed.length) form.plan = null;
   if (!placed.length || placed.length < named.length) form.error = error;
 }

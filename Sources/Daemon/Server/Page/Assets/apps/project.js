@@ -47,7 +47,7 @@ const edit = action({
     }
     const { inputs, plan, problem } = await request({ body, query: { inputs: true } }), [missing] = inputs.missing_secrets;
     faults.set(keyOf(app), inputs.faults);
-    if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
+    if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint, actions: problem.actions });
     if (missing) throw Object.assign(new Error(`The secret \`${missing}\` does not exist.`), { hint: 'Create it under Secrets, then review again.' });
     return plan;
   },

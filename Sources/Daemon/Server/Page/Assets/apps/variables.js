@@ -40,7 +40,7 @@ function changesOf({ run, command, ...place }) {
 
 /** The plan of a project's review, with a warning for each variable that no file uses. */
 function reviewed({ inputs, plan, problem }, variables) {
-  if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
+  if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint, actions: problem.actions });
   const unused = variables.filter(({ name, value }) => value !== undefined && !inputs.variables.some(used => used.name === name));
   return { ...plan, warnings: [...unused.map(({ name }) => ({ message: `The Compose file does not use \`${name}\`, so no service gets it yet.`,
     hint: `Add \`${name}: \${${name}}\` to the \`environment\` of a service.` })), ...plan.warnings ?? []] };

@@ -9,6 +9,7 @@ export class Refusal extends Error {
     this.status = status;
     this.code = problem.code ?? '';
     this.hint = problem.hint ?? '';
+    this.actions = problem.actions;
     this.problem = problem;
   }
 }

@@ -41,8 +41,8 @@ async function feed(session, blob, signal, count) {
 
 export function problem(text) {
   try {
-    const { detail, title, hint } = JSON.parse(text);
-    return Object.assign(new Error(detail ?? title), { hint });
+    const { detail, title, hint, actions } = JSON.parse(text);
+    return Object.assign(new Error(detail ?? title), { hint, actions });
   } catch {
     return new Error(text);
   }

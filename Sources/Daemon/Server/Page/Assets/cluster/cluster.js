@@ -217,9 +217,9 @@ const stopUpgrade = action({
   text: 'A node that is restarting still finishes or rolls back. Upgraded nodes keep the new version. Start the upgrade again to continue.', noCommand: 'The CLI runs an upgrade itself, and Ctrl-C stops it.',
 });
 
-function outcome({ state: now, dry_run: isTest, error, hint, result }) {
+function outcome({ state: now, dry_run: isTest, error, hint, actions, result }) {
   if (now === 'running') return busy(`The ${isTest ? 'test' : 'upgrade'} is running. You can close this page.`);
-  if (now !== 'done') return why(now === 'failed' ? { message: error, hint } : { message: 'The upgrade was stopped.' }, now === 'failed' ? 'bad' : 'warn');
+  if (now !== 'done') return why(now === 'failed' ? { message: error, hint, actions } : { message: 'The upgrade was stopped.' }, now === 'failed' ? 'bad' : 'warn');
   const changed = result.nodes.filter(node => node.status !== 'unchanged');
   return note('good', h('p', changed.length ? `${isTest ? 'The package passed its test on' : 'Upgraded'} ${plural(changed.length, 'node')} (version ${changed[0].version}).` : 'All nodes already run this package.',
     !isTest && changed.length > 0 && ' Reload the page to get the new web UI.'));

@@ -40,7 +40,7 @@ export const backUp = action({
     work(volume, 'Backing up', async count => {
       const { file, reason } = JSON.parse(await followLines(session, count));
       made.set(keyOf(volume), [file, ...made.get(keyOf(volume)) ?? []]);
-      if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint });
+      if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint, actions: reason.actions });
     }, `Backed up \`${volume.name}\`.`);
   },
   command: (values, volume) => [storeKeysCommand(values, volume), command(volume, orderFlags(values))],
@@ -120,7 +120,7 @@ const testBackup = action({
     const session = await request({ body: { from: volume.file.path, test: true } });
     work(volume, 'Testing the backup', async count => {
       const { reason } = JSON.parse(await followLines(session, count));
-      if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint });
+      if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint, actions: reason.actions });
     }, 'The backup can be restored.');
   },
   command: (_, volume) => command(volume, { test: true }, volume.file.path),

@@ -30,7 +30,7 @@ const subject = item => (item.kind === 'cluster' ? 'Cluster state' : [h('span.va
 const riskTable = (items, label) => h('div.risks', small(['Data', 'If one node dies', 'If all nodes die', 'Fix'], items.map(item => ({ key: `${item.kind}/${item.namespace}/${item.name}/${item.node}`, cells: [
   subject(item), [h('small.narrow', 'If one node dies'), loss(item.if_node_dies, item.warning), item.node && h('small', `node ${item.node}`)],
   [h('small.narrow', 'If all nodes die'), loss(item.if_all_die, item.warning), item.worst_seconds > 0 && h('small', `up to ${span(item.worst_seconds)} by its schedule`)],
-  h('div.wrap', item.warning && h('p', prose(item.warning)), fixes(item.actions ?? item.hint, item.namespace, item.hint && h('code', item.hint)))] })), { label }));
+  h('div.wrap', item.warning && h('p', prose(item.warning)), item.actions ? fixes(item.actions) : item.hint && h('code', item.hint))] })), { label }));
 
 export function riskList() {
   const found = readRisks(), items = [...found.value?.items ?? [], found.value?.state].filter(Boolean);

@@ -19,7 +19,7 @@ import { filesBelow, nameIn, projectRequest, readFiles, readFolder } from './upl
 
 const PROJECT = 'PUT /v1/apps/{name}/project', SOURCE = 'PUT /v1/apps/{name}/source', SOURCE_PLAN = 'POST /v1/apps/{name}/source/plan', APP_PLAN = 'POST /v1/apps/{name}/plan';
 
-const refusal = problem => Object.assign(new Error(problem.detail), { hint: problem.hint, problem });
+const refusal = problem => Object.assign(new Error(problem.detail), { hint: problem.hint, actions: problem.actions, problem });
 
 /** Opens the page of the deploy, and empties the forms. */
 async function deployWith(plan, send, more) {

@@ -109,7 +109,7 @@ export function progressView(namespace, name) {
   const hasRollout = app && !isBuilding && !run.error && (!failure || rolloutState(app).tone === 'bad');
   return [
     (log || run.hasBuilds && !failure) && stage('Build', buildStates[log?.state] ?? { tone: 'busy', word: isBuilding ? 'Preparing' : 'Done' }, 'build-stage', log && logView(log.text, 'Build log', 'build-log')),
-    failure && h('div', { key: 'failure', 'data-test': 'deploy-error' }, refused({ message: log ? failure.message.split('; the last lines of the build')[0] : failure.message, hint: failure.hint })),
+    failure && h('div', { key: 'failure', 'data-test': 'deploy-error' }, refused({ message: log ? failure.message.split('; the last lines of the build')[0] : failure.message, hint: failure.hint, actions: failure.actions })),
     hasRollout ? rolloutStage(app) : !failure && stage('Rollout', { tone: 'idle', word: 'Not started' }, 'rollout-stage'),
     hasRollout && rolloutState(app).tone === 'good' && domainStages(app),
     h('div.tools', { key: 'tools' }, app && button(`Open ${name}`, { kind: 'primary', 'data-test': 'open-app', onclick: () => { location.hash = appLink(app); } }),

@@ -60,7 +60,7 @@ async function followBuild(answer) {
     const lines = (rest + decoder.decode(piece.value, { stream: true })).split('\n');
     rest = lines.pop();
     for (const { log, images: built, error } of lines.filter(Boolean).map(line => JSON.parse(line))) {
-      if (error) throw Object.assign(new Error(error.detail), { hint: error.hint });
+      if (error) throw Object.assign(new Error(error.detail), { hint: error.hint, actions: error.actions });
       if (built) return built;
       if (log) buildLog = [...buildLog.slice(1 - BUILD_LINES), bare(log).trimEnd()];
     }

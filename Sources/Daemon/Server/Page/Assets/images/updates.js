@@ -63,7 +63,7 @@ export function updateList() {
     h('header.split', h('div', h('h1', 'Outdated images'), h('p.dim', prose('The tags of these services now point to a newer digest. To update a service on a schedule, set `x-hivemind.auto_update` in its Compose file.'))),
       h('div.tools', button('Check again', { 'data-test': 'check-updates', onclick: checkAgain }))),
     loaded(found, ({ items, unchecked = [] }) => [
-      unchecked.map(item => why({ message: `Cannot check \`${nameOf(item)}\`: ${item.reason.message}`, hint: item.reason.hint })),
+      unchecked.map(item => why({ ...item.reason, message: `Cannot check \`${nameOf(item)}\`: ${item.reason.message}` })),
       section({
         label: 'Outdated images', test: 'outdated', items, key: item => `${item.namespace}/${nameOf(item)}`, rowActions: [update],
         none: unchecked.length ? 'No newer image was found.' : 'All images are up to date.',

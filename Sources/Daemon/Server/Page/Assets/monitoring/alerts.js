@@ -7,7 +7,7 @@ import { h } from '../base/dom.js';
 import { known } from '../base/state.js';
 import { dot, plural, prose, when } from '../base/words.js';
 import { nodeLink } from '../cluster/usage.js';
-import { fixes, nextSteps, tabs } from '../widgets/parts.js';
+import { fixes, tabs } from '../widgets/parts.js';
 
 export const isOpenAlert = alert => !alert.ended_at && !alert.acked_by && !alert.silenced_until;
 const pageOf = (view, { namespace, name }) => `#/${view}/${encodeURIComponent(namespace ?? 'default')}/${encodeURIComponent(name)}`;
@@ -47,7 +47,7 @@ const affected = objects => objects?.length > 0 && h('p', { 'data-test': 'affect
 /** First the cause, then what is down, then the fixes. */
 function incident(alert, consequences) {
   const isActive = !alert.ended_at, related = [...consequences, alert];
-  const actions = related.flatMap(one => [...one.actions ?? [], ...nextSteps(one.hint)].map(fix => ({ namespace: one.namespace, ...fix })));
+  const actions = related.flatMap(one => one.actions ?? []);
   // Advice is folded away where a button stands for it.
   const isFolded = actions.length > 0 || consequences.length > 0, hint = isActive && alert.hint && h('p.dim', prose(alert.hint));
   return h('li', { key: `${alert.id}/${alert.since}`, class: isOpenAlert(alert) ? '' : 'taken', 'data-test': 'incident' },

@@ -47,49 +47,37 @@ function clusterBackup({ options, label }) {
   return (isSetting ? configure : 'test' in options ? testBackup : backUpCluster).button(live('/v1/cluster/backup').value, { label });
 }
 
-/** By action: its label if the fix comes from a text, and its button. */
+/** The button of each action. */
 const kinds = {
-  'node.add': ['Add a node', toPage('POST /v1/cluster/tokens', () => ['nodes'])], 'job.logs': ['See the log of', toPage('GET /v1/jobs', ({ namespace, name }) => ['jobs', namespace, name])],
-  'node.rm': ['Remove node', onNode(remove)], 'node.uncordon': ['Uncordon', onNode(activate)],
-  'volume.restore': ['Restore volume', onVolume(restoreOther, ({ options, arguments: [, file] }) => ({ origin: 'empty' in options ? 'empty' : file ? 'file' : 'latest' }))],
-  'volume.failover': ['Fail over volume', onVolume(failOver)], 'volume.standby': ['Set up a standby of', onVolume(setStandby)],
-  'volume.backup': ['Back up volume', fix => !('test' in fix.options) && onVolume(options => ('schedule' in options ? addSchedule : backUp))(fix)],
-  'volume.move': ['Move volume', onVolume(move, fix => ({ to: given(fix.options.to ?? fix.arguments[1]) }))],
-  'database.restore': ['Restore database', toDatabase], 'database.backup': ['Back up database', toDatabase],
-  'app.start': ['Start', onApp(start)], 'app.restart': ['Restart', onApp(restart)], 'app.rollback': ['Roll back', onApp(rollback, ({ options }) => ({ to: Number(options.to) || undefined }))],
-  'app.scale': ['Scale', onApp(scale, (fix, service) => ({ service, replicas: Number(fix.arguments[1]) }))],
-  'app.update': ['Change', toPage('PUT /v1/apps/{name}', ({ namespace, name, options }) => ['apps', namespace, name.split('/')[0], 'settings', options.service ?? name.split('/')[1] ?? ''])],
-  'app.source.sync': ['Deploy the newest commit of', ({ namespace, name, label }) => sync.button({ namespace, name }, { label, kind: '' })],
-  'rollout.abort': ['Abort the rollout of', rolloutStep('abort')], 'rollout.resume': ['Resume the rollout of', rolloutStep('resume')],
-  'secret.set': ['Set secret', ({ namespace, name, label }) => newSecret.button({ namespace }, { label, kind: '', preset: { name } })],
-  'security.certs.renew': ['Renew the certificates', () => renewCertificates.button(undefined, { label: 'Renew the certificates of all nodes' })],
-  'system.prune': ['Free disk space', ({ label }) => prune.button(undefined, { label })], 'notify.test': ['Test target', ({ name, label }) => testTarget.button({ name }, { label })],
-  'job.retry': ['Run again', onJob(retry)], 'job.cancel': ['Cancel', onJob(cancel)],
-  'cluster.backup': ['Back up the cluster', clusterBackup],
-  'cluster.recovery-code.show': ['Show the recovery code', () => showCode.button()], 'cluster.recovery-code.confirm': ['Confirm the recovery code', () => confirmCode.button()],
+  'node.add': toPage('POST /v1/cluster/tokens', () => ['nodes']), 'job.logs': toPage('GET /v1/jobs', ({ namespace, name }) => ['jobs', namespace, name]),
+  'node.rm': onNode(remove), 'node.uncordon': onNode(activate),
+  'volume.restore': onVolume(restoreOther, ({ options, arguments: [, file] }) => ({ origin: 'empty' in options ? 'empty' : file ? 'file' : 'latest' })),
+  'volume.failover': onVolume(failOver), 'volume.standby': onVolume(setStandby),
+  'volume.backup': fix => !('test' in fix.options) && onVolume(options => ('schedule' in options ? addSchedule : backUp))(fix),
+  'volume.move': onVolume(move, fix => ({ to: given(fix.options.to ?? fix.arguments[1]) })),
+  'database.restore': toDatabase, 'database.backup': toDatabase,
+  'app.start': onApp(start), 'app.restart': onApp(restart), 'app.rollback': onApp(rollback, ({ options }) => ({ to: Number(options.to) || undefined })),
+  'app.scale': onApp(scale, (fix, service) => ({ service, replicas: Number(fix.arguments[1]) })),
+  'app.update': toPage('PUT /v1/apps/{name}', ({ namespace, name, options }) => ['apps', namespace, name.split('/')[0], 'settings', options.service ?? name.split('/')[1] ?? '']),
+  'app.source.sync': ({ namespace, name, label }) => sync.button({ namespace, name }, { label, kind: '' }),
+  'rollout.abort': rolloutStep('abort'), 'rollout.resume': rolloutStep('resume'),
+  'secret.set': ({ namespace, name, label }) => newSecret.button({ namespace }, { label, kind: '', preset: { name } }),
+  'security.certs.renew': () => renewCertificates.button(undefined, { label: 'Renew the certificates of all nodes' }),
+  'system.prune': ({ label }) => prune.button(undefined, { label }), 'notify.test': ({ name, label }) => testTarget.button({ name }, { label }),
+  'job.retry': onJob(retry), 'job.cancel': onJob(cancel),
+  'cluster.backup': clusterBackup,
+  'cluster.recovery-code.show': ({ label }) => showCode.button(undefined, { label }), 'cluster.recovery-code.confirm': ({ label }) => confirmCode.button(undefined, { label }),
 };
 
-/** A reason, such as that of a failed backup, has its commands only in the text of its hint. */
-function fixesIn(text) {
-  return [...text.matchAll(/hivemind ([^`;,)]+)/g)].flatMap(([, line]) => {
-    const [head, ...flags] = line.trim().split(' --'), words = head.split(' ');
-    const action = Object.keys(kinds).find(key => `${words.join('.')}.`.startsWith(`${key}.`)), rest = words.slice(action?.split('.').length);
-    const options = Object.fromEntries(flags.map(flag => flag.split(/[ =]/)).map(([name, value = '']) => [name, value]));
-    if (!action || action === 'cluster.backup' && rest.length) return [];
-    return [{ action, arguments: rest, options, namespace: options.namespace, label: [kinds[action][0], rest[0]].filter(Boolean).join(' ') }];
-  });
-}
-
-function buttonOf(fix, namespace) {
-  const [name] = fix.arguments ?? [];
+function buttonOf(fix) {
+  const [name] = fix.arguments;
   if (!Object.hasOwn(kinds, fix.action) || isPlaceholder(name) && !fix.action.startsWith('cluster.')) return null;
-  return kinds[fix.action][1]({ arguments: [], options: {}, ...fix, name, namespace: fix.namespace || namespace || 'default' });
+  return kinds[fix.action]({ ...fix, name, namespace: fix.namespace ?? 'default' });
 }
 
-/** @param fixes the `actions` of the API, or a hint. `otherwise` is drawn if a hint has no button. */
-export function fixView(fixes, namespace, otherwise) {
-  const listed = typeof fixes === 'string' ? fixesIn(fixes) : fixes, seen = new Set();
-  const drawn = listed.map(fix => [fix, buttonOf(fix, namespace)]).filter(([fix]) => !seen.has(fix.command ?? fix.label) && seen.add(fix.command ?? fix.label));
-  return [drawn.some(([, view]) => view) ? h('div.tools.fixes', { 'data-test': 'fixes' }, drawn.map(([, view]) => view)) : typeof fixes === 'string' && otherwise,
-    drawn.map(([fix, view]) => !view && fix.command && copyable(fix.command, 'fix-command'))];
+/** @param actions those of the API. Several alerts or findings may have the same one. */
+export function fixView(actions) {
+  const drawn = [...new Map(actions.map(fix => [fix.command, fix])).values()].map(fix => [fix, buttonOf(fix)]);
+  return [drawn.some(([, view]) => view) && h('div.tools.fixes', { 'data-test': 'fixes' }, drawn.map(([, view]) => view)),
+    drawn.map(([fix, view]) => !view && copyable(fix.command, 'fix-command'))];
 }

@@ -3,7 +3,7 @@
 import { appLink } from '../apps/apps.js';
 import { h } from '../base/dom.js';
 import { deed, deedTone, dot, plural, prose, sessions, when } from '../base/words.js';
-import { copyable, fixes, nextSteps, note } from '../widgets/parts.js';
+import { copyable, fixes, note } from '../widgets/parts.js';
 import { bare } from './logs.js';
 
 /** A task that is named by its id, not as `web.2`. */
@@ -26,7 +26,7 @@ export function findingCard(finding, head) {
   return note({ error: 'bad', warning: 'warn' }[finding.severity] ?? 'idle', head,
     h('p', { 'data-test': 'cause' }, h('b', prose(finding.about ?? (object.service ? `service ${object.service}` : `${object.kind} ${object.name}`.trim()))), finding.replicas && ` (${plural(finding.replicas, 'replica')})`, finding.at && [', ', when(finding.at)], finding.guess ? ', probably: ' : ': ', prose(finding.message)),
     finding.evidence.map(line => h('p.dim', prose(line))), log?.length > 0 && h('pre', { 'data-test': 'cause-log' }, log.map(bare).join('\n')),
-    finding.fix && h('p', 'Fix: ', prose(finding.fix)), fixes([...actions ?? [], ...nextSteps(finding.fix)], object.namespace),
+    finding.fix && h('p', 'Fix: ', prose(finding.fix)), fixes(actions),
     finding.command && !actions.some(fix => fix.command === finding.command) && copyable(finding.command, 'fix-command'),
     consequences.length > 0 && h('details', h('summary', plural(consequences.length, 'consequence')), consequences.map(other => h('p.dim', h('b', prose(other.about ?? other.object.name)), ': ', prose(other.message)))), task && object.kind === 'app' && logLink(object, task));
 }

@@ -55,7 +55,7 @@ const disconnectFleet = action({
 });
 
 const fleet = () => loaded(live('/v1/fleet'), link => [
-  h('header.split', h('p.dim', 'A fleet hub shows and manages several clusters.'), h('div.tools', buttons([connectFleet, disconnectFleet], link))), link.error && why({ message: link.error, hint: link.hint }, 'bad'),
+  h('header.split', h('p.dim', 'A fleet hub shows and manages several clusters.'), h('div.tools', buttons([connectFleet, disconnectFleet], link))), link.error && why({ message: link.error, hint: link.hint, actions: link.actions }, 'bad'),
   facts([['State', state({ tone: { connected: 'good', connecting: 'busy', error: 'bad' }[link.state] ?? 'idle', word: link.state })], ['Hub', link.url], ['Name', link.name], ['Role of the hub', link.role], ['Namespace', link.namespace],
     link.last_contact_at && ['Last contact', when(link.last_contact_at)]])]);
 

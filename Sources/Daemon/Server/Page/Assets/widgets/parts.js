@@ -110,26 +110,23 @@ let fixView = () => null;
 /** The fixes need most other views, so main.js supplies them. */
 export const drawFixesWith = view => { fixView = view; };
 
-/** The buttons for the `actions` of the API, or for the commands in a hint. */
-export const fixes = (given, namespace, otherwise) => ((typeof given === 'string' ? given.includes('hivemind ') : given?.length) ? fixView(given, namespace, otherwise) : otherwise);
-
-/** The steps of a hint that are no `actions` of the API, but have a button here. */
-export function nextSteps(hint) {
-  const [, job] = /hivemind job logs ([\w.-]+)/.exec(hint ?? '') ?? [];
-  return [job && { action: 'job.logs', arguments: [job], label: `See the log of ${job}` }, /\badd a node\b/.test(hint ?? '') && { action: 'node.add', label: 'Add a node' }].filter(Boolean);
-}
+/** The buttons for the `actions` of the API. */
+export const fixes = actions => actions?.length > 0 && fixView(actions);
 
 const fieldNames = { credentials: 'the token or key', path: 'the path of the Compose file', 'deploy-timeout': 'the time limit of a deploy', 'build-memory': 'memory for builds' };
-/** Names the field of a form where a hint names a flag of the CLI. A whole command stays as it is. */
-export const hintText = hint => hint.replace(/hivemind [^`;]*|`?--(credentials|path|deploy-timeout|build-memory)(?![\w-])(?: [A-Z]+)?`?/g, (all, flag) => fieldNames[flag] ?? all);
+const fieldFlags = /`?--(credentials|path|deploy-timeout|build-memory)(?![\w-])(?: [A-Z]+)?`?/;
+const literally = text => text.replace(/[^\w ]/g, '\\$&');
+
+/** Names the field of a form where a hint names a flag of the CLI. The command of an action stays as it is. */
+export function hintText({ hint, actions = [] }) {
+  const parts = [...actions.map(fix => literally(fix.command)), fieldFlags.source];
+  return hint.replace(new RegExp(parts.join('|'), 'g'), (all, flag) => fieldNames[flag] ?? all);
+}
 
 /** Why something is not as it should be, and what helps. */
-export const why = (reason, tone = 'warn') => reason && note(tone, h('p', prose(reason.message)), reason.hint && h('p.dim', prose(hintText(reason.hint))), fixes(reason.problem?.actions ?? reason.hint, placeNamespace()));
+export const why = (reason, tone = 'warn') => reason && note(tone, h('p', prose(reason.message)), reason.hint && h('p.dim', prose(hintText(reason))), fixes(reason.actions));
 
 export const refused = error => why(error, 'bad');
-
-/** A command without `--namespace` is meant for the object that is open. */
-const placeNamespace = () => /^#\/(?:apps|volumes|databases|jobs|schedules|new\/source|new\/progress)\/([a-z0-9-]+)\//.exec(location.hash)?.[1];
 
 export const waiting = () => h('div.wait', { role: 'status', 'aria-label': 'Loading' }, h('i.w2'), h('i.w3'), h('i.w3'));
 
