@@ -60,6 +60,8 @@ public struct Client: Sendable {
     public let transport: any Transport
     /// Nil leaves the choice to the daemon.
     public let namespace: String?
+    /// Makes a suggested command reach the same namespace.
+    package var namespaceFlag: String { namespace.map(ObjectKey.flag) ?? "" }
     /// The namespace whose images and registry logins are meant, or `ScopedName.cluster`. Nil leaves it to the daemon.
     public var imageOwner: String?
     /// The daemon grants each request no more than this, even if the caller has more permissions.

@@ -306,7 +306,7 @@ struct VerbTests {
         await expectEqual(hivemind("config", "set", "c", "x", "--no-wait", daemon: quick).status, 0)
         expectEqual(quick.log, ["PUT /v1/configs/c"])
         let good = await hivemind("config", "set", "c", "x", daemon: daemon(Sample.rollout(.succeeded)))
-        #expect(good.status == 0 && good.out == "config `c` saved (version ID 43)\n", "\(good)")
+        #expect(good.status == 0 && good.out == "config `c` updated (version ID 43)\n", "\(good)")
     }
 
     @Test func `a config is emptied by who says so, not by an input that is closed`() async {

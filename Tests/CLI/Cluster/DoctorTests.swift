@@ -16,6 +16,12 @@ import Testing
         #expect(result.status == 0 && result.out == "no problems found\n", "\(result)")
     }
 
+    @Test func `affected objects are named with their namespace`() async {
+        let affected: [Finding.Object] = [.app(ObjectKey(namespace: "team", name: "a")), .app(ObjectKey(name: "a"))]
+        let result = await hivemind("doctor", daemon: daemon(Finding("x", .node("n"), "is down", affects: affected)))
+        #expect(result.out.contains("app `a` in namespace `team`, app `a`\n"), "\(result)")
+    }
+
     @Test func `missing backups, full permissions, limits and unchecked parts are listed, and are no fault`() async {
         let notes = daemon(
             Finding("no_backup", .cluster, "no backup of volume `a`", severity: .warning, fix: "back it up"),
@@ -54,7 +60,7 @@ import Testing
         let alerts: [AlertView] = names.map { name in
             AlertView(
                 id: "grant_ended/default/\(name)", rule: "grant_ended", kind: "grant", namespace: "default", name: name,
-                message: "paused", hint: "hivemind auth grant take \(name)", since: Timestamp(milliseconds: 0),
+                message: "paused", advice: "\(FixAction(.authGrantTake, [name]))", since: Timestamp(milliseconds: 0),
                 endedAt: nil, ackedBy: nil, silencedUntil: nil)
         }
         let alerting = FakeDaemon().on("GET /v1/alerts?", .ok(ItemList(items: alerts, index: 7)))
@@ -79,7 +85,8 @@ import Testing
         let since = Timestamp(milliseconds: 0)
         let alert = AlertView(
             id: "notify_failing/ops", rule: "notify_failing", kind: "notify", namespace: nil, name: "ops",
-            message: "status 503", hint: "hivemind notify test ops", since: since, endedAt: nil, ackedBy: nil,
+            message: "status 503", advice: "\(FixAction(.notifyTest, ["ops"]))", since: since, endedAt: nil,
+            ackedBy: nil,
             silencedUntil: nil)
         let target = NotifyTargetView(name: "ops", kind: .webhook, host: "h", createdAt: since)
         let listing = FakeDaemon().on("GET /v1/alerts", .ok(ItemList(items: [alert], index: 7))).on(

@@ -10,8 +10,7 @@ import Testing
 /// References to Secrets and ConfigMaps of the cluster, and values that charts render for options that are off.
 @Suite struct KubernetesExistingTests {
     private static func plan(
-        _ container: String, pod: String = "", more: String = "", secrets: Set<String> = [],
-        level: FeatureLevel = .newest
+        _ container: String, pod: String = "", more: String = "", secrets: Set<String> = []
     ) throws -> KubePlan {
         let text = """
             kind: Pod
@@ -25,7 +24,7 @@ import Testing
         existing.configs[nil] = ["settings.MODE": "strict", "login.EMPTY": ""]
         return KubePlan(
             try PlainDocuments.read(Array(text.utf8), file: "a.yaml"), namespace: "default", existing: existing,
-            level: level)
+            level: .newest)
     }
 
     @Test func `variables come from the cluster, and a missing optional one is left out`() throws {
@@ -110,14 +109,10 @@ import Testing
         expectEqual(KubePlan(documents, namespace: "default").refused.count, 2)
     }
 
-    @Test func `mounts are propagated from feature level 7 on`() throws {
-        for (level, mode) in [(FeatureLevel.level7, MountPropagation.rslave), (.level6, nil)]
-            as [(FeatureLevel, MountPropagation?)]
-        {
-            let plan = try Self.plan(
-                "volumeMounts: [{name: v, mountPath: /v, mountPropagation: HostToContainer}]",
-                pod: "volumes: [{name: v, hostPath: {path: /srv}}]", level: level)
-            expectEqual(plan.apps.first?.services.first?.mounts.map(\.propagation), [mode], "\(plan.refused)")
-        }
+    @Test func `mounts are propagated`() throws {
+        let plan = try Self.plan(
+            "volumeMounts: [{name: v, mountPath: /v, mountPropagation: HostToContainer}]",
+            pod: "volumes: [{name: v, hostPath: {path: /srv}}]")
+        expectEqual(plan.apps.first?.services.first?.mounts.map(\.propagation), [.rslave], "\(plan.refused)")
     }
 }

@@ -100,7 +100,7 @@ struct ImageUploadTests {
         }
     }
 
-    @Test func `an older node gets the whole archive`() async throws {
+    @Test func `a node that cannot list its layers gets the whole archive`() async throws {
         try await withTemporaryDirectory("upload") { directory in
             _ = try await makeArchive(in: directory)
             let path = directory.file("all.tar")

@@ -36,7 +36,6 @@ import Testing
         var spec = ServiceSpec(name: "a", image: "a")
         spec.mounts = [MountSpec(source: .nfs(Self.export), target: "/d")]
         #expect(!spec.isBoundToNodes)
-        expectEqual(spec.level, .level5)
         #expect(spec.writesExport)
     }
 }

@@ -118,8 +118,7 @@ import Testing
     }
 
     @Test func `a config reports created or updated, with the version ID for a conditional write`() async {
-        // A node before 0.3.0 does not report which of the two it was.
-        let cases: [(Bool?, String)] = [(true, "created"), (false, "updated"), (nil, "saved")]
+        let cases: [(Bool?, String)] = [(true, "created"), (false, "updated")]
         for (created, verb) in cases {
             var config = Sample.config
             config.created = created

@@ -42,7 +42,7 @@ struct VolumeVerbTests {
             #expect(result.out.contains("schedule nightly"), "\(result)")
         }
         let bare = FakeDaemon().on("GET /v1/volumes", .ok(Sample.list(volume)))
-        await expectEqual(hivemind("volume", "ls", daemon: bare).status, 0, "a daemon of 0.1.0 has no schedules")
+        await expectEqual(hivemind("volume", "ls", daemon: bare).status, 0, "the list does not need the schedules")
     }
 
     @Test func `volumes are listed by size, the largest first`() async {

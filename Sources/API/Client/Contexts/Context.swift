@@ -49,8 +49,7 @@ public struct Context: Hashable, Codable, Sendable, CustomStringConvertible, Cus
     /// The context that is always there: this machine's daemon, over its socket.
     public static let local = "local"
 
-    /// Starts the only address of an SSH context. Released clients keep such an address when they rewrite the file, and
-    /// the space stops them from using it as a URL.
+    /// Starts the only address of an SSH context. The space stops clients from using it as a URL.
     public static let sshPrefix: String = "ssh "
 
     /// The machine of an SSH context, such as `user@host`. Nil for a context that uses the API's port.

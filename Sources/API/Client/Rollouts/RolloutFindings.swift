@@ -19,7 +19,7 @@ extension RolloutVerdict {
             output.terminal.note("\(label): \(finding.subject): \(finding.message)".printable)
             for line in finding.evidence { output.terminal.note("  \(line.printable)") }
         }
-        guard let advice: String = own.first?.advice else { return error }
+        guard let advice: String = own.first?.advice?.text else { return error }
         var error: CLIError = error
         error.hint = release == nil ? "\(advice); the change continues" : advice
         return error

@@ -62,7 +62,9 @@ package struct RolloutVerdict: Sendable {
             await showLog(of: rollout.failedTask)
             throw CLIError(
                 .deployFailed, "the \(verb) of `\(app)` is paused: \(cause)",
-                hint: rollout.standing(of: app + output.context)?.hint ?? hint)
+                hint: rollout.standing(
+                    of: ObjectKey(namespace: ObjectKey.defaultNamespace, name: app), flags: output.context)?.hint
+                    ?? hint)
         case .succeeded, .running: return
         case .rolledBack where isWayBack: return
         case .superseded:

@@ -260,7 +260,8 @@ package struct RolloutWatch: Sendable {
                     "timed out after \(Format.duration(seconds: timeout.components.seconds)) waiting for `\(app)`"
                         + (reason.map { ": \($0.message.printable)" } ?? ""),
                     hint: remedy
-                        ?? "the change continues; run `hivemind app info \(app)` or `hivemind ps \(app)` to see its progress"
+                        ?? "the change continues; run `hivemind app info \(app)\(client.namespaceFlag)` or "
+                        + "`hivemind ps \(app)\(client.namespaceFlag)` to see its progress"
                 )
             }
             try await terminal.sleep(min(adjusted(pause), max(.milliseconds(1), limit.end - terminal.elapsed())))

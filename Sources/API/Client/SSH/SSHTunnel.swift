@@ -5,7 +5,7 @@ internal import Synchronization
 
 /// A socket of this process that is connected to the daemon's socket on another machine.
 final class SSHTunnel: Sendable {
-    /// Prefers the relay, which can run with sudo and needs no forwarding in sshd. Version 0.2.0 has none.
+    /// Prefers the relay, which can run with sudo and needs no forwarding in sshd.
     private static let script: String = #"""
         if [ -n "$program" ]; then
             sudo=

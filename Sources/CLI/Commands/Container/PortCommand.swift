@@ -43,7 +43,8 @@ package struct PortCommand: AsyncParsableCommand {
                 wanted.map { "port \($0)/\($1.rawValue) of `\(name)` is not published" }
                     ?? "`\(name)` has no published ports",
                 hint:
-                    "publish a port with `hivemind app update \(name.prefix { $0 != "/" }) --port HOST:CONTAINER`, "
+                    "publish a port with "
+                    + "`hivemind app update \(name.prefix { $0 != "/" }) --port HOST:CONTAINER\(scope.flag)`, "
                     + "or forward it to this machine with hivemind port-forward")
         }
         let addresses = found.map { "\($0.hostAddress?.host ?? "0.0.0.0"):\($0.hostPort ?? 0)" }

@@ -80,7 +80,9 @@ package struct PsCommand: WatchableVerb {
             task.state == "failed" || task.reason.map { [.crashLoop, .exited, .outOfMemory].contains($0.code) } == true
         }
         let task = failed.max { $0.createdAt < $1.createdAt } ?? tasks.value.items.first(where: \.ready) ?? first
-        output.next("app logs \(task.app) --task \(task.id)", afterReading: true)
+        // The list may span namespaces.
+        let flag: String = scope.namespace == nil ? ObjectKey.flag(namespace: task.namespace) : ""
+        output.next("app logs \(task.app) --task \(task.id)\(flag)", afterReading: true)
     }
 
     /// What `-o json` shows of several, or of a part of an app.

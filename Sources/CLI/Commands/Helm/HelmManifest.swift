@@ -113,7 +113,7 @@ extension HelmManifest {
         }
     }
 
-    /// A revision that version 0.3.0 stored has no limits.
+    /// An old revision has no limits.
     private func isUnguarded(_ revision: HelmRelease.Revision, _ cluster: HelmCluster) async throws -> Bool {
         guard revision.restricted, content.limits == nil else { return false }
         return try await cluster.client(nil).call(TokenAPI.whoAmI).value.namespace == nil

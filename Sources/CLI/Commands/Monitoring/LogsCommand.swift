@@ -166,7 +166,7 @@ package struct LogsCommand: AsyncParsableCommand {
             guard follow else { return ended }
             Terminal.current.note(
                 "note: `\(target.text)` has no running task, waiting for one; for earlier logs, run: hivemind logs "
-                    + "\(target.text)"
+                    + "\(target.text)\(scope.flag)"
             )
             return []
         }

@@ -92,7 +92,7 @@ struct ResourceUndefine: AsyncParsableCommand {
             ResourceAPI.undefine, name, query: [("cascade", cascade ? "true" : nil)])
         let isPending: Bool = reply.status == 202
         if isPending, !wait.isNotWaiting {
-            let hint: String = "run `hivemind resource ls \(name) -o wide` to see the finalizers"
+            let hint: String = "run `hivemind resource ls \(name) -o wide\(client.namespaceFlag)` to see the finalizers"
             try await Removal(terminal: output.terminal, limit: limit, hint: hint).wait {
                 try await client.call(ResourceAPI.definition, name).value.deleting
                     ? "kind `\(name)` still has resources" : nil

@@ -81,7 +81,8 @@ struct InspectCommand: AsyncParsableCommand {
         block.add("exit code", task.exitCode.map { String($0) })
         block.add("age", Format.age(task.createdAt, now: output.terminal.now()))
         try output.show(json: answer.body, names: [task.id.raw]) { block.rendered($0) }
-        output.next("app logs \(task.app) --task \(task.id)", afterReading: true)
+        let flag: String = scope.namespace == nil ? ObjectKey.flag(namespace: task.namespace) : ""
+        output.next("app logs \(task.app) --task \(task.id)\(flag)", afterReading: true)
     }
 
     private func showNode(_ name: String) async throws {

@@ -22,7 +22,7 @@ struct VersionCommand: AsyncParsableCommand {
                 block.add("program", BuildInfo.version)
                 block.add("daemon", view.value.version)
                 block.add("api", view.value.api)
-                // A daemon before 0.3.0 has no build data.
+                // Users run this command to find out that a daemon is too old, so it must work with any.
                 if view.value.commit != nil {
                     for (name, value) in Self.build(view.value) { block.add(name, value) }
                     let own: String? = VersionView.thisProgram.commit

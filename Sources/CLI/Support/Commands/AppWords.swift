@@ -18,6 +18,7 @@ package struct AppWords: Sendable {
     package let services: [String: String]
     /// Where names without one are looked for.
     package let namespace: String
+    private var flag: String { ObjectKey.flag(namespace: namespace) }
 
     package struct Found: Hashable, Sendable {
         /// Names of apps and `APP/SERVICE`, each once.
@@ -93,7 +94,8 @@ package struct AppWords: Sendable {
                 found.parts += try parts(of: app, mine)
             } else {
                 let end = verb == .rm ? "delete" : "cancel"
-                found.notes.append("task `\(first.id)` belongs to job `\(first.app)`: hivemind job \(end) \(first.app)")
+                found.notes.append(
+                    "task `\(first.id)` belongs to job `\(first.app)`: hivemind job \(end) \(first.app)\(flag)")
             }
         }
         let whole = Set(found.parts)
@@ -150,7 +152,7 @@ package struct AppWords: Sendable {
                 .notFound,
                 "task `\(named[0].id)` belonged to service `\(named[0].service)`, which is no longer part of "
                     + "app `\(app.name)`",
-                hint: "run `hivemind ps \(app.name)` to list the app's tasks")
+                hint: "run `hivemind ps \(app.name)\(flag)` to list the app's tasks")
         }
         let others = app.services.map(\.name).filter { name in
             !meant.contains(name) && present.contains { $0.service == name }
@@ -159,8 +161,8 @@ package struct AppWords: Sendable {
         guard verb != .rm else {
             throw CLIError(
                 .conflict, "app `\(app.name)` has other services besides `\(meant.joined(separator: "`, `"))`",
-                hint: "run `hivemind stop \(app.name)/\(meant[0])` to stop that service, or `hivemind rm "
-                    + "\(app.name)` to delete the whole app")
+                hint: "run `hivemind stop \(app.name)/\(meant[0])\(flag)` to stop that service, or `hivemind rm "
+                    + "\(app.name)\(flag)` to delete the whole app")
         }
         return meant.map { "\(app.name)/\($0)" }
     }
@@ -169,7 +171,7 @@ package struct AppWords: Sendable {
         let part = isOnly ? task.app : "\(task.app)/\(service.name)"
         let name = isOnly ? task.replica.map { "\(task.app).\($0)" } ?? task.id.raw : task.id.raw
         let count = service.replicas.desired
-        let whole = "`hivemind \(verb.rawValue) \(verb == .rm ? task.app : part)`"
+        let whole = "`hivemind \(verb.rawValue) \(verb == .rm ? task.app : part)\(flag)`"
         let (why, hint): (String, String) =
             switch verb {
             case .stop, .rm:
@@ -177,14 +179,16 @@ package struct AppWords: Sendable {
                     "if it stopped, a new replica would replace it",
                     service.spec.isGlobal
                         ? "run \(whole) for all replicas"
-                        : "run `hivemind app scale \(part) \(count - 1)` to remove one replica, or \(whole) for all "
+                        : "run `hivemind app scale \(part) \(count - 1)\(flag)` to remove one replica, or "
+                            + "\(whole) for all "
                             + "replicas"
                 )
             case .start: ("replicas can only be started together", whole)
             case .restart:
                 (
                     "a restart replaces all replicas, one by one",
-                    "run \(whole) for all replicas, or `hivemind kill -s TERM \(name)` to restart only this replica"
+                    "run \(whole) for all replicas, or `hivemind kill -s TERM \(name)\(flag)` to restart only "
+                        + "this replica"
                 )
             }
         return CLIError(.conflict, "`\(name)` is one of \(count) replicas of `\(part)`: \(why)", hint: hint)

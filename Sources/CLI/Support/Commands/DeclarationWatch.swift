@@ -32,7 +32,7 @@ package enum DeclarationWatch {
             }
             try await terminal.pause(
                 .milliseconds(150), until: end, timeout: "timed out waiting for \(open.id); the cluster continues",
-                hint: "run `hivemind why app \(app.name)` later to see failures")
+                hint: "run `hivemind why app \(app.name)\(client.namespaceFlag)` later to see failures")
         }
     }
 }

@@ -42,7 +42,7 @@ package struct ManifestSender: Sendable {
     package func run(_ work: ManifestRun.Work, wait: WaitSettings) async throws {
         let run = ManifestRun(id: UUID().uuidString, work, wait: wait, output: output.status)
         try await client(nil).requireSupportedCluster()
-        if case .promote = work, await client(nil).featureLevel() == .level8 {
+        if case .promote = work, await client(nil).featureLevel() == .previous {
             // A daemon of 0.5.0 cannot promote, so this process takes the same steps.
             return try await run.perform(on: ManifestHost(output: output.status, client: client))
         }

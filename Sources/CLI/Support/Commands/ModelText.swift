@@ -71,7 +71,7 @@ package enum ModelText {
     /// Prints a definition with these weights, for the runtime that reads them.
     package static func serve(_ view: WeightsView) -> String {
         let weights = isShared(view) ? view.name : "'\(view.name)-\(ReplicaVolumes.placeholder)'"
-        // `model init` prints the daemon's proposal. Older daemons make none.
+        // `model init` prints the daemon's proposal. There is none without a node that accepts tasks.
         if view.proposal != nil { return "model init --weights \(weights) > \(view.name).yaml" }
         // Names of files are the hub's: none that a shell would understand otherwise is suggested.
         let file = ggufFiles(view).first { path in

@@ -129,7 +129,10 @@ package struct RolloutOutcome: Sendable {
     /// Of a release that goes no further by itself: why, and what goes on.
     /// - Returns: whether there is one.
     package func tellRest(_ view: AppView) -> Bool {
-        guard let standing = view.rollout?.standing(of: app + output.context) else { return false }
+        guard
+            let standing = view.rollout?.standing(
+                of: ObjectKey(namespace: ObjectKey.defaultNamespace, name: app), flags: output.context)
+        else { return false }
         output.note(standing.message.printable)
         if let hint = standing.hint { output.note("next: \(hint.printable)") }
         return true

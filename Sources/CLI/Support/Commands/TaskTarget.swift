@@ -100,7 +100,7 @@ package struct TaskTarget: Hashable, Sendable {
         }
         throw CLIError(
             .notFound, "app `\(view.value.name)` has no running task",
-            hint: "run `hivemind why app \(view.value.name)` to see why")
+            hint: "run `hivemind why app \(view.value.name)\(client.namespaceFlag)` to see why")
     }
 
     /// The one task that a verb for a single container takes: the first that answers. Several are said on standard error.
@@ -111,7 +111,7 @@ package struct TaskTarget: Hashable, Sendable {
             let state = found.first.map { "task `\($0.id)` is \($0.state)" } ?? "it has no tasks"
             throw CLIError(
                 .conflict, "no task of `\(text)` is running: \(state)",
-                hint: "run `hivemind why app \(found.first?.app ?? app)` to see why")
+                hint: "run `hivemind why app \(found.first?.app ?? app)\(client.namespaceFlag)` to see why")
         }
         if found.count > 1 {
             terminal.note("note: \(found.count) tasks match; using \(Self.name(of: task)) on node `\(task.node)`")

@@ -73,8 +73,7 @@ package struct GlobalOptions: ParsableArguments {
     package func result(_ scope: NamespaceOption? = nil) throws -> Output {
         let terminal = Terminal.current
         let format = try OutputFormat.chosen(output, terminal)
-        var suffix = ""
-        if let namespace = scope?.namespace { suffix += " --namespace \(namespace)" }
+        var suffix: String = scope?.flag ?? ""
         if let socket { suffix += " --socket \(socket)" } else if let context { suffix += " --context \(context)" }
         return Output(format: format, terminal: terminal, context: suffix)
     }
@@ -145,6 +144,9 @@ package struct NamespaceOption: ParsableArguments {
     package var namespace: String?
 
     package init() {}
+
+    /// Makes a suggested command reach the same namespace.
+    package var flag: String { namespace.map { " --namespace \($0)" } ?? "" }
 }
 
 extension NameSpecification {

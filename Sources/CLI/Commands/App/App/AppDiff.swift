@@ -62,7 +62,7 @@ struct AppDiff: AsyncParsableCommand {
             let kept = releases.map { String($0.release) }.reversed().joined(separator: ", ")
             throw CLIError(
                 .notFound, "app `\(name)` has no release \(number); available releases: \(kept)",
-                hint: "run `hivemind app history \(name)` to list the releases")
+                hint: "run `hivemind app history \(name)\(scope.flag)` to list the releases")
         }
         let new: ReleaseView?
         if let to { new = try find(to) } else { new = releases.first }

@@ -70,7 +70,10 @@ struct AppUpdate: AsyncParsableCommand {
         guard !change.isEmpty || !removals.isEmpty || canary != nil else {
             throw CLIError.usage(
                 "nothing to update: no setting was specified",
-                hint: "specify a change, such as `hivemind app update \(name) --image nginx:1.28`; see --help")
+                hint:
+                    "specify a change, such as "
+                    + "`hivemind app update \(name) --image nginx:1.28\(scope.flag)`; see --help"
+            )
         }
         if dryRun {
             try update.refuseShare()

@@ -63,7 +63,10 @@ struct DownTarget {
         if let nearest, ObjectName.make(nearest.name) != name {
             throw CLIError.usage(
                 "`\(name)` is an app, but the Compose file in `\(nearest.directory)` describes `\(nearest.name)`",
-                hint: "run `hivemind rm \(name)` to delete the first, or `hivemind down` to delete the second")
+                hint:
+                    "run `hivemind rm \(name)\(client.namespaceFlag)` to delete the first, or "
+                    + "`hivemind down\(client.namespaceFlag)` to delete the second"
+            )
         }
         return DownTarget(name: name, current: current, project: nearest)
     }

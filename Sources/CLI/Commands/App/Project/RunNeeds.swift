@@ -63,7 +63,7 @@ struct RunNeeds: Sendable {
             guard terminal.elapsed() - begun < Self.limit else {
                 throw CLIError(
                     .timeout, "`\(app)/\(first.name)` is not healthy: \(first.reason?.message ?? "reason unknown")",
-                    hint: "run `hivemind why app \(app)` to see why, or add --no-deps")
+                    hint: "run `hivemind why app \(app)\(client.namespaceFlag)` to see why, or add --no-deps")
             }
             if !isTold { terminal.note("waiting for \(open.map(\.name).joined(separator: ", ")) to be healthy") }
             isTold = true

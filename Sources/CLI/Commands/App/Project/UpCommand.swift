@@ -135,7 +135,7 @@ package struct UpCommand: AsyncParsableCommand {
         )
         // A moved tag or a failed task does not keep the named services from being started as they are.
         if !deploy.resting.isEmpty, changes.contains(where: { !["image_digest", "tasks"].contains($0.field) }) {
-            refusal = refusal ?? Self.refusal(besideStopped: deploy)
+            refusal = refusal ?? Self.refusal(besideStopped: deploy, flag: scope.flag)
         }
         // A rejected deploy has no changes, which must not read as "up to date".
         if dryRun, checked != nil || output.format.isForPrograms {
@@ -157,7 +157,7 @@ package struct UpCommand: AsyncParsableCommand {
             let changed: Bool = (deploy.current?.services ?? []).contains { old in
                 made.services.contains { $0.name == old.name } && built[old.image].map { $0 != old.imageDigest } == true
             }
-            if changed { throw Self.refusal(besideStopped: deploy) }
+            if changed { throw Self.refusal(besideStopped: deploy, flag: scope.flag) }
             let parts = made.services.map { ServiceLife.Part(app: made.app, service: $0.name) }
             return try await ServiceLife(client: client, output: output, action: .start).run(
                 parts, wait: wait, started: started)
@@ -250,14 +250,16 @@ package struct UpCommand: AsyncParsableCommand {
         }
     }
 
-    private static func refusal(besideStopped deploy: ProjectDeploy) -> CLIError {
+    private static func refusal(besideStopped deploy: ProjectDeploy, flag: String) -> CLIError {
         let app = deploy.plan.app
         let rest = deploy.resting.map { "\(app)/\($0)" }.joined(separator: " ")
         let parts = deploy.plan.services.map { ServiceLife.Part(app: app, service: $0.name).text }
         return CLIError(
             .conflict, "cannot deploy the changes in the project without starting these stopped services: \(rest)",
-            hint: "to deploy the changes, run `hivemind up`, then `hivemind stop \(rest)`; to start without them, "
-                + "run `hivemind start \(parts.joined(separator: " "))`")
+            hint:
+                "to deploy the changes, run `hivemind up\(flag)`, then `hivemind stop \(rest)\(flag)`; to start "
+                + "without them, "
+                + "run `hivemind start \(parts.joined(separator: " "))\(flag)`")
     }
 
     /// `note: web: volumes[/data]: … (compose.yaml:7)`

@@ -17,7 +17,7 @@ package struct ServiceCommand: ParsableCommand {
 enum ExternalServiceText {
 
     static func table(_ services: [ExternalServiceView], now: Timestamp) -> Table {
-        // Released wording: scripts may select columns by their heading.
+        // Scripts may select columns by their heading.
         var table = Table(["NAME", .namespace(services.map(\.namespace)), "LEADS TO", "FOUND BY", "AGE"])
         table.rows = services.map { service in
             [

@@ -116,7 +116,7 @@ struct MachineFacts: Sendable {
     var hasRoot: Bool { values["root"] != nil }
     var isInstalled: Bool { values["program"] != nil }
     var version: String? { values["version"] }
-    /// False for the client package, and up to 0.2.0.
+    /// False for the client package.
     var hasDaemonProgram: Bool { values["daemon-program"] != nil }
     var hasSocket: Bool { values["socket"] != nil }
     /// The cluster ID in the data directory. A standalone node has one too.

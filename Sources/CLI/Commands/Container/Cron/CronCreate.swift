@@ -69,7 +69,7 @@ struct CronCreate: AsyncParsableCommand {
         if !replace, try await Self.isThere(name, client) {
             throw CLIError(
                 .conflict, "schedule `\(name)` already exists",
-                hint: "add --replace to overwrite it, or run `hivemind cron info \(name)` to see it")
+                hint: "add --replace to overwrite it, or run `hivemind cron info \(name)\(scope.flag)` to see it")
         }
         let view: Answer<CronView>
         do {

@@ -39,15 +39,17 @@ struct JobResult: AsyncParsableCommand {
         }
         guard !output.format.isForPrograms else { return }
         for notice in results.notices { output.terminal.note("note: \(notice.printable)") }
-        try Self.requireWhole(results)
+        try requireWhole(results)
     }
 
     /// So that a script does not go on with a part.
-    private static func requireWhole(_ results: JobResults) throws {
+    private func requireWhole(_ results: JobResults) throws {
         if let cut = results.items.first(where: \.truncated) {
             throw CLIError(
                 .general, "the result of copy \(cut.copy) is too long and was truncated",
-                hint: "run `hivemind job logs \(results.job)` to see the full line; store larger results in a "
+                hint:
+                    "run `hivemind job logs \(results.job)\(scope.flag)` to see the full line; store larger "
+                    + "results in a "
                     + "volume")
         }
         let missing = results.copies - results.items.count(where: { $0.result != nil })
@@ -56,6 +58,7 @@ struct JobResult: AsyncParsableCommand {
         throw CLIError(
             .general, "job `\(results.job)` is \(results.state.rawValue) and has no result\(whose)",
             hint: results.state.isEnded
-                ? "to return a result, make the job print a line `::result TEXT`" : "hivemind job wait \(results.job)")
+                ? "to return a result, make the job print a line `::result TEXT`"
+                : "hivemind job wait \(results.job)\(scope.flag)")
     }
 }

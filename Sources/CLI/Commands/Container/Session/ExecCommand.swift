@@ -65,7 +65,8 @@ package struct ExecCommand: AsyncParsableCommand {
         guard !command.isEmpty else {
             throw CLIError.usage(
                 "no command specified",
-                hint: "add a command, such as `hivemind exec \(target) -- ls`, or run `hivemind shell \(target)`")
+                hint: "add a command, such as `hivemind exec \(target)\(scope.flag) -- ls`, or run "
+                    + "`hivemind shell \(target)\(scope.flag)`")
         }
         let client = global.client(scope)
         let task = try await TaskTarget.named(target).container(client, terminal)

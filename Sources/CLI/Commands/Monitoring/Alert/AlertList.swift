@@ -43,12 +43,12 @@ struct AlertList: WatchableVerb {
             }
             return Table(["ID", "SINCE", "STATE", "WHAT"], rows).rendered(style)
         }
-        var seen: Set<String> = []
+        var seen: Set<Hint> = []
         // The fix of its cause also ends a consequence, so only its own actions are worth a line.
         let advised = shown.filter { $0.endedAt == nil && ($0.causedBy == nil || $0.actions != nil) }
-        let hints = advised.compactMap(\.hint).filter { seen.insert($0).inserted }
+        let hints = advised.compactMap(\.advice).filter { seen.insert($0).inserted }
         for hint in hints.prefix(10) {
-            let lines = FixStep.steps(of: hint).map(\.line.printable)
+            let lines = hint.lines.map(\.printable)
             output.note("hint: " + lines.joined(separator: "\n      "))
         }
         if hints.count > 10 { output.note("hint: add `-o yaml` to see the hints of all alerts") }

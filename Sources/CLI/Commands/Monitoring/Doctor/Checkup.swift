@@ -4,13 +4,15 @@ package import APIModel
 internal import Console
 internal import Model
 
-/// The findings of a cluster, in the released format of `doctor -o json`.
+/// The findings of a cluster, in the format of `doctor -o json`.
 package struct Checkup: Codable, Sendable {
     package struct Item: Codable, Sendable {
         /// Such as "node `a`".
         var about: String
         var problem: String
         var remedy: String?
+        /// The commands in `remedy`, as data.
+        var actions: [FixAction]?
     }
 
     var items: [Item]
@@ -52,13 +54,9 @@ package struct Checkup: Codable, Sendable {
 
     private static func item(_ finding: Finding) -> Item {
         let object: Finding.Object = finding.object
-        var about: String = object.name.isEmpty ? object.kind : "\(object.kind) `\(object.name)`"
-        if let namespace = object.namespace, namespace != ObjectKey.defaultNamespace {
-            about += " in namespace `\(namespace)`"
-        }
         let service: String? = object.service == object.name ? nil : object.service.map { "service \($0)" }
         let part: String? = finding.about == "\(object.kind) \(object.name)" ? nil : finding.about ?? service
         let problem: String = (part.map { "\($0): " } ?? "") + (finding.guess ? "probably: " : "") + finding.message
-        return Item(about: about, problem: problem, remedy: finding.advice)
+        return Item(about: object.fullName, problem: problem, remedy: finding.advice?.text, actions: finding.actions)
     }
 }

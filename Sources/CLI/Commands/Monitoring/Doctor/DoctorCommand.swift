@@ -47,7 +47,7 @@ package struct DoctorCommand: AsyncParsableCommand {
         block.add("problem", (isNamed ? item.problem : "\(item.about): \(item.problem)").printable, .bad)
         block.add("affects", finding.affects.filter { !$0.overlaps(finding.object) }.summary().printable)
         let consequences: [Finding] = finding.consequences ?? []
-        // Display only: the evidence repeats the consequences for older clients.
+        // Display only: the evidence repeats the consequences.
         let evidence: [String] = finding.evidence.filter { line in
             !consequences.contains { line.hasPrefix($0.message) }
         }
@@ -59,7 +59,7 @@ package struct DoctorCommand: AsyncParsableCommand {
         block.add("log", finding.log.last?.printable)
         // A volume or a database has a fix of its own, in case the cause lasts.
         for other in consequences where other.object.kind != "app" {
-            let subject: String = other.object.kind == "database" ? "database `\(other.object.name)`: " : ""
+            let subject: String = other.object.kind == "database" ? "\(other.object.fullName): " : ""
             block.add("also", lines: [subject + other.message] + (other.object == .cluster ? [] : other.fixLines))
         }
         return block
@@ -80,9 +80,9 @@ package struct DoctorCommand: AsyncParsableCommand {
 
     private static func lines(_ label: String, _ findings: [Checkup.Item]) -> String {
         findings.map { item in
-            let steps: [FixStep] = FixStep.steps(of: item.remedy ?? "")
-            let separator: String = if case .action? = steps.first { "\n  " } else { "; " }
-            let fix: String = steps.map(\.line.printable).joined(separator: "\n  ")
+            let advice = Hint(text: item.remedy ?? "", actions: item.actions)
+            let separator: String = advice.lines.first == item.actions?.first?.command ? "\n  " : "; "
+            let fix: String = advice.lines.map(\.printable).joined(separator: "\n  ")
             return "\(label): \(item.problem.printable)\(separator)\(fix)\n"
         }.joined()
     }

@@ -160,7 +160,7 @@ package struct RouteAdd: AsyncParsableCommand {
         if let known, known.app != name {
             throw CLIError(
                 .conflict, "`\(address)` already routes to app `\(known.app)`: nothing was changed",
-                hint: "delete the existing route first: hivemind route rm \(address)")
+                hint: "delete the existing route first: hivemind route rm \(address)\(scope.flag)")
         }
         return try spec(changing: known ?? WebRouteSpec(app: name))
     }

@@ -66,7 +66,7 @@ struct ConfigSet: AsyncParsableCommand {
             }
         }
         try output.show(json: answer.body, names: [name]) { _ in
-            let verb: String = answer.value.created.map { $0 ? "created" : "updated" } ?? "saved"
+            let verb: String = answer.value.created == true ? "created" : "updated"
             return "config `\(name)` \(verb) (version ID \(answer.value.version))\n"
         }
         output.next("config get \(name)")

@@ -92,7 +92,7 @@ struct DatabaseWatch {
         guard let job = view.job, job.id == first.job?.id else {
             throw CLIError(
                 .conflict, "another backup or restore has started, so the result is unknown",
-                hint: "hivemind database info \(view.name)")
+                hint: "hivemind database info \(view.name)\(ObjectKey.flag(namespace: view.namespace))")
         }
         if let error = job.error {
             throw CLIError(.general, "the \(job.kind.rawValue) of database `\(view.name)` failed: \(error)", hint: hint)

@@ -71,7 +71,10 @@ struct DatabaseCreate: AsyncParsableCommand {
             guard let fault else { return false }
             throw CLIError(
                 .deployFailed, "database `\(name)` did not start: \(fault.message)",
-                hint: "fix it with `hivemind app update \(name)`, or delete it with `hivemind database rm \(name)`")
+                hint:
+                    "fix it with `hivemind app update \(name)\(scope.flag)`, or delete it with "
+                    + "`hivemind database rm \(name)\(scope.flag)`"
+            )
         } text: {
             DatabaseInfo.text($0, $1)
         }

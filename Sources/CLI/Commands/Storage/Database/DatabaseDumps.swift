@@ -126,7 +126,8 @@ private struct DumpProgram: Sendable {
             let cause: String =
                 primary == nil ? "has no reachable primary" : "still runs the tools of an earlier version"
             throw CLIError(
-                .conflict, "database `\(answer.value.name)` \(cause)", hint: "run `hivemind why \(answer.value.app)`")
+                .conflict, "database `\(answer.value.name)` \(cause)",
+                hint: "run `hivemind why \(answer.value.app)\(client.namespaceFlag)`")
         }
         (self.client, self.terminal, self.task) = (client, terminal, task)
     }
@@ -143,7 +144,7 @@ private struct DumpProgram: Sendable {
         guard code > 1 else { return try code.asExitCode() }
         throw CLIError(
             .general, "the \(command) was interrupted in the primary of database `\(view.name)` (exit code \(code))",
-            hint: "run `hivemind why \(view.app)`, then try again")
+            hint: "run `hivemind why \(view.app)\(client.namespaceFlag)`, then try again")
     }
 }
 

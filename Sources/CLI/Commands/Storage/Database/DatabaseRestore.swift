@@ -90,7 +90,8 @@ struct DatabaseRestore: AsyncParsableCommand {
         if last.backup == nil, last.targets?.isEmpty != false {
             let place: DatabaseRepository? = request.repository
             watch.output.terminal.note(
-                "warning: the backups of `\(name)` are off; turn them on: hivemind database backup \(name) --to "
+                "warning: the backups of `\(name)` are off; turn them on: hivemind database backup "
+                    + "\(name)\(scope.flag) --to "
                     + "\(place?.url ?? "s3://BUCKET/PREFIX") --credentials \(place?.bucket.credentials ?? "SECRET")"
                     + (place?.bucket.endpoint.map { " --endpoint \($0)" } ?? "")
                     + (place?.bucket.region.map { " --region \($0)" } ?? "")

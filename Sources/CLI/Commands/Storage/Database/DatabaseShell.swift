@@ -42,7 +42,7 @@ struct DatabaseShell: AsyncParsableCommand {
             throw CLIError(
                 .conflict,
                 replica == nil ? "database `\(view.name)` has no reachable primary" : "that replica is not running",
-                hint: "run `hivemind why \(view.app)`")
+                hint: "run `hivemind why \(view.app)\(scope.flag)`")
         }
         let run: ProgramRun = ProgramRun(
             client: client, terminal: terminal, isInteractive: true,

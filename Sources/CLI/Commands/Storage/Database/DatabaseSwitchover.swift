@@ -35,7 +35,8 @@ struct DatabaseSwitchover: AsyncParsableCommand {
         if force {
             guard let to else {
                 throw CLIError.usage(
-                    "--force requires --to", hint: "run `hivemind database info \(name)` to list the replicas")
+                    "--force requires --to",
+                    hint: "run `hivemind database info \(name)\(scope.flag)` to list the replicas")
             }
             try watch.output.terminal.confirm("promote `\(to)` and lose the commits that it lacks", yes: yes)
         }
@@ -49,7 +50,7 @@ struct DatabaseSwitchover: AsyncParsableCommand {
             guard primary == target else {
                 throw CLIError(
                     .general, "`\(target ?? name)` did not take over; the primary is `\(primary)`",
-                    hint: "run `hivemind why \(view.app)`")
+                    hint: "run `hivemind why \(view.app)\(scope.flag)`")
             }
             if force, view.status == .unavailable, let problem = view.problems.first {
                 watch.output.note("warning: \(problem.message)\(problem.hint.map { "; \($0)" } ?? "")")

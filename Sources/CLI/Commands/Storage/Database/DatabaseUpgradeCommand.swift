@@ -112,7 +112,7 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
             if let error = upgrade.error, error != first.value.upgrade?.error {
                 throw CLIError(
                     .general, "cannot undo the upgrade of database `\(view.name)`: \(error.printable)",
-                    hint: "run `hivemind why \(view.app)`")
+                    hint: "run `hivemind why \(view.app)\(scope.flag)`")
             }
             return !upgrade.isRunning
                 && (view.status == .healthy || view.status == .degraded && before.status == .degraded)
@@ -131,7 +131,7 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
         guard let upgrade = view.upgrade, upgrade.id == first.upgrade?.id else {
             throw CLIError(
                 .conflict, "another upgrade or undo has started, so the result is unknown",
-                hint: "hivemind database info \(view.name)")
+                hint: "hivemind database info \(view.name)\(ObjectKey.flag(namespace: view.namespace))")
         }
         return upgrade
     }

@@ -34,7 +34,6 @@ package struct ImageList: WatchableVerb {
     }
 
     package static func table(_ images: [ImageSummary], now: Timestamp, isWide: Bool) -> Table {
-        // A daemon of 0.1.0 does not say whose they are.
         let isNamed = images.contains { $0.node != nil }
         var columns: [Table.Column] = ["NAME", "DIGEST", .right("SIZE"), "AGE"]
         if isNamed { columns.append("NODE") }

@@ -61,7 +61,7 @@ struct ModelExport: AsyncParsableCommand {
         guard let volume = volumes.first(where: { $0.phase == .ready })?.volume else {
             throw CLIError(
                 .conflict, "model `\(name)` is not fully installed",
-                hint: "run `hivemind model info \(name)` to see the progress")
+                hint: "run `hivemind model info \(name)\(scope.flag)` to see the progress")
         }
         guard path != "-" else {
             _ = try await VolumeBackup.copy(volume, path, client, terminal)

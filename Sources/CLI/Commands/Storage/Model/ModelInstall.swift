@@ -92,7 +92,9 @@ struct ModelInstall: AsyncParsableCommand {
         guard let last else {
             throw CLIError(
                 .interrupted, "stopped waiting; the download of model `\(first.value.name)` continues",
-                hint: "run `hivemind model info \(first.value.name)` to see the progress, or `model cancel` to "
+                hint:
+                    "run `hivemind model info \(first.value.name)\(scope.flag)` to see the progress, or "
+                    + "`model cancel` to "
                     + "cancel the download")
         }
         try Self.check(last.value)

@@ -83,7 +83,9 @@ struct ModelPreemption: Sendable {
         }
         if let failure { throw failure }
         for name in started where try await watch(name).settled().status == .failed {
-            throw CLIError(.deployFailed, "model `\(name)` did not start again", hint: "run `hivemind why \(name)`")
+            throw CLIError(
+                .deployFailed, "model `\(name)` did not start again",
+                hint: "run `hivemind why \(name)\(client.namespaceFlag)`")
         }
     }
 

@@ -130,7 +130,10 @@ struct ModelServeCheck: Sendable {
         if let volume = model.volumes.first(where: { $0.phase != .ready && isFound($0, of: model) }) {
             return Item(
                 "weights", .fail, "volume `\(volume.volume)` does not have all files of model `\(model.name)`",
-                hint: "run `hivemind model info \(model.name)` to see the download's progress or error")
+                hint:
+                    "run `hivemind model info \(model.name)\(client.namespaceFlag)` to see the download's "
+                    + "progress or error"
+            )
         }
         guard served.file != nil || served.runtime != ServedModelRuntime.custom else { return nil }
         let whole = try await client.call(WeightsAPI.get, model.name)

@@ -58,7 +58,7 @@ struct ModelServeStatus: WatchableVerb {
         guard let content = definitions.first(where: { $0.name == app.name })?.fileContent else {
             throw CLIError(
                 .conflict, "model `\(app.name)` has no definition, because its app's name or command was changed",
-                hint: "run `hivemind app info \(app.name)` to see its settings")
+                hint: "run `hivemind app info \(app.name)\(scope.flag)` to see its settings")
         }
         let text: String = try JSONText.yaml(content)
         try output.show(json: Array(content.jsonText.utf8), names: [app.name]) { _ in text }

@@ -41,7 +41,7 @@ struct ModelVerify: AsyncParsableCommand {
         guard let last else {
             throw CLIError(
                 .interrupted, "stopped waiting; the verification continues on the nodes",
-                hint: "run `hivemind model info \(name)` to see the result")
+                hint: "run `hivemind model info \(name)\(scope.flag)` to see the result")
         }
         try Self.check(last.value)
         let checked = last.value.volumes.count { $0.check != nil }
@@ -57,7 +57,10 @@ struct ModelVerify: AsyncParsableCommand {
                 let names = damaged.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
                 throw CLIError(
                     .general, "\(place) has \(plural(damaged.count, "damaged or missing file")): \(names)",
-                    hint: "download the files again: hivemind model install \(view.model) --name \(view.name)")
+                    hint:
+                        "download the files again: hivemind model install \(view.model) --name "
+                        + "\(view.name)\(ObjectKey.flag(namespace: view.namespace))"
+                )
             }
             if let reason = volume.check?.reason {
                 throw CLIError(

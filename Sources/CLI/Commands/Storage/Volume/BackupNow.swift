@@ -40,7 +40,7 @@ struct BackupNow: Sendable {
     }
 
     /// - Parameters:
-    ///   - consistency: nil from an older node, which never freezes an app.
+    ///   - consistency: nil if the node did not report it.
     ///   - writer: an app that was running.
     static func notes(_ consistency: CopyConsistency?, writer: String?) -> [String] {
         guard let consistency else {
@@ -64,14 +64,17 @@ struct BackupNow: Sendable {
         guard let code else {
             throw CLIError(.interrupted, "the restore test was interrupted", hint: "run the command again")
         }
-        guard code == 0 else { throw faults.error(hint: "try another backup: hivemind volume backup ls \(volume)") }
+        guard code == 0 else {
+            throw faults.error(hint: "try another backup: hivemind volume backup ls \(volume)\(client.namespaceFlag)")
+        }
         let proof = try progress.result(VolumeProof.self, json)
         try output.show(json: json, names: [proof.path]) { _ in
             proof.reason == nil ? "`\(proof.path)` can be restored: \(Self.text(proof))\n" : ""
         }
         if let reason = proof.reason {
             throw CLIError(
-                .general, reason.message, hint: reason.hint ?? "try another backup: hivemind volume backup ls \(volume)"
+                .general, reason.message,
+                hint: reason.hint ?? "try another backup: hivemind volume backup ls \(volume)\(client.namespaceFlag)"
             )
         }
     }

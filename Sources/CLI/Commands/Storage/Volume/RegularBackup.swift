@@ -152,7 +152,8 @@ struct RegularBackup: ParsableArguments {
     ) async throws {
         output.note("creating the first backup")
         let (schedule, file): (BackupScheduleView, VolumeBackupFile?) = try await output.terminal.wait(
-            interrupted: "stopped waiting; the backup continues", hint: "hivemind volume backup ls \(name)"
+            interrupted: "stopped waiting; the backup continues",
+            hint: "hivemind volume backup ls \(name)\(client.namespaceFlag)"
         ) {
             while true {
                 let view = try await client.call(VolumeAPI.backups, name).value
@@ -225,7 +226,7 @@ struct RegularBackup: ParsableArguments {
         for id in ids where id != own {
             output.note(
                 "note: the deleted or replaced data \(id) has \(plural(byData[id]?.count ?? 0, "backup")), and no "
-                    + "expiry; to delete: hivemind volume backup \(name) --delete-data \(id)"
+                    + "expiry; to delete: hivemind volume backup \(name) --delete-data \(id)\(client.namespaceFlag)"
                     + ObjectKey.flag(namespace: view.namespace))
         }
         for fault in view.faults ?? [] {

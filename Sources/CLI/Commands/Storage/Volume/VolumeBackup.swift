@@ -106,7 +106,7 @@ struct VolumeBackup: AsyncParsableCommand {
         guard !VolumeBackupOrder.isSealed(file) else {
             throw CLIError.usage(
                 "use --to to back up to a bucket or repository",
-                hint: "hivemind volume backup \(name) --to \(file.printable)")
+                hint: "hivemind volume backup \(name) --to \(file.printable)\(scope.flag)")
         }
         let terminal = output.terminal
         guard file != "-" || !terminal.isOutputTTY else {
@@ -135,7 +135,7 @@ struct VolumeBackup: AsyncParsableCommand {
         guard regular.isEmpty, !stop, !force, freeze == nil else {
             throw CLIError.usage(
                 "--test does not create a backup; it accepts only a backup's name and the bucket options",
-                hint: "hivemind volume backup \(name) --test")
+                hint: "hivemind volume backup \(name) --test\(scope.flag)")
         }
         let from = file ?? VolumeRestoreRequest.latest
         let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)

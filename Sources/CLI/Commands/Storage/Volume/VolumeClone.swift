@@ -36,7 +36,7 @@ struct VolumeClone: AsyncParsableCommand {
             try volume.required("volume"), global.client(scope), Terminal.current)
         guard let new else {
             throw CLIError.usage(
-                "no name specified for the new volume", hint: "run `hivemind volume clone \(name) NEW`")
+                "no name specified for the new volume", hint: "run `hivemind volume clone \(name) NEW\(scope.flag)`")
         }
         let (client, output) = try global.connect(scope)
         let pause = VolumePause(client: client, terminal: output.terminal, volume: name, stops: stop)

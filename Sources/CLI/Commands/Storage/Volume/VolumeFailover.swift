@@ -35,7 +35,8 @@ struct VolumeFailover: AsyncParsableCommand {
         var before: StandbyView = try await client.call(StandbyAPI.get, name).value
         let names: String = EachOf.list(before.group)
         guard let node = before.status.node else {
-            throw CLIError(.conflict, "volume `\(name)` has no standby node", hint: "hivemind volume standby \(name)")
+            throw CLIError(
+                .conflict, "volume `\(name)` has no standby node", hint: "hivemind volume standby \(name)\(scope.flag)")
         }
         if try await client.call(VolumeAPI.get, name).value.lost == nil {
             try output.terminal.confirm("move \(names) to `\(node)` and restart the apps there", yes: yes)
@@ -68,7 +69,7 @@ struct VolumeFailover: AsyncParsableCommand {
                 throw CLIError(
                     .general,
                     answer.value.failure?.message ?? "the failover was cancelled: the volume's node is up again",
-                    hint: answer.value.failure?.hint ?? "hivemind volume info \(name)")
+                    hint: answer.value.failure?.hint ?? "hivemind volume info \(name)\(scope.flag)")
             }
             text = "\(names) failed over to `\(node)` with the data of \(done.copiedAt)"
             output.note("note: node `\(done.from)` keeps any later writes in an old copy")
@@ -83,7 +84,8 @@ struct VolumeFailover: AsyncParsableCommand {
         let failure: Reason? = try await VolumeStandby.wait(started, client, output) { $0.syncing }.value.failure
         // If the node has lost the files, a move would replace the good copy with an empty volume.
         if let failure, failure.code == .mountSourceMissing {
-            throw CLIError(.conflict, failure.message, hint: failure.hint ?? "hivemind volume info \(name)")
+            throw CLIError(
+                .conflict, failure.message, hint: failure.hint ?? "hivemind volume info \(name)\(client.namespaceFlag)")
         }
         // A copy from a dead node fails some seconds before the leader marks that node as down.
         let end: Duration = output.terminal.elapsed() + .seconds(failure?.code == .volumeFailed ? 30 : 0)
@@ -102,7 +104,8 @@ struct VolumeFailover: AsyncParsableCommand {
             guard let time = volume.lastBackupAt, time > copied else { continue }
             terminal.note(
                 "warning: volume `\(volume.name)` has a backup from \(time), which is newer than the copy\n"
-                    + "hint: to use it instead: hivemind volume restore \(volume.name) --from latest"
+                    + "hint: to use it instead: hivemind volume restore \(volume.name) --from "
+                    + "latest\(client.namespaceFlag)"
                     + ObjectKey.flag(namespace: volume.namespace))
         }
     }

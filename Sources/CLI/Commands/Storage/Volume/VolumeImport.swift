@@ -41,7 +41,8 @@ struct VolumeImport: AsyncParsableCommand {
         let given = try volume.required("volume")
         guard let source else {
             throw CLIError.usage(
-                "no directory or tar file specified", hint: "run `hivemind volume import \(given) DIRECTORY`")
+                "no directory or tar file specified",
+                hint: "run `hivemind volume import \(given) DIRECTORY\(scope.flag)`")
         }
         let output = try global.result(scope)
         let terminal = output.terminal
@@ -95,7 +96,7 @@ struct VolumeImport: AsyncParsableCommand {
             throw CLIError(
                 .conflict, "volume `\(home.name)` is on node `\(home.node)`",
                 hint: "remove --node, or move the volume first: hivemind volume move \(home.name) --to "
-                    + "\(node.printable)")
+                    + "\(node.printable)\(scope.flag)")
         }
         let users = try await pause.look(toOverwrite: true).running
         if !stop, let app = users.first?.text {

@@ -61,7 +61,7 @@ package struct VolumeMove: AsyncParsableCommand {
             let first = view
             view = try await output.terminal.wait(
                 interrupted: "stopped waiting; the move of volume `\(name)` continues",
-                hint: "run `hivemind volume move \(name)` to follow the move, or add --cancel to cancel it"
+                hint: "run `hivemind volume move \(name)\(scope.flag)` to follow the move, or add --cancel to cancel it"
             ) {
                 try await Self.follow(first, name, client, output)
             }
@@ -70,7 +70,7 @@ package struct VolumeMove: AsyncParsableCommand {
         if move.phase == .failed, !cancel, let reason = move.reason {
             throw CLIError(
                 .general, "the move failed and volume `\(name)` is still on `\(move.from)`: \(reason.message)",
-                hint: reason.hint ?? "hivemind volume info \(name)")
+                hint: reason.hint ?? "hivemind volume info \(name)\(scope.flag)")
         }
         try output.show(json: view.body, names: [name]) { _ in "\(Self.text(move, name))\n" }
         output.next("volume info \(name)")

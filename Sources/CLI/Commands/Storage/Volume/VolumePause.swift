@@ -46,7 +46,10 @@ struct VolumePause: Sendable {
                 guard !stops else {
                     throw CLIError(
                         .conflict, "job `\(app)` uses volume `\(volume)`, and --stop does not stop jobs",
-                        hint: "wait until the job has ended, or cancel it: hivemind job cancel \(app)")
+                        hint:
+                            "wait until the job has ended, or cancel it: hivemind job cancel "
+                            + "\(app)\(client.namespaceFlag)"
+                    )
                 }
             }
             running += answer.value.runningServices(mounting: volume).map { ServiceLife.Part(app: app, service: $0) }
@@ -70,7 +73,7 @@ struct VolumePause: Sendable {
                 let why = (error as? CLIError)?.message ?? "\(error)"
                 terminal.note(
                     "warning: `\(user.text)` has not restarted yet: \(why.printable); see `hivemind why app "
-                        + "\(user.app)`")
+                        + "\(user.app)\(client.namespaceFlag)`")
             }
         }
         return try result.get()

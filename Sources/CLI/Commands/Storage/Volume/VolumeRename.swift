@@ -29,7 +29,7 @@ struct VolumeRename: AsyncParsableCommand {
         let name = try volume.required("volume")
         guard let new else {
             throw CLIError.usage(
-                "no new name specified for the volume", hint: "run `hivemind volume rename \(name) NEW`")
+                "no new name specified for the volume", hint: "run `hivemind volume rename \(name) NEW\(scope.flag)`")
         }
         let output = try global.result(scope)
         let answer = try await global.client(scope).call(VolumeAPI.rename, name, body: RenameRequest(name: new))

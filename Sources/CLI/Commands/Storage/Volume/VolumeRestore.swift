@@ -115,7 +115,7 @@ struct VolumeRestore: AsyncParsableCommand {
         guard file != nil || from != nil || empty else {
             throw .usage(
                 "no backup specified",
-                hint: "run `hivemind volume restore \(name) FILE`, or add --from latest")
+                hint: "run `hivemind volume restore \(name) FILE\(scope.flag)`, or add --from latest")
         }
         guard file == nil || from == nil else {
             throw .usage("cannot use both a file and --from", hint: "use only one of them")
@@ -133,7 +133,7 @@ struct VolumeRestore: AsyncParsableCommand {
         guard bucket.isEmpty, !VolumeBackupOrder.isSealed(file ?? "") else {
             throw .usage(
                 "use --from to restore from a bucket or repository",
-                hint: "hivemind volume restore \(name) --from s3://BUCKET/NAME")
+                hint: "hivemind volume restore \(name) --from s3://BUCKET/NAME\(scope.flag)")
         }
         return VolumeRestoreRequest(from: empty ? VolumeRestoreRequest.empty : VolumeRestoreRequest.input, node: node)
     }
@@ -170,7 +170,10 @@ struct VolumeRestore: AsyncParsableCommand {
         if let node, node != volume.node, try await client.call(NodeAPI.get, node).value.name != volume.node {
             throw CLIError(
                 .conflict, "volume `\(name)` is on node `\(volume.node)`, which is up",
-                hint: "remove --node, or move the volume first: hivemind volume move \(name) --to \(node.printable)")
+                hint:
+                    "remove --node, or move the volume first: hivemind volume move \(name) --to "
+                    + "\(node.printable)\(scope.flag)"
+            )
         }
         if volume.usedBytes ?? 1 > 0 { try output.terminal.confirm("replace all files of volume `\(name)`", yes: yes) }
         let pause = VolumePause(client: client, terminal: output.terminal, volume: name, stops: stop)
@@ -222,7 +225,7 @@ struct VolumeRestore: AsyncParsableCommand {
             do {
                 try await awaitReplicas(of: app, mounting: volume.name, but: missing.map(\.name), client, terminal)
             } catch let error as CLIError {
-                terminal.note("warning: \(error.message.printable); see `hivemind why app \(app)`")
+                terminal.note("warning: \(error.message.printable); see `hivemind why app \(app)\(scope.flag)`")
             }
             for reason in missing.compactMap(\.lost) {
                 terminal.note(
@@ -260,7 +263,9 @@ struct VolumeRestore: AsyncParsableCommand {
         }
         if schedules.isEmpty {
             terminal.note(
-                "note: `\(name)` has no backup schedule; add one with `hivemind volume backup \(name) --schedule`")
+                "note: `\(name)` has no backup schedule; add one with "
+                    + "`hivemind volume backup \(name)\(scope.flag) --schedule`"
+            )
         }
     }
 }

@@ -122,7 +122,8 @@ struct VolumeStandby: AsyncParsableCommand {
     ) async throws -> Answer<StandbyView> {
         let name: String = first.value.volume
         return try await output.terminal.wait(
-            interrupted: "stopped waiting; the cluster continues", hint: "hivemind volume standby \(name)"
+            interrupted: "stopped waiting; the cluster continues",
+            hint: "hivemind volume standby \(name)\(client.namespaceFlag)"
         ) {
             var answer: Answer<StandbyView> = first
             var failures: Int = 0

@@ -56,7 +56,9 @@ package struct DeployReview: Sendable {
     private func way(_ terminal: Terminal) -> String {
         guard let current, current.service(nil).map({ current.services[$0].name }) == app else {
             let names = current?.services.map(\.name).joined(separator: ", ") ?? ""
-            return "run `hivemind app update \(app) --service NAME` to change one service (\(names)) and keep the "
+            let flag: String = current.map { ObjectKey.flag(namespace: $0.namespace) } ?? ""
+            return
+                "run `hivemind app update \(app) --service NAME\(flag)` to change one service (\(names)) and keep the "
                 + "rest"
         }
         return

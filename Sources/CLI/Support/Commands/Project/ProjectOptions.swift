@@ -167,7 +167,6 @@ extension ProjectPlan.Ground {
             !ground.isThisMachine
             && (mounts.contains { $0.kind == .bind } || project.volumes.contains { !$0.driverOptions.isEmpty })
         ground.level = await client.featureLevel() ?? .newest
-        if hasPaths { ground.copiesFiles = ground.level >= .level6 }
         let hasAnonymous: Bool = mounts.contains { $0.kind == .volume && $0.source == nil }
         // The existing volumes decide whether `a_b` keeps the name that separates it from `a-b`.
         let mounted: Set<MountSpec.Source> = Set(ground.present.flatMap(\.mounts).map(\.source))

@@ -92,7 +92,7 @@ package enum AppText {
 
     /// Without the namespace, its commands would change another app of the same name.
     private static func standing(of app: AppView) -> Reason? {
-        app.rollout?.standing(of: app.name + ObjectKey.flag(namespace: app.namespace))
+        app.rollout?.standing(of: ObjectKey(namespace: app.namespace, name: app.name))
     }
 
     /// For below a list: releases that wait for somebody, or can still go back at once, and the commands for that.

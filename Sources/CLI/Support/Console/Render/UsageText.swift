@@ -41,7 +41,7 @@ package enum UsageText {
         return table
     }
 
-    /// As a target names it: `web.2`, `shop/api.1`; by its id below feature level 5.
+    /// As a target names it: `web.2`, `shop/api.1`; by its id if it has no number.
     private static func name(_ task: TaskStatsView) -> String {
         let service = task.service == task.app ? task.app : "\(task.app)/\(task.service)"
         return task.replica.map { "\(service).\($0)" } ?? task.task.raw

@@ -37,15 +37,15 @@ struct ClusterBuild {
         try await client.requireSupportedCluster()
         let build: ImageBuild = try completed(given)
         try build.validate()
-        if builder.buildkit == true, let program: String = Buildx.program {
+        if let program: String = Buildx.program {
             return try await terminal.wait(interrupted: "the build of `\(build.image)` was cancelled") {
                 try await BuildxSession(client: client, terminal: terminal, program: program).run(build)
             }
         }
         terminal.note(
-            "note: the whole build context is uploaded, also its ignored files, because "
-                + (builder.buildkit == true
-                    ? "this client was installed without its package" : "the node runs an older release"))
+            "note: the whole build context is uploaded, also its ignored files, because this client was "
+                + "installed without "
+                + "its package")
         return try await upload(build)
     }
 

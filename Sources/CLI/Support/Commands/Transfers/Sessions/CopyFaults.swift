@@ -16,7 +16,7 @@ package final class CopyFaults: Sendable {
         { bytes in self.text.withLock { $0 += String(decoding: bytes, as: UTF8.self) } }
     }
 
-    /// A volume that was read completely ends its error output with this. Nil for an older node.
+    /// A volume that was read completely ends its error output with this.
     package var consistency: CopyConsistency? {
         try? JSON.decode(CopyConsistency.self, from: .init(text.withLock { $0 }.utf8))
     }

@@ -155,7 +155,7 @@ package struct SingleRun: Sendable {
             if let code = task.value.exitCode { return code }
             try await terminal.pause(
                 Self.pause, until: end, timeout: "the exit code of `\(app)` is not available yet",
-                hint: "run `hivemind ps \(app) --all` to check its state")
+                hint: "run `hivemind ps \(app) --all\(client.namespaceFlag)` to check its state")
         }
     }
 
