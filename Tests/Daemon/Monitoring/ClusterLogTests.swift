@@ -276,7 +276,7 @@ import Testing
             id: "n1", name: "alpha", member: 1, address: "192.0.2.1", peerAddress: "192.0.2.1:4484", apiAddress: "",
             subnet: AddressRanges.standard.containers, cpuMillis: 1, memoryBytes: 1, version: "1")
         let wrong = PreflightQuestion(name: "alpha", version: "0.0.0", now: Clock.now().milliseconds - 600_000)
-        let found = JoinRequests.objections(to: wrong, [other], .level5)
+        let found = JoinRequests.objections(to: wrong, [other], .previous)
         expectEqual(found.map(\.check), [.version, .clock, .name])
         #expect(found.allSatisfy { $0.hint != nil } && found[1].message.contains("behind"))
         let right = PreflightQuestion(name: "beta", version: BuildInfo.version, now: Clock.now().milliseconds)
@@ -291,6 +291,6 @@ import Testing
     @Test func `clocks and versions are compared without arithmetic that ends the daemon`() {
         expectEqual(LeaderDuties.clockFinding(Clock.now().milliseconds), nil)
         for time in [Int64.min, 0, .max] { expectEqual(LeaderDuties.clockFinding(time)?.check, .clock) }
-        expectEqual(LeaderDuties.versionFinding("0.0.0", .level5)?.check, .version)
+        expectEqual(LeaderDuties.versionFinding("0.0.0", .previous)?.check, .version)
     }
 }

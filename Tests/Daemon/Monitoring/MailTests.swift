@@ -72,7 +72,7 @@ import Testing
                 event: event,
                 alert: AlertView(
                     id: "app_short/default/web", rule: "app_short", kind: "app", namespace: "default", name: "web",
-                    message: text, hint: "hivemind why web", since: Timestamp(milliseconds: 1_772_368_205_250),
+                    message: text, advice: "hivemind why web", since: Timestamp(milliseconds: 1_772_368_205_250),
                     endedAt: event == "alert.ended" ? Timestamp(milliseconds: 1_772_368_300_000) : nil, ackedBy: nil,
                     silencedUntil: nil)))
     }

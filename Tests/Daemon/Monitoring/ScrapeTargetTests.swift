@@ -24,7 +24,7 @@ import Testing
         let port = ["prometheus.io/port": "9100"]
         let node = NodeRow(
             id: "n1", name: "alpha", address: "192.0.2.1", subnet: try #require(IPv4Subnet("10.210.0.0/24")),
-            cpuMillis: 1000, memoryBytes: 1 << 30, version: "0.2.0", joinedAt: .epoch)
+            cpuMillis: 1000, memoryBytes: 1 << 30, version: BuildInfo.version, joinedAt: .epoch)
         let found = ScrapeTarget.all(
             [
                 Self.task("a", labels: ["prometheus.io/port": "9100", "prometheus.io/path": "/stats"]),

@@ -229,4 +229,12 @@ import Testing
             expectEqual(answer.status, 504)
         }
     }
+
+    @Test func `a conflict with another namespace loses the actions of its hint`() {
+        let owner = ObjectKey(namespace: "rival", name: "shop")
+        let conflict = Problem(.portConflict, "taken", advice: "\(FixAction(.appUpdate, owner))")
+            .about(Problem.Subject(kind: "port", name: "80/tcp"), ownedBy: Problem.Subject(kind: "app", owner))
+        expectEqual(conflict.hidingNames(outside: "team").actions, nil)
+        expectEqual(conflict.hidingNames(outside: "rival"), conflict)
+    }
 }

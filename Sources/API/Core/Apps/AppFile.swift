@@ -36,7 +36,7 @@ public struct AppFile: Hashable, Codable, Sendable {
             }
             try Validation.configData(text)
         } catch {
-            throw Problem(error.code, "\(kind.rawValue) `\(name)`: \(error.detail)", hint: error.hint)
+            throw Problem(error.code, "\(kind.rawValue) `\(name)`: \(error.detail)", advice: error.advice)
         }
     }
 }

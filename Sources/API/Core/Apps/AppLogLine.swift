@@ -15,7 +15,7 @@ public struct AppLogLine: Hashable, Codable, Sendable {
     public var bytes: String?
     /// True if no newline followed it: the output ended, or a very long line was split.
     public var partial: Bool?
-    /// These three are not in the lines of one app, nor in those from a node of 0.1.0.
+    /// These three are not in the lines of one app.
     public var app: String?
     public var namespace: String?
     public var replica: Int?

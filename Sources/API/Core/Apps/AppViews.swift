@@ -17,8 +17,8 @@ public struct AppView: Hashable, Codable, Sendable {
         case completed
         /// Being deleted.
         case deleting
-        /// Stopped by people, until they start it again; `reason` says what still ends. In JSON it is `completed`, which
-        /// programs of version 0.1.0 know, beside `stopped: true`.
+        /// Stopped by people, until they start it again; `reason` says what still ends. In JSON it is `completed`,
+        /// beside `stopped: true`.
         case stopped
         /// Without replicas, as nobody asks for it: the next request wakes it. In JSON it is `running`, beside `asleep: true`.
         case asleep
@@ -266,7 +266,7 @@ public struct ServiceView: Hashable, Codable, Sendable {
         try container.encode(endpoints, forKey: .endpoints)
         try container.encode(ports, forKey: .ports)
         try container.encode(reason, forKey: .reason)
-        // An older CLI does not update a spec with unknown fields. The origins of mounts are therefore outside of it, and
+        // The CLI does not update a spec with unknown fields. The origins of mounts are therefore outside of it, and
         // the daemon adds the architectures again.
         var plain: ServiceSpec = spec
         plain.forgetMountOrigins()
@@ -357,9 +357,8 @@ public struct TaskView: Hashable, Codable, Sendable {
     public var release: Int
     @OrNull public var startedAt: Timestamp?
     public var createdAt: Timestamp
-    /// 1, 2, 3…: which one of its service it is. Nil from a node of 0.1.0 and below feature level 5.
+    /// 1, 2, 3…: which one of its service it is. Nil in old records.
     public var replica: Int?
-    /// Nil from a node of 0.1.0.
     public var health: TaskHealth?
     /// What went wrong with it before, newest first, at most five; left out when nothing did.
     public var incidents: [TaskIncident]?

@@ -32,6 +32,6 @@ public struct ControllerFailure: Hashable, Codable, Sendable {
         let times = count == 1 ? "" : " \(count) times in a row"
         return Reason(
             reason.code, "controller `\(controller)` failed\(times): \(reason.message)",
-            hint: reason.hint ?? "it retries automatically; run `journalctl -u hivemind` on the leader for details")
+            advice: reason.advice ?? "it retries automatically; run `journalctl -u hivemind` on the leader for details")
     }
 }

@@ -8,7 +8,7 @@ public struct WhyView: Hashable, Codable, Sendable {
         public var about: String
         /// What holds it up; nil when nothing does.
         public var reason: Reason?
-        /// For a task on a drained node: its id. Nodes before 0.3.0 send neither this nor `runsOnce`.
+        /// For a task on a drained node: its id.
         public var task: TaskID?
         /// For such a task: true if it is a one-shot task, not a job, that stays until it finishes.
         public var runsOnce: Bool?
@@ -77,9 +77,9 @@ public struct WhyView: Hashable, Codable, Sendable {
     public var items: [Item]
     /// `answer` without the cause; nil when they are the same.
     public var summary: String?
-    /// `items` grouped by cause; nil from a node before 0.3.0.
+    /// `items` grouped by cause.
     public var causes: [Cause]?
-    /// The source of `items` and `causes`. Nodes before 0.4.0 send neither this nor the fields below.
+    /// The source of `items` and `causes`.
     public var findings: [Finding]?
     public var checked: [String]?
     public var unchecked: [String]?
@@ -102,7 +102,7 @@ public struct WhyView: Hashable, Codable, Sendable {
             return cause
         }
         self.init(kind: kind, name: name, answer: answer, items: items, summary: summary, causes: causes)
-        (findings, checked, unchecked) = (report.findings.map(\.withActions), report.checked, report.unchecked)
+        (findings, checked, unchecked) = (report.findings, report.checked, report.unchecked)
     }
 
     public init(

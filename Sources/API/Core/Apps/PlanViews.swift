@@ -19,7 +19,7 @@ public struct AppPlanView: Hashable, Codable, Sendable {
     public var acceptsFiles: Bool?
     /// Secrets and configs of which running services would get another version: `config/NAME`, `secret/NAME`.
     public var changedFiles: [String]?
-    /// Everything that the deploy removes or ends, the gravest first. Nodes before 0.4.0 leave out this field and the next.
+    /// Everything that the deploy removes or ends, the gravest first.
     public var losses: [DeployLoss]?
     /// All changes to services, images and files. Values of environment variables are hidden.
     public var changes: [SpecChange]?

@@ -11,7 +11,7 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var canary: String?
     /// By service; `always` for those that are not named.
     public var pull: [String: PullPolicy]?
-    /// Secrets and configs that are written with the release, or not at all. A rollback restores them. Needs feature level 6.
+    /// Secrets and configs that are written with the release, or not at all. A rollback restores them.
     public var files: [AppFile]?
     /// Other apps that use `files` and get no release for them, because the client deploys them next.
     public var skipApps: [String]?
@@ -25,9 +25,9 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var keep: [String]?
     /// Changes to single fields of deployed services. All other fields and services stay as they are.
     public var patches: [ServicePatch]?
-    /// Services whose tasks are replaced even if nothing has changed. Needs feature level 7.
+    /// Services whose tasks are replaced even if nothing has changed.
     public var recreate: [String]?
-    /// The Compose project that the services were made from. From feature level 7 on, it is kept with the release.
+    /// The Compose project that the services were made from. It is kept with the release.
     public var project: KeptProject?
     /// The digests of the images that were built for this deploy, by name. Services run these, even if a name has moved on.
     public var built: [String: String]?

@@ -5,7 +5,7 @@ public struct AuthorityView: Codable, Sendable {
     /// PEM.
     public var authorities: [String]
     /// Tells apart two clusters with the same CA, such as one that was restored from a backup of the other. Nil on a
-    /// standalone node and in version 0.2.0.
+    /// standalone node.
     public var clusterId: String?
 
     public init(authorities: [String], clusterId: String? = nil) {

@@ -17,7 +17,7 @@ public struct GrantView: Hashable, Codable, Sendable {
         /// The user has lost access, and the work continues within the stored limits.
         case ended
         case paused
-        /// The work has no grant, because it was stored below feature level 7.
+        /// The work has no grant, because it is an old record.
         case unlimited
     }
 

@@ -82,7 +82,7 @@ public struct ClusterJoinView: Hashable, Codable, Sendable {
 }
 
 /// Something that keeps a machine from joining.
-public struct JoinFinding: Hashable, Codable, Sendable {
+public struct JoinFinding: Hashable, Codable, Sendable, Advising {
     public enum Check: String, Codable, Sendable, CaseIterable {
         /// The machine has apps or volumes of its own.
         case empty
@@ -114,12 +114,19 @@ public struct JoinFinding: Hashable, Codable, Sendable {
     public var code: Problem.Code
     public var message: String
     public var hint: String?
+    /// The commands in `hint`, as data.
+    public var actions: [FixAction]?
 
     public init(_ check: Check, _ code: Problem.Code, _ message: String, hint: String?) {
         self.check = check
         self.code = code
         self.message = message
         self.hint = hint
+    }
+
+    public init(_ check: Check, _ code: Problem.Code, _ message: String, advice: Hint?) {
+        self.init(check, code, message, hint: nil)
+        self.advice = advice
     }
 }
 

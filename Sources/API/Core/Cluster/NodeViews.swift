@@ -20,7 +20,7 @@ public struct NodeView: Hashable, Codable, Sendable {
     public var mtu: Int?
     /// ready, suspect, down or drained.
     public var state: String
-    /// active, cordoned (no new tasks) or drained (no tasks). Nodes of 0.1.0 leave it out.
+    /// active, cordoned (no new tasks) or drained (no tasks).
     public var availability: String?
     /// voter, standby or observer.
     public var role: String
@@ -128,7 +128,7 @@ public struct NodeResources: Hashable, Codable, Sendable {
 public struct VersionView: Hashable, Codable, Sendable {
     public var version: String
     public var api: String
-    /// The Git commit of the sources. Nodes before 0.3.0 leave out this field and the next three.
+    /// The Git commit of the sources.
     public var commit: String?
     /// RFC 3339.
     public var buildTime: String?

@@ -36,7 +36,6 @@ public struct QuotaView: Hashable, Codable, Sendable {
     public var used: Used
     /// What has it, by app and service; only for one namespace.
     public var services: [Service]?
-    /// Nil below feature level 6.
     public var stored: [Stored]?
 
     /// - Parameter limits: nil when no limits apply, not even the defaults.

@@ -36,7 +36,7 @@ public struct HubModelSummary: Hashable, Codable, Sendable {
     /// `transformers`
     public var library: String?
     public var tags: [String]?
-    /// The built-in runtimes that can serve the model, judged by its task and tags. Nil from older nodes.
+    /// The built-in runtimes that can serve the model, judged by its task and tags.
     public var runtimes: [String]?
 
     public init(
@@ -107,7 +107,6 @@ public struct HubModelView: Hashable, Codable, Sendable {
     public var nodes: [WeightsRoomView]
     /// When the hub said it; nil where it has just done so.
     public var answeredAt: Timestamp?
-    /// Nil from older nodes.
     public var proposal: RuntimeProposal?
 
     public init(

@@ -68,17 +68,24 @@ public struct ServedModelCheckRequest: Hashable, Codable, Sendable {
 public struct ServedModelReport: Hashable, Codable, Sendable {
     public enum Verdict: String, Hashable, Codable, Sendable, CaseIterable { case pass, warn, fail }
 
-    public struct Item: Hashable, Codable, Sendable {
+    public struct Item: Hashable, Codable, Sendable, Advising {
         public var check: String
         public var verdict: Verdict
         public var detail: String
         public var hint: String?
+        /// The commands in `hint`, as data.
+        public var actions: [FixAction]?
 
         public init(_ check: String, _ verdict: Verdict, _ detail: String, hint: String? = nil) {
             self.check = check
             self.verdict = verdict
             self.detail = detail
             self.hint = hint
+        }
+
+        public init(_ check: String, _ verdict: Verdict, _ detail: String, advice: Hint?) {
+            self.init(check, verdict, detail)
+            self.advice = advice
         }
     }
 

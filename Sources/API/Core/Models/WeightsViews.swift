@@ -54,7 +54,7 @@ public struct WeightsView: Hashable, Codable, Sendable {
     public var createdAt: Timestamp
     /// The last time that a running container had the files mounted; nil if none has.
     public var lastUsedAt: Timestamp?
-    /// Nil in lists and from older nodes.
+    /// Nil in lists.
     public var proposal: RuntimeProposal?
 
     public init(

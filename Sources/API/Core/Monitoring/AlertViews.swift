@@ -4,7 +4,7 @@ public import Model
 // Alerts and who is told of them. Names are pinned in api-routes.md.
 
 /// Something a person should look at, from when it began until it is over.
-public struct AlertView: Hashable, Codable, Sendable {
+public struct AlertView: Hashable, Codable, Sendable, Advising {
     /// `rule/subject`: the same trouble has the same id again.
     public var id: String
     /// `app_short`, `node_down`…
@@ -33,7 +33,7 @@ public struct AlertView: Hashable, Codable, Sendable {
     public var consequences: [AlertView]?
 
     public init(
-        id: String, rule: String, kind: String, namespace: String?, name: String, message: String, hint: String?,
+        id: String, rule: String, kind: String, namespace: String?, name: String, message: String, advice: Hint?,
         since: Timestamp, endedAt: Timestamp?, ackedBy: String?, silencedUntil: Timestamp?
     ) {
         self.id = id
@@ -42,12 +42,12 @@ public struct AlertView: Hashable, Codable, Sendable {
         self.namespace = namespace
         self.name = name
         self.message = message
-        self.hint = hint
+        hint = advice?.text
         self.since = since
         self.endedAt = endedAt
         self.ackedBy = ackedBy
         self.silencedUntil = silencedUntil
-        actions = endedAt == nil ? FixAction.all(in: hint) : nil
+        actions = endedAt == nil ? advice?.actions : nil
     }
 }
 
@@ -106,7 +106,7 @@ public struct NotifyTargetView: Hashable, Codable, Sendable {
 }
 
 /// How a job ended, as who is told of it reads it: without its spec, whose variables are not for others.
-public struct JobEndView: Hashable, Codable, Sendable {
+public struct JobEndView: Hashable, Codable, Sendable, Advising {
     public var id: String
     public var name: String
     public var namespace: String
@@ -116,6 +116,8 @@ public struct JobEndView: Hashable, Codable, Sendable {
     /// Why it ended like this.
     @OrNull public var message: String?
     @OrNull public var hint: String?
+    /// The commands in `hint`, as data.
+    public var actions: [FixAction]?
     /// The schedule that made it.
     @OrNull public var cron: String?
     @OrNull public var scheduledAt: Timestamp?
@@ -124,7 +126,7 @@ public struct JobEndView: Hashable, Codable, Sendable {
 
     public init(
         id: String, name: String, namespace: String, state: JobState, exitCode: Int? = nil, message: String? = nil,
-        hint: String? = nil, cron: String? = nil, scheduledAt: Timestamp? = nil, startedAt: Timestamp? = nil,
+        advice: Hint? = nil, cron: String? = nil, scheduledAt: Timestamp? = nil, startedAt: Timestamp? = nil,
         endedAt: Timestamp
     ) {
         self.id = id
@@ -133,7 +135,8 @@ public struct JobEndView: Hashable, Codable, Sendable {
         self.state = state
         self.exitCode = exitCode
         self.message = message
-        self.hint = hint
+        hint = advice?.text
+        actions = advice?.actions
         self.cron = cron
         self.scheduledAt = scheduledAt
         self.startedAt = startedAt

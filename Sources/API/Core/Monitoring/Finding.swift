@@ -36,6 +36,13 @@ public struct Finding: Hashable, Codable, Sendable {
                 && (service == nil || other.service == nil || service == other.service)
         }
 
+        /// Such as "app `shop` in namespace `staging`". It leaves out the service and the default namespace.
+        public var fullName: String {
+            guard !name.isEmpty else { return kind }
+            guard let namespace, namespace != ObjectKey.defaultNamespace else { return "\(kind) `\(name)`" }
+            return "\(kind) `\(name)` in namespace `\(namespace)`"
+        }
+
         public var description: String {
             service.map { "service \($0)" } ?? (name.isEmpty ? "the \(kind)" : "\(kind) \(name)")
         }
@@ -63,11 +70,13 @@ public struct Finding: Hashable, Codable, Sendable {
     /// The facts that show the cause, one short line each.
     public var evidence: [String]
     /// The remedy, in one sentence without the command.
-    public var fix: String?
+    public private(set) var fix: String?
     /// The command that applies the fix, complete with its namespace. Nil if there is none.
-    public var command: String?
+    public private(set) var command: String?
     /// The commands in `fix` and `command`, as data. Nil if there is none.
-    public var actions: [FixAction]?
+    public private(set) var actions: [FixAction]?
+    /// The part of `actions` that stays when the command changes.
+    private var fixActions: [FixAction]?
     /// In a check of the whole cluster: the findings that this one causes. Nil if there is none.
     public var consequences: [Finding]?
     /// True if the evidence suggests the cause but does not prove it.
@@ -91,9 +100,9 @@ public struct Finding: Hashable, Codable, Sendable {
     public var log: [String] = []
     /// Codes of the more general findings that this one replaces, on its object and on those that it affects.
     public var replaces: [String] = []
-    /// The code under which `items` and `causes` report it. Released clients cannot decode new ones.
+    /// The code under which `items` and `causes` report it. Clients cannot decode new ones.
     public var reasonCode: Reason.Code = .waiting
-    /// The reason that it was made from, which keeps its cause and subject for released clients.
+    /// The reason that it was made from, which keeps its cause and subject.
     public var source: Reason?
 
     public struct Reference: Hashable, Codable, Sendable {
@@ -116,7 +125,7 @@ public struct Finding: Hashable, Codable, Sendable {
 
     public init(
         _ code: String, _ object: Object, _ message: String, severity: Severity = .error, evidence: [String] = [],
-        fix: String? = nil, command: String? = nil, guess: Bool = false, affects: [Object] = [],
+        fix: Hint? = nil, command: Hint? = nil, guess: Bool = false, affects: [Object] = [],
         replaces: [String] = []
     ) {
         self.code = code
@@ -124,37 +133,34 @@ public struct Finding: Hashable, Codable, Sendable {
         self.message = message
         self.severity = severity
         self.evidence = evidence
-        self.fix = fix
-        self.command = command
         self.guess = guess
         self.affects = affects
         self.replaces = replaces
+        setFix(fix, command: command)
     }
 
-    /// Takes the code, message and fix of a reason. The command at the end of a hint becomes `command`.
+    /// Takes the code, message and fix of a reason. A complete action at the end of its hint becomes `command`.
     public init(
         _ reason: Reason, _ object: Object, code: String? = nil, about: String? = nil, severity: Severity = .error,
         affects: [Object] = []
     ) {
         self.init(code ?? reason.code.rawValue, object, reason.message, severity: severity, affects: affects)
-        if let hint: String = reason.hint { (fix, command) = Self.split(hint) }
+        advice = reason.advice
         self.about = about
         reasonCode = reason.code
         source = reason
     }
 
-    /// Prose has punctuation, a placeholder such as NODE is in capitals, and a command that only reads fixes nothing.
-    private static func split(_ hint: String) -> (fix: String?, command: String?) {
-        let reading: [Substring] = ["logs", "why", "ls", "info", "status", "stats", "matrix", "check", "recommend"]
-        // Display only: the fix and the command together are the same hint again.
-        guard let start: String.Index = hint.firstRange(of: "hivemind ")?.lowerBound else { return (hint, nil) }
-        let (lead, command): (Substring, Substring) = (hint[..<start], hint[start...])
-        let isCommand: Bool =
-            (lead.isEmpty || lead.hasSuffix(": ")) && !command.contains { ";`(…".contains($0) }
-            && !command.split(separator: " ").contains {
-                $0.hasSuffix(",") || $0.allSatisfy(\.isUppercase) || reading.contains($0)
-            }
-        return isCommand ? (lead.isEmpty ? nil : String(lead.dropLast(2)), String(command)) : (hint, nil)
+    /// Replaces the fix, the command and their actions.
+    public mutating func setFix(_ fix: Hint?, command: Hint? = nil) {
+        self.fix = fix?.text
+        self.command = command?.text
+        fixActions = fix?.actions
+        actions = Hint.joined([fix, command])?.actions
+    }
+
+    public mutating func setCommand(_ command: Hint?) {
+        setFix(fix.map { Hint(text: $0, actions: fixActions) }, command: command)
     }
 
     public var reference: Reference { Reference(code: code, object: object) }
@@ -162,29 +168,39 @@ public struct Finding: Hashable, Codable, Sendable {
     public var subject: String { about ?? object.description }
 
     /// The fix and its command in one line.
-    public var advice: String? {
-        guard let fix, let command else { return fix ?? command }
-        return "\(fix): \(command)"
+    public var advice: Hint? {
+        get {
+            let parts: [String] = [fix, command].compactMap(\.self)
+            return parts.isEmpty ? nil : Hint(text: parts.joined(separator: ": "), actions: actions)
+        }
+        set {
+            setFix(newValue)
+            guard let hint: Hint = newValue, hint.actions?.count == 1, let action: FixAction = hint.actions?.first,
+                action.needsInput != true
+            else { return }
+            // Display only: the fix and the command together are the same hint again.
+            let ending: String = ": \(action.command)"
+            if hint.text == action.command {
+                setFix(nil, command: hint)
+            } else if hint.text.hasSuffix(ending) {
+                setFix(Hint(text: String(hint.text.dropLast(ending.count))), command: "\(action)")
+            }
+        }
     }
 
     /// The lines of the fix. Each command has one of its own.
     public var fixLines: [String] {
-        let lines: [String] = FixStep.steps(of: fix ?? "").map(\.line)
-        guard let command else { return lines }
-        guard case .words(let last)? = FixStep.steps(of: fix ?? "").last else { return lines + [command] }
+        guard let command else { return advice?.lines ?? [] }
+        guard let fix else { return [command] }
+        let lines: [String] = Hint(text: fix, actions: actions).lines
+        guard let last: String = lines.last, actions?.contains(where: { $0.command == last }) != true else {
+            return lines + [command]
+        }
         return lines.dropLast() + ["\(last):", command]
     }
 
-    /// Rules and merges edit the fix, so the actions are added last.
-    public var withActions: Finding {
-        var finding: Finding = self
-        finding.actions = FixAction.all(in: advice)
-        finding.consequences = consequences?.map(\.withActions)
-        return finding
-    }
-
     public var reason: Reason {
-        Reason(reasonCode, message, hint: advice, cause: source?.cause, subject: source?.subject)
+        Reason(reasonCode, message, advice: advice, cause: source?.cause, subject: source?.subject)
     }
 
     public func concerns(_ other: Object) -> Bool { object.overlaps(other) || affects.contains { $0.overlaps(other) } }
@@ -200,7 +216,7 @@ extension [Finding.Object] {
         }
         let names: [String] = wholes.prefix(limit).map { whole in
             let services = Set(filter(whole.overlaps).compactMap(\.service)).subtracting([whole.name]).sorted()
-            return "\(whole.kind) `\(whole.name)`" + (services.isEmpty ? "" : " (\(services.joined(separator: ", ")))")
+            return whole.fullName + (services.isEmpty ? "" : " (\(services.joined(separator: ", ")))")
         }
         return names.joined(separator: ", ") + (wholes.count > limit ? " and \(wholes.count - limit) more" : "")
     }

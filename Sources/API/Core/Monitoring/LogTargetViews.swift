@@ -18,7 +18,7 @@ public struct LogTargetRequest: Hashable, Codable, Sendable {
     public var namespaces: [String]?
     /// Traces of the API and of deploys are sent there, and no lines.
     public var traces: Bool?
-    /// Sends the audit log instead of container logs. Needs feature level 6.
+    /// Sends the audit log instead of container logs.
     public var audit: Bool?
 
     public init(

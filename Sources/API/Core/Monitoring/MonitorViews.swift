@@ -86,7 +86,6 @@ public struct MonitorHealthView: Hashable, Codable, Sendable {
     public var status: MonitorStatus
     public var agent: Agent
     public var cluster: Cluster
-    /// Nodes before 0.3.0 leave out this field and the next two.
     public var controlPlane: ControlPlane?
     public var connections: Connections?
     public var process: Process?
@@ -144,7 +143,6 @@ public struct MonitorConnectivityView: Hashable, Codable, Sendable {
     public var overallStatus: MonitorStatus
     /// `leader`, `container_runtime`, `container_network`, and `node/NAME` for every other node.
     public var tests: [String: Test]
-    /// Nodes before 0.3.0 leave it out.
     public var controlPlane: MonitorHealthView.ControlPlane?
     public var timestamp: Timestamp
 

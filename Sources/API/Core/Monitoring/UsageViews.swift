@@ -7,7 +7,7 @@ public struct TaskStatsView: Hashable, Codable, Sendable {
     public var app: String
     public var namespace: String
     public var service: String
-    /// Nil below feature level 5.
+    /// Nil in old records.
     @OrNull public var replica: Int?
     /// Name of the node.
     public var node: String

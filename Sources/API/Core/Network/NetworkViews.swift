@@ -83,7 +83,6 @@ public struct NetworkDoctorView: Hashable, Codable, Sendable {
 
     /// Every path and every node is, and every node was asked.
     public var healthy: Bool
-    /// Nodes of an earlier version are not among them.
     public var nodes: [Node]?
     public var paths: [Path]
     /// Nodes that could not be asked.

@@ -121,19 +121,26 @@ extension WebRouteView: Codable {
 
 /// What `GET /v1/route-checks/{route}` found out by trying.
 public struct WebRouteCheckView: Hashable, Codable, Sendable {
-    public struct Step: Hashable, Codable, Sendable {
+    public struct Step: Hashable, Codable, Sendable, Advising {
         /// What was looked at, in words.
         public var what: String
         public var passed: Bool
         /// What was found, or what is wrong.
         public var detail: String
         public var hint: String?
+        /// The commands in `hint`, as data.
+        public var actions: [FixAction]?
 
         public init(_ what: String, passed: Bool, _ detail: String, hint: String? = nil) {
             self.what = what
             self.passed = passed
             self.detail = detail
             self.hint = hint
+        }
+
+        public init(_ what: String, passed: Bool, _ detail: String, advice: Hint?) {
+            self.init(what, passed: passed, detail)
+            self.advice = advice
         }
     }
 

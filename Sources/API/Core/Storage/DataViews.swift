@@ -31,7 +31,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
     public var project: String?
     /// True if the volume was created for an image's `VOLUME` or a mount without a source. Nil if not, or if that is unknown.
     public var anonymous: Bool?
-    /// The ID of its data, which its backups carry. From feature level 7 on.
+    /// The ID of its data, which its backups carry.
     public var dataId: DataID?
 
     public init(

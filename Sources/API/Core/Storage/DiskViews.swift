@@ -32,7 +32,7 @@ public struct NodeDiskView: Hashable, Codable, Sendable {
     public var containers: Part
     public var volumes: Part
     public var logs: Part
-    /// The caches of builders. Nil from a node of 0.4.0.
+    /// The caches of builders.
     public var buildCache: Part?
     /// Of the disk with the node's data, and how large it is.
     public var freeBytes: Int64?
@@ -51,7 +51,7 @@ public struct NodeDiskView: Hashable, Codable, Sendable {
 public struct LeftoverView: Hashable, Codable, Sendable {
     public enum Kind: String, Codable, Sendable, CaseIterable {
         case image, volume
-        /// Listed only on request, because clients and nodes of 0.4.0 cannot read it.
+        /// Listed only on request.
         case buildCache = "build_cache"
     }
 

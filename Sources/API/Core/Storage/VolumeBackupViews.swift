@@ -21,7 +21,6 @@ public struct VolumeBackupOutcome: Hashable, Codable, Sendable {
     public var file: VolumeBackupFile
     /// Why the command afterwards failed, or a database could not be copied consistently. The file is complete.
     public var reason: Reason?
-    /// Older nodes leave it out.
     public var consistency: CopyConsistency?
 
     public init(file: VolumeBackupFile, reason: Reason? = nil) {
@@ -129,7 +128,7 @@ public struct VolumeBackupsView: Hashable, Codable, Sendable {
     public var files: [VolumeBackupFile]
     /// Why directories and buckets could not be looked at: what should be there is said instead. Nil when nobody looked.
     public var faults: [Reason]?
-    /// All schedules. Older nodes leave it out.
+    /// All schedules.
     public var schedules: [BackupScheduleView]?
     /// In the reply to a new schedule: the schedule that it replaced.
     public var replaced: VolumeBackupRule?

@@ -64,9 +64,7 @@ package struct AlertWatcher: Controller {
         WorkLimits(deadline: .seconds(600), pause: Self.interval, backoff: Self.interval ... .seconds(30))
     }
 
-    package func allKeys(in state: StateView) throws -> [WholeCluster] {
-        try state.meta().level >= .level5 ? [WholeCluster()] : []
-    }
+    package func allKeys(in state: StateView) -> [WholeCluster] { [WholeCluster()] }
 
     /// Alerts depend on how long a condition lasts, so only the timer runs them.
     package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] { [] }

@@ -255,7 +255,7 @@ final class Deliveries: Sendable {
                             message:
                                 "cannot send notifications about \(oldest.key.topic.rawValue) to target `\(name)`: "
                                 + "\(oldest.value.trouble.why)",
-                            hint: "hivemind notify test \(name)"))
+                            advice: "\(FixAction(.notifyTest, [name]))"))
                 } else if let lasting, !memory.tried.contains(name) {
                     let since = memory.inherited[name] ?? now
                     inherited[name] = since

@@ -64,7 +64,7 @@ struct DiskFilling: Sendable {
         guard known?.message != message else { return nil }
         let alert = Alert(
             rule: Self.rule, kind: "node", name: node, message: message,
-            hint: "see what uses it with `hivemind system df`, and remove unused data: hivemind system prune")
+            advice: "see what uses it with `hivemind system df`, and remove unused data: \(FixAction(.systemPrune))")
         return ChangeAlerts(present: [alert])
     }
 

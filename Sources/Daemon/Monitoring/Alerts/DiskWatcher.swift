@@ -28,10 +28,10 @@ package struct DiskWatcher: NodeLoop {
     }
 
     package mutating func round() async throws -> Wake {
-        let (level, name, known, off) = try await core.state.read { [node] view in
-            (try view.meta().level, try view.node(node)?.name, try view.alerts(), try view.alertRulesOff())
+        let (name, known, off) = try await core.state.read { [node] view in
+            (try view.node(node)?.name, try view.alerts(), try view.alertRulesOff())
         }
-        guard level >= .level5, let name, let room = disk.room, !off.contains(DiskFilling.rule) else { return .onTimer }
+        guard let name, let room = disk.room, !off.contains(DiskFilling.rule) else { return .onTimer }
         let lasting = known.first { $0.alert.rule == DiskFilling.rule && $0.alert.name == name && $0.endedAt == nil }
         guard let change = filling.next(room, node: name, known: lasting?.alert, now: Clock.now()) else {
             return .onTimer

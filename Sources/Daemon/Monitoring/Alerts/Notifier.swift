@@ -217,18 +217,13 @@ extension Notifier.Message {
 extension JobEndView {
     init(_ end: JobEnd) {
         let id = end.key.name
-        var hints: [String] = []
-        if let hint = end.job?.reason?.hint { hints.append(hint) }
         let model = InstallationJob.model(of: id)
-        if end.state == .failed, model != nil || end.job?.startedAt != nil {
-            let scope = end.key.namespaceFlag
-            hints.append("hivemind job logs \(id)\(scope)")
-        }
-        let hint: String? = hints.isEmpty ? nil : hints.joined(separator: "; ")
+        let hasLog: Bool = end.state == .failed && (model != nil || end.job?.startedAt != nil)
+        let advice: Hint? = Hint.joined([end.job?.reason?.advice, hasLog ? "\(FixAction(.jobLogs, end.key))" : nil])
         self.init(
             id: id, name: end.job?.name ?? model ?? String(id[..<(id.lastIndex(of: "-") ?? id.endIndex)]),
             namespace: end.key.namespace, state: end.state, exitCode: end.job?.exitCode,
-            message: end.job?.reason?.message ?? end.detail, hint: hint, cron: end.job?.cron,
+            message: end.job?.reason?.message ?? end.detail, advice: advice, cron: end.job?.cron,
             scheduledAt: end.job?.scheduledAt, startedAt: end.job?.startedAt, endedAt: end.job?.endedAt ?? end.at)
     }
 

@@ -22,7 +22,6 @@ package struct NotifyTargets: Sendable {
         guard request.events?.isEmpty != true else {
             throw Problem(.badRequest, "`events` must not be empty", hint: "specify alerts, jobs or both").at("events")
         }
-        try await backend.core.require(.level5)
         let row = NotifyTargetRow(
             name: name, kind: request.kind, host: host, sealedURL: try await backend.seal.seal(address),
             createdAt: Clock.now(), events: request.events)
@@ -79,7 +78,8 @@ package struct NotifyTargets: Sendable {
         Notifier.Message(
             event: "alert.test",
             alert: AlertView(
-                id: "test/\(name)", rule: "test", kind: "cluster", namespace: nil, name: name, message: text, hint: nil,
+                id: "test/\(name)", rule: "test", kind: "cluster", namespace: nil, name: name, message: text,
+                advice: nil,
                 since: Clock.now(), endedAt: nil, ackedBy: nil, silencedUntil: nil))
     }
 }

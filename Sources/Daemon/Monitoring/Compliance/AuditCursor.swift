@@ -9,7 +9,7 @@ internal import Store
 struct AuditCursor: Hashable, Codable, Sendable {
     /// By the target's name.
     static let records: RecordType<String, AuditCursor> = RecordType(
-        "audit_target", coding: .exact, level: .level6, owner: { .logTarget($0) })
+        "audit_target", coding: .exact, owner: { .logTarget($0) })
     static let pageSize: Int = 500
     /// An entry from a node whose clock is this far ahead does not hold up the others.
     private static let skewMilliseconds: Int64 = 60_000

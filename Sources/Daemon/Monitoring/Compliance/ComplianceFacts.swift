@@ -18,7 +18,6 @@ struct ComplianceFacts: Sendable {
     var cluster: String = ""
     var index: UInt64 = 0
     var now: Timestamp
-    var level: FeatureLevel = .level6
     var workloads: [Workload] = []
     /// The default user of each image that this node has, by `Workload.imageKey`.
     var imageUsers: [String: String] = [:]
@@ -79,7 +78,6 @@ extension ComplianceFacts {
         var facts: ComplianceFacts = ComplianceFacts(now: now)
         facts.cluster = meta.clusterID
         facts.index = meta.appliedIndex
-        facts.level = meta.level
         facts.workloads = try Workload.all(in: view)
         facts.closedNamespaces = try view.closedNamespaces()
         facts.routes = try view.webRoutes()

@@ -14,8 +14,7 @@ extension ComplianceFacts {
             let fix: Fix = Fix(
                 "Back up the cluster state regularly, and store the file on another machine.",
                 [command(["cluster", "backup", "export", "cluster-\(index).backup"])])
-            // Older nodes do not record backups.
-            let isKnown: Bool = level >= .level6 && (retention.prunedThrough.map { $0 < limit } ?? true)
+            let isKnown: Bool = retention.prunedThrough.map { $0 < limit } ?? true
             let evidence: String = "the audit log\(isKnown ? "" : " is incomplete and") has no backup since \(limit)"
             return [Finding(.medium, "cluster \(id)", evidence, fix: fix, status: isKnown ? .failed : .unknown)]
         }
@@ -135,9 +134,8 @@ extension ComplianceFacts {
         let targets: [LogTargetView] = logTargets.filter { $0.audit == true }
         report.check("audit.retention", "The audit log is copied to a log server", [cluster]) { (id: String) in
             guard !targets.contains(where: \.namespaces.isEmpty) else { return [] }
-            let upgrade: String = level >= .level6 ? "" : "Upgrade all nodes first. "
             let fix: Fix = Fix(
-                upgrade + "Enter the URL of a log server on standard input. `audit export` saves the existing entries.",
+                "Enter the URL of a log server on standard input. `audit export` saves the existing entries.",
                 ["hivemind log-target create audit --audit --to -"], isManual: true)
             let evidence: String =
                 "no log target receives the whole audit log" + (retention.text.map { "; \($0)" } ?? "")

@@ -82,7 +82,7 @@ package struct AlertCauses: Sendable {
         // Admins read the alert too, so it must not get the advice to ask one. The node's own alert has the fix.
         // It also outlasts a volume's recovery, when a restore would lose the new writes.
         let hasOwnAlert: Bool = cause.code == NodeDown.code || cause.reasonCode == .volumeElsewhere
-        if alert.kind == "node" || !hasOwnAlert { explained.hint = cause.advice ?? alert.hint }
+        if alert.kind == "node" || !hasOwnAlert { explained.advice = cause.advice ?? alert.advice }
         guard alert.kind != "node" else { return explained }
         // Display only: the message of such an alert is its symptom, then the reason that the state records.
         let symptom: Substring = alert.message.split(separator: ": ", maxSplits: 1).first ?? ""

@@ -10,7 +10,7 @@ struct AlertSuspects {
     /// The part of a standby's record that names the node with the copy.
     private struct Standby: Hashable, Codable, Sendable {
         static let records: RecordType<ObjectKey, Standby> = RecordType(
-            FeatureRecord.standbyKind, coding: .snakeCase, level: .level6)
+            FeatureRecord.standbyKind, coding: .snakeCase)
 
         var target: NodeID?
     }

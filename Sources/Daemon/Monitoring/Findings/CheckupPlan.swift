@@ -47,7 +47,7 @@ package enum CheckupPlan {
             }
             // A volume or a database has a fix of its own, in case the cause lasts.
             guard finding.object.kind != "app", listed[root].evidence.count < evidenceMax else { continue }
-            let advice: String? = finding.object == .cluster ? nil : finding.advice
+            let advice: String? = finding.object == .cluster ? nil : finding.advice?.text
             listed[root].evidence.append(finding.message + (advice.map { " (\($0))" } ?? ""))
         }
         listed = listed.indices.filter { !consequences.contains($0) }.map { listed[$0] }
@@ -71,7 +71,7 @@ package enum CheckupPlan {
         let rest: [Finding] = listed.filter { !lost.contains($0) }.map { finding in
             guard !lost.isEmpty, ["no_leader", "quorum_lost"].contains(finding.code) else { return finding }
             var finding: Finding = finding
-            (finding.fix, finding.command) = ("fix this node's address first", nil)
+            finding.setFix("fix this node's address first")
             return finding
         }
         return lost + Finding.Severity.allCases.reversed().flatMap { level in rest.filter { $0.severity == level } }

@@ -9,15 +9,11 @@ package enum FindingMerge {
     private static let calls: Set<String> = [
         "name_not_found", "call_blocked", "call_refused", "call_unanswered", "localhost_call",
     ]
-    private static let namespacedVerbs: Set<Substring> = [
-        "app", "config", "cron", "database", "job", "logs", "model", "ps", "restart", "rollback", "rollout", "route",
-        "secret", "start", "stats", "stop", "volume", "why",
-    ]
 
     /// - Returns: the most severe first, and otherwise in the given order.
     package static func merged(_ findings: [Finding]) -> [Finding] {
         var seen: Set<Finding> = []
-        let kept: [Finding] = linked(specific(findings.filter { seen.insert($0).inserted })).map(withNamespace)
+        let kept: [Finding] = linked(specific(findings.filter { seen.insert($0).inserted }))
         return Finding.Severity.allCases.reversed().flatMap { level in kept.filter { $0.severity == level } }
     }
 
@@ -175,27 +171,7 @@ package enum FindingMerge {
             else { continue }
             findings[place].causedBy = cause
             guard finding.code == "route_errors" || !finding.log.isEmpty else { continue }
-            (findings[place].fix, findings[place].command) = ("fix \(cause.object) first", nil)
+            findings[place].setFix("fix \(cause.object) first")
         }
-    }
-
-    /// Many hints were written without a namespace, and would act on another object when pasted.
-    private static func withNamespace(_ original: Finding) -> Finding {
-        guard let namespace = original.object.namespace, namespace != ObjectKey.defaultNamespace else {
-            return original
-        }
-        func complete(_ text: Substring) -> String {
-            let words: [Substring] = text.split(separator: " ")
-            guard words.count > 2, words[0] == "hivemind", namespacedVerbs.contains(words[1]),
-                !words.contains(where: { $0 == "node" || $0 == "--namespace" || $0 == "--" }),
-                !text.contains(where: { $0 == "," || $0 == ";" })
-            else { return String(text) }
-            return "\(text) --namespace \(namespace)"
-        }
-        var finding: Finding = original
-        finding.command = finding.command.map { complete($0[...]) }
-        finding.fix = finding.fix?.split(separator: "`", omittingEmptySubsequences: false).map(complete)
-            .joined(separator: "`")
-        return finding
     }
 }

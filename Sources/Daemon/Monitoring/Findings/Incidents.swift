@@ -114,7 +114,7 @@ extension AlertView {
         self.init(
             id: row.alert.id, rule: row.alert.rule, kind: row.alert.kind,
             namespace: row.alert.namespace.isEmpty ? nil : row.alert.namespace, name: row.alert.name,
-            message: row.alert.message, hint: row.alert.hint, since: row.since, endedAt: row.endedAt,
+            message: row.alert.message, advice: row.alert.advice, since: row.since, endedAt: row.endedAt,
             ackedBy: row.ackedBy, silencedUntil: row.silencedUntil)
     }
 }

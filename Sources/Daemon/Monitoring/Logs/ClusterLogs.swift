@@ -42,7 +42,7 @@ package struct ClusterLogs: Sendable {
     private func read(_ wanted: LogSelection.Requests, _ selection: LogSelection) async throws -> LogLines {
         let share = try await LogMemory.share(of: selection, in: state)
         let sources: @Sendable (LogSelection) async throws -> [LogSource] = { [own, state, local, calls] selection in
-            let nodes = try await state.read { try $0.meta().level >= .level5 ? $0.nodes() : [] }
+            let nodes = try await state.read { try $0.nodes() }
             return try [local.source(wanted, selection)]
                 + nodes.filter { $0.id != own }.map { node in
                     LogSource(id: "node \(node.id.raw)") {
@@ -72,10 +72,9 @@ package struct ClusterLogs: Sendable {
     private func sources(_ selection: LogSelection, _ share: String?, isLater: Bool = false) async throws
         -> [LogSource]?
     {
-        let (found, nodes, level) = try await state.read {
+        let (found, nodes) = try await state.read {
             (
-                try isLater ? selection.choicesToCome(in: $0) : selection.choices(in: $0), try $0.nodes(),
-                try $0.meta().level
+                try isLater ? selection.choicesToCome(in: $0) : selection.choices(in: $0), try $0.nodes()
             )
         }
         guard let choices = found else { return nil }
@@ -96,12 +95,6 @@ package struct ClusterLogs: Sendable {
                             return copy.map { "\(gone): \($0.words)" } ?? gone
                         }
                     }
-                }
-                guard level >= .level5 || selection.filter != nil else {
-                    return LogSource(
-                        id: "old node \(id.raw)",
-                        notice: "until all reachable nodes run this version, logs from node `\(node.name)` are only "
-                            + "available with `hivemind app logs NAME`")
                 }
                 return LogSource(id: "node \(id.raw)") {
                     RemoteLogs(node: node, selection: selection, calls: calls, share: share).stream()

@@ -32,9 +32,9 @@ struct CopiedLogs: Sendable {
 
     /// Nil when nobody has one.
     private func find() async throws -> Copy? {
-        let (nodes, level) = try await calls.state.read { (try $0.nodes(), try $0.meta().level) }
         // What is asked of web proxies is not copied.
-        guard level >= .level5, selection.requests == nil else { return nil }
+        guard selection.requests == nil else { return nil }
+        let nodes: [NodeRow] = try await calls.state.read { try $0.nodes() }
         var newest: Copy?
         for keeper in LogNeighbour.keepers(of: node, among: nodes) {
             let call = LogCall.copiedLogs(CopiedLogsCall(node: node, selection: selection))

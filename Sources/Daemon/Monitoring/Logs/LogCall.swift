@@ -7,16 +7,16 @@ internal import Store
 
 /// Calls for the logs and job progress that a node has.
 package enum LogCall: NodeCall {
-    /// Begins to read what an app's tasks wrote there.
+    /// Begins to read what an app's tasks wrote there. Only nodes of 0.5.0 send this and `nextLogs`.
     case openLogs(LogsCall)
     /// The lines that follow, at most a page, after a second at the latest.
     case nextLogs(session: UInt64)
-    /// The same, as text where that is quicker. From feature level 5 on.
+    /// The same, as text where that is quicker.
     case nextLogText(session: UInt64)
     case closeLogs(session: UInt64)
-    /// As `openLogs`, of any tasks there. From feature level 5 on.
+    /// As `openLogs`, of any tasks there.
     case selectLogs(SelectedLogsCall)
-    /// How far the running jobs are whose copies are there. From feature level 5 on, as what follows.
+    /// How far the running jobs are whose copies are there.
     case jobProgress
     /// What tasks of the sender wrote last, to be kept for it.
     case copyLogs(LogCopyCall)
@@ -30,7 +30,7 @@ package enum LogCall: NodeCall {
         package var text: String?
         /// Nothing follows these lines.
         package var isEnd: Bool?
-        /// All lines that were stored have been said. Nil from a node of 0.1.0.
+        /// All lines that were stored have been said.
         var isCurrent: Bool?
         package var jobProgress: [SaidProgress]?
         /// Of `copyLogs`: tasks of which there is nothing that the records go on with.

@@ -70,12 +70,11 @@ package struct LogCopying: NodeLoop {
         let index = core.proposals.appliedIndex, own = calls.own
         guard index != progress.index,
             // Without the state, what it said last will do.
-            let (nodes, tasks, level) = try? await calls.state.read({
-                (try $0.nodes(), try $0.loggedTasks(node: own), try $0.meta().level)
+            let (nodes, tasks) = try? await calls.state.read({
+                (try $0.nodes(), try $0.loggedTasks(node: own))
             })
         else { return }
-        // Others would not know what is meant.
-        let keeper = level >= .level5 ? LogNeighbour.keepers(of: own, among: nodes).first : nil
+        let keeper = LogNeighbour.keepers(of: own, among: nodes).first
         if keeper?.id != progress.keeper?.id { (progress.marks, progress.restsUntil) = ([:], .now) }
         (progress.index, progress.keeper, progress.tasks) = (index, keeper, Self.choice(tasks))
         let kept = Set(progress.tasks)

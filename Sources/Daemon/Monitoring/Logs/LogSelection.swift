@@ -42,7 +42,7 @@ package struct LogSelection: Hashable, Codable, Sendable {
     package var follow = false
     /// What was asked of web proxies is wanted, instead of what tasks wrote.
     package var requests: Requests?
-    /// Only tasks with these labels. Nodes below feature level 6 ignore it.
+    /// Only tasks with these labels.
     package var labels: LabelSelector?
 
     package init(
@@ -76,23 +76,14 @@ package struct LogSelection: Hashable, Codable, Sendable {
     package var mayGrow: Bool { targets.isEmpty || targets.contains { $0.task == nil } }
 }
 
-// MARK: What nodes of 0.1.0 know
+// MARK: The logs of one app
 
 extension LogSelection {
-    /// - Parameter isJob: no reader of 0.1.0 knows it, so that its lines can say what was cut off.
+    /// - Parameter isJob: its lines name the job, and report what was cut off.
     package init(_ key: ObjectKey, _ filter: LogFilter, isJob: Bool = false) {
         self.init(
             namespace: key.namespace, targets: [Target(app: key.name, service: filter.service, task: filter.task)],
             showsEnded: true, namesApps: isJob, tail: filter.tail, since: filter.since, follow: filter.follow)
-    }
-
-    /// Nil when it was not made of an app and a filter.
-    package var filter: (key: ObjectKey, filter: LogFilter)? {
-        guard !namesApps, let target = targets.first, let app = target.app, let namespace else { return nil }
-        return (
-            ObjectKey(namespace: namespace, name: app),
-            LogFilter(service: target.service, task: target.task, tail: tail, since: since, follow: follow)
-        )
     }
 }
 

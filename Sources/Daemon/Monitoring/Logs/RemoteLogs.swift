@@ -105,28 +105,20 @@ struct RemoteLogs: Sendable {
         var repeated: [AppLogLine: Int] { last.values.flatMap(\.lines).reduce(into: [:]) { $0[$1, default: 0] += 1 } }
     }
 
-    private func question(resume: [TaskID: Timestamp]) -> LogCall {
-        guard let (key, filter) = selection.filter else {
-            return .selectLogs(SelectedLogsCall(selection: selection, resume: resume))
-        }
-        return .openLogs(LogsCall(key: key, filter: filter, resume: resume))
-    }
-
     /// - Returns: whether the node has said everything.
     private func follow(
         _ progress: inout Progress, _ output: Pages.Continuation, _ heard: () -> Void
     ) async throws -> Bool {
         var repeated = progress.repeated
         let opened = try await calls.ask(
-            question(resume: progress.resume), of: node,
+            LogCall.selectLogs(SelectedLogsCall(selection: selection, resume: progress.resume)), of: node,
             // A node that is down is asked all the same, but only briefly.
             deadline: node.liveness == .down ? .seconds(1) : Self.pageDeadline)
         guard let session = opened.session else { throw Problem(.internal, "the node returned no log session") }
         do {
             while true {
-                let next =
-                    selection.filter == nil ? LogCall.nextLogText(session: session) : .nextLogs(session: session)
-                let page = try await calls.ask(next, of: node, deadline: Self.pageDeadline)
+                let page = try await calls.ask(
+                    LogCall.nextLogText(session: session), of: node, deadline: Self.pageDeadline)
                 heard()
                 var lines = try page.lines ?? page.text.map { try AppLogLine.lines(of: $0) } ?? []
                 if !repeated.isEmpty {
@@ -138,8 +130,7 @@ struct RemoteLogs: Sendable {
                 }
                 if !lines.isEmpty { try await give(lines, output) }
                 for line in lines { progress.take(line) }
-                // A node of 0.1.0 says nothing for a while when all that is stored was said.
-                if selection.follow, page.isCurrent ?? (page.lines ?? []).isEmpty { try await give([], output) }
+                if selection.follow, page.isCurrent == true { try await give([], output) }
                 if page.isEnd == true { return true }
                 try Task.checkCancellation()
             }

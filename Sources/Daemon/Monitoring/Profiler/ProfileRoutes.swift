@@ -53,11 +53,6 @@ package enum ProfileRoutes {
         async throws -> SampledStacks
     {
         if node.id == backend.identity.id { return try await ProfileRecorder.record(request, node: node.name) }
-        guard FeatureLevel.known(to: node.version) >= FeatureLevel.level6 else {
-            throw Problem(
-                .conflict, "node `\(node.name)` runs version \(node.version), which cannot record profiles",
-                hint: "upgrade the node to \(FeatureLevel.level6.release) or later")
-        }
         do {
             return try await backend.calls.ask(
                 ProfileCall.recordProfile(request), of: node,

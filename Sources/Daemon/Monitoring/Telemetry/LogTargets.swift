@@ -41,7 +41,6 @@ package struct LogTargets: Sendable {
     /// Sends a line there first: an address that takes nothing is refused.
     package func putLogTarget(_ name: String, _ request: LogTargetRequest) async throws -> Written<LogTargetView> {
         let address = try request.check()
-        try await backend.core.require(request.audit == true ? .level6 : .level5)
         let settings = LogTargetSettings(url: request.url, headers: request.headers ?? [])
         if let error = try await desk.greet(settings, isForTraces: request.traces == true).error {
             throw Problem(

@@ -47,7 +47,7 @@ package struct APIReply: Sendable {
         var reply = APIReply(HTTPResponse.Status(code: problem.status))
         reply.headers[.contentType] = "application/problem+json"
         // A Problem is text and a number: it has no value JSON cannot hold.
-        if let bytes = try? JSON.encode(ProblemBody(problem: problem)) { reply.body = .bytes(ByteBuffer(bytes: bytes)) }
+        if let bytes = try? JSON.encode(problem) { reply.body = .bytes(ByteBuffer(bytes: bytes)) }
         return reply
     }
 
@@ -73,18 +73,5 @@ extension HTTPField.Name {
     static func hivemind(_ text: String) -> Self {
         guard let name = HTTPField.Name(text) else { preconditionFailure("invalid field name `\(text)`") }
         return name
-    }
-}
-
-/// A problem, and the commands of its hint as data.
-private struct ProblemBody: Encodable {
-    private enum CodingKeys: String, CodingKey { case actions }
-
-    let problem: Problem
-
-    func encode(to encoder: any Encoder) throws {
-        try problem.encode(to: encoder)
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encodeIfPresent(FixAction.all(in: problem.hint), forKey: .actions)
     }
 }

@@ -84,7 +84,6 @@ struct Responder: Sendable {
             if problem.code == .unauthenticated { reply.headers[.wwwAuthenticate] = "Bearer" }
             if let allow = (error as? RouteFault)?.allow { reply.headers[.allow] = allow }
         }
-        reply = ReleasedReasons.readable(reply, by: request.headers[.userAgent])
         reply.headers[.requestID] = id
         if let standing = attempt?.request.caller.standing, standing != .valid {
             reply.headers[.hivemindTokenRenew] = standing == .overdue ? "overdue" : "due"

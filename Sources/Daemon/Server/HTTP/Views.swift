@@ -98,7 +98,9 @@ package enum Views {
         let isStopped = picture.stoppedServices.contains(row.name)
         let reason =
             isStopped
-            ? Reason(.stopped, "the service was stopped", hint: "hivemind app start \(row.app.name)/\(row.name)")
+            ? Reason(
+                .stopped, "the service was stopped",
+                advice: "\(FixAction(.appStart, ["\(row.app.name)/\(row.name)"], namespace: row.app.namespace))")
             : ready.count >= row.replicas
                 ? picture.asleep[row.name]?.reason
                 : fault ?? tasks.first { !$0.status.ready && $0.status.reason != nil }?.status.reason ?? placement

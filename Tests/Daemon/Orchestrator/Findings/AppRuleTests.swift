@@ -86,9 +86,9 @@ import Testing
             startedAt: Timestamp(milliseconds: 0),
             endedAt: nil, canary: nil, rest: .paused)
         return [
-            ("app_stopped", "hivemind start shop/web --namespace team", { try $0.stop("web") }),
+            ("app_stopped", "hivemind app start shop/web --namespace team", { try $0.stop("web") }),
             (
-                "app_stopped", "hivemind start shop --namespace team",
+                "app_stopped", "hivemind app start shop --namespace team",
                 { try $0.ground.apply(.stopApp(AppChange(app: $0.key))) }
             ),
             ("task_failing", "crash loop after 4 restarts: exited with code 1", { try $0.crash("web") }),
@@ -131,7 +131,7 @@ import Testing
             var shop = try Shop()
             try fault(&shop)
             let found: [String] = try shop.findings().map {
-                "\($0.code) \($0.subject): \($0.message) \($0.advice ?? "")"
+                "\($0.code) \($0.subject): \($0.message) \($0.advice?.text ?? "")"
             }
             #expect(found.count == 1 && found[0].hasPrefix(code) && found[0].contains(says), "\(code): \(found)")
         }
@@ -162,7 +162,8 @@ import Testing
         }
         try #require(found.map(\.code) == ["app_stopped", "task_failing"])
         #expect(
-            found[1].causedBy == found[0].reference && found[0].command == "hivemind start shop/db --namespace team")
+            found[1].causedBy == found[0].reference && found[0].command == "hivemind app start shop/db --namespace team"
+        )
         expectEqual(found[0].evidence, ["`shop/web` needs `shop/db` (DATABASE_URL), which has no ready replica"])
     }
 
@@ -229,12 +230,13 @@ import Testing
     }
 
     @Test func `the end of a hint is its command only if it runs as printed and changes something`() {
-        let cases: [(hint: String, command: String?)] = [
-            ("hivemind start shop", "hivemind start shop"),
-            ("raise it: hivemind app update a", "hivemind app update a"),
-            ("run: hivemind logs a", nil), ("hivemind volume move a --to NODE", nil), ("run `hivemind start a`", nil),
+        let start = FixAction(.appStart, ObjectKey(name: "a"))
+        let move = FixAction(.volumeMove, ["a"], options: [("to", "NODE")], needsInput: true)
+        let cases: [(hint: Hint, command: String?)] = [
+            ("\(start)", start.command), ("start it: \(start)", start.command), ("run: hivemind logs a", nil),
+            ("\(move)", nil), ("run `\(start)`", nil), ("run `\(move)`, or: \(start)", nil),
         ]
-        let found: [Finding] = cases.map { Finding(Reason(.waiting, "", hint: $0.hint), .cluster) }
+        let found: [Finding] = cases.map { Finding(Reason(.waiting, "", advice: $0.hint), .cluster) }
         expectEqual(found.map(\.command), cases.map(\.command))
         expectEqual(found.map(\.advice), cases.map(\.hint))
     }

@@ -35,9 +35,11 @@ private struct Scene {
 
     mutating func repeating(_ line: String) { lines = [(line, 3), (line, 1)] }
 
-    mutating func failCheck(_ probe: HealthCheck.Probe, _ output: String) {
+    mutating func failCheck(_ probe: HealthCheck.Probe, _ output: String, fault: ProbeResult.Fault = .other) {
         spec.health = HealthCheck(probe)
-        (status.ready, status.reason) = (false, Reason(.waiting, "\(HealthCheck.unansweredText): \(output)"))
+        let message: String = "\(HealthCheck.unansweredText): \(output)"
+        status.ready = false
+        status.reason = Reason(.waiting, message, cause: .notYetHealthy, subject: fault.rawValue)
     }
 
     mutating func exitEarly(_ command: String...) {
@@ -243,12 +245,16 @@ struct ContainerRulesTests {
             $0.failCheck(curl, "exit code 1: /bin/sh: curl: not found")
         }
         try expect("health_check_program", "--health-http :8080/up") {
-            $0.failCheck(curl, "cannot run the check: exec: \"/bin/sh\": stat /bin/sh: no such file or directory")
+            $0.failCheck(
+                curl, "cannot run the check: exec: \"/bin/sh\": stat /bin/sh: no such file or directory",
+                fault: .cannotRun)
         }
         try expect("health_check_path", "--health-tcp 80") {
-            $0.failCheck(.http(path: "/x", port: 80), "GET /x returned status 404")
+            $0.failCheck(.http(path: "/x", port: 80), "GET /x returned status 404", fault: .notFound)
         }
-        try expect("health_check_timeout", "--health-timeout 15s") { $0.failCheck(curl, "no response within 5s") }
+        try expect("health_check_timeout", "--health-timeout 15s") {
+            $0.failCheck(curl, "no response within 5s", fault: .timeout)
+        }
         try expect(nil) { $0.failCheck(curl, "exit code 7: curl: (7) Failed to connect") }
     }
 
@@ -282,12 +288,11 @@ struct ContainerRulesTests {
 
     @Test func `a liveness probe that starts too early is recognised by its cause, in any wording`() throws {
         let refused: String = ProbeResult.Fault.noConnection.rawValue
-        let released = "its liveness probe failed 3 times in a row: cannot connect to port 80"
+        let text = "its liveness probe failed 3 times in a row: cannot connect to port 80"
         let cases: [(Reason, String?)] = [
             (Reason(.waiting, "unwell", cause: .livenessFailed, subject: refused), "health_check_early"),
             (Reason(.waiting, "unwell", cause: .livenessFailed, subject: ProbeResult.Fault.other.rawValue), nil),
-            (Reason(.waiting, released, cause: .checkFailed, subject: refused), nil),
-            (Reason(.waiting, released), "health_check_early"),
+            (Reason(.waiting, text, cause: .checkFailed, subject: refused), nil),
         ]
         for (reason, code) in cases {
             try expect(code) {

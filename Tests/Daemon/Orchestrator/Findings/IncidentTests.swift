@@ -45,26 +45,28 @@ import Testing
         expectEqual(listed[0].consequences?.map(\.code), ["volume_lost", "route_errors"])
     }
 
-    @Test func `a hint is split at the commands that change something`() {
-        let hint: String =
-            "start it, or run `sudo hivemind cluster recover --dry-run`; or restore: hivemind volume restore a FILE; "
-            + "see `hivemind volume backup ls a`"
-        let lines: [String] = [
-            "start it, or run:", "sudo hivemind cluster recover --dry-run", "or restore:",
-            "hivemind volume restore a FILE", "see `hivemind volume backup ls a`",
-        ]
-        expectEqual(FixStep.steps(of: hint).map(\.line), lines)
-        expectEqual(FixAction.all(in: hint)?.map(\.needsInput), [nil, true])
-        for text in ["", "hivemind why app a", "use `hivemind volume restore`", "the word hivemind start a"] {
-            #expect(FixAction.all(in: text) == nil, "\(text)")
-        }
+    @Test func `a finding has the actions of its fix and its command, and loses them with their text`() {
+        let (start, prune) = (FixAction(.appStart, ObjectKey(namespace: "team", name: "a")), FixAction(.systemPrune))
+        var finding = Finding("x", .cluster, "", fix: "run `\(prune)`, and start it", command: "\(start)")
+        expectEqual(finding.actions, [prune, start])
+        expectEqual(finding.fixLines, ["run:", prune.command, "and start it:", start.command])
+        expectEqual(finding.reason.actions, [prune, start])
+        finding.setCommand(nil)
+        expectEqual(finding.actions, [prune])
+        finding.setFix("wait")
+        expectEqual(finding.actions, nil)
     }
 
-    @Test func `an action has the arguments of its command`() throws {
-        let hint: String = "hivemind volume backup a --schedule '0 3 * * *' --now --namespace team, or do nothing"
-        let action: FixAction = try #require(FixAction.all(in: hint)?.first)
-        #expect(action.action == "volume.backup" && action.arguments == ["a"] && action.namespace == "team")
-        expectEqual(action.options, ["schedule": "0 3 * * *", "now": ""])
-        expectEqual(FixAction.all(in: "hivemind start shop/db")?.map(\.action), ["app.start"])
+    @Test func `an alert gets the actions of its cause, and has none when it is over`() {
+        let key = ObjectKey(namespace: "team", name: "a")
+        let old: Hint = "\(FixAction(.appRollback, key))"
+        let alert = Alert(rule: "app_short", kind: "app", namespace: "team", name: "a", message: "down", advice: old)
+        let explained = AlertCauses.explain(alert, by: Finding("x", .app(key), "", fix: "correct the error"))
+        #expect(explained.hint == "correct the error" && explained.actions == nil)
+        let ended = AlertView(
+            id: "a", rule: "r", kind: "app", namespace: nil, name: "a", message: "", advice: old,
+            since: Timestamp(milliseconds: 0),
+            endedAt: Timestamp(milliseconds: 0), ackedBy: nil, silencedUntil: nil)
+        expectEqual(ended.actions, nil)
     }
 }

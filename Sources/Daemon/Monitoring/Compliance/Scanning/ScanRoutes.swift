@@ -55,7 +55,6 @@ package enum ScanRoutes {
                 let sent: ScannerSettings = try request.json(for: ScanAPI.setScanner)
                 let settings: ScannerSettings = try sent.validated()
                 try ScanSubjects.check(scannerImage: settings.image ?? "")
-                try await backend.core.require(.level6)
                 let item: ChangeRecords.Item = try ScannerSettings.record.put(NoKey(), settings)
                 return try .json(settings, index: try await backend.write(.changeRecords(ChangeRecords([item]))).index)
             },

@@ -8,7 +8,7 @@ internal import Store
 /// Keeps the scanner's settings and results in feature records.
 struct ScanStore: Sendable {
     static let findings: RecordType<ScopedName, [ScanFinding]> = RecordType(
-        "image_findings", coding: .snakeCase, level: .level6, owner: { .record(ScanRecord.records.id($0)) })
+        "image_findings", coding: .snakeCase, owner: { .record(ScanRecord.records.id($0)) })
     static let notSetUp: Problem = Problem(
         .notFound, "image scanning is not set up", hint: "an admin sets it up with: hivemind image scanner set")
 

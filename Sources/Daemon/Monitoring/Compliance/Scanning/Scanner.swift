@@ -51,7 +51,7 @@ struct Scanner: Sendable {
         (record.attemptedAt, record.error) = (Clock.now(), failure.map { String($0.detail.prefix(500)) })
         try await store.save(record, findings: findings)
         guard let failure else { return }
-        throw Problem(failure.code, "cannot scan `\(subject.image)`: \(failure.detail)", hint: failure.hint)
+        throw Problem(failure.code, "cannot scan `\(subject.image)`: \(failure.detail)", advice: failure.advice)
     }
 
     func sbom(_ subject: ScanSubject, _ format: SBOMRequest.Format, queue: String) async throws -> [UInt8] {

@@ -93,9 +93,9 @@ struct ScannerRun: Sendable {
             ended.code > 128 ? "was killed by signal \(ended.code - 128)" : "exited with code \(ended.code)"
         throw Problem(
             .runtimeUnavailable, "the scanner \(end)" + (cause.isEmpty ? "" : ": \(cause)"),
-            hint: ended.code == 137
+            advice: ended.code == 137
                 ? "it may need more memory: hivemind image scanner set --memory SIZE"
-                : "see its log: hivemind job logs \(key.name) --namespace \(key.namespace)")
+                : "see its log: \(FixAction(.jobLogs, key))")
     }
 
     static func missingDatabase(_ settings: ScannerSettings) -> Problem {

@@ -119,7 +119,7 @@ package struct NetworkObservation: Codable, Sendable {
     package var misses: [Miss] = []
     /// The last ones of each route to the examined apps.
     package var requests: [WebAddress: [Request]] = [:]
-    /// The same for redirects. Nodes before 0.5.0 do not send them.
+    /// The same for redirects.
     package var bounces: [WebAddress: [Bounce]]?
     /// The broken paths to other nodes.
     package var paths: [PathDiagnosis] = []

@@ -6,7 +6,7 @@ package import Model
 package struct Observations: Sendable {
     /// The nodes that answered.
     package var nodes: [NodeID: NodeObservation] = [:]
-    /// The nodes that were asked and did not answer. A node of an older version is in neither list.
+    /// The nodes that were asked and did not answer.
     package var silent: Set<NodeID> = []
     /// The node that asked, and for how long it has known no leader.
     package var asker: NodeID?

@@ -8,7 +8,7 @@ package import Store
 package struct DockerVolume: Sendable {
     /// It has no owner: it is written before its volume, while an earlier volume of that name may still be being deleted.
     package static let records: RecordType<ObjectKey, JSONValue> = RecordType(
-        "docker-volume", coding: .document, level: .level6)
+        "docker-volume", coding: .document)
     package static let anonymousLabel: String = "com.docker.volume.anonymous"
 
     package let key: ObjectKey

@@ -63,6 +63,6 @@ extension ContainerHandle {
             if next?.status.state == .failed { break }
             try await backend.waitForIndex(beyond: index, limit: .seconds(1))
         }
-        throw DockerError(500, "the replica has not started; run `hivemind why app \(row.app.name)`")
+        throw DockerError(500, "the replica has not started; run `hivemind why app \(row.app.argument)`")
     }
 }

@@ -121,7 +121,7 @@ private struct ConditionalRoutes: Sendable {
     // MARK: - Reads
 
     func tagged(_ reply: APIReply, for request: APIRequest) async throws -> APIReply {
-        // Released programs read the ETag of these objects as their version.
+        // Clients read the ETag of these objects as their version.
         guard try !object.acceptsVersion || request.flag("etags") else { return reply }
         guard reply.status == .ok, let view = reply.jsonValue(for: request) else { return reply }
         let lastEdit: UInt64 = try await lastEdits(of: [try key(of: request, view: view)])[0]

@@ -36,7 +36,7 @@ package struct LoginGrants: GrantIssuer {
     }
 
     static func limits(of grant: StoredGrant, under rule: TrustRule) -> GrantLimits? {
-        // A source that 0.3.0 stored has no terms.
+        // Old records have no terms.
         let stored = grant.terms ?? terms(of: rule)
         guard stored.starts(with: [rule.issuer, rule.audience]) else { return nil }
         let isAdmitted = rule.conditions.allSatisfy { condition in

@@ -28,7 +28,7 @@ struct ClientSecrets: Equatable, Sendable {
         self.init(browser: lines.first, device: lines.dropFirst().first)
     }
 
-    /// One line for each client. Without a device secret, this is the format of feature level 6.
+    /// One line for each client. The device secret may be missing.
     var joined: Secret? {
         guard let device else { return browser }
         return Secret("\(browser?.text ?? "")\n\(device.text)")
@@ -39,9 +39,9 @@ struct ClientSecrets: Equatable, Sendable {
 struct StoredSettings: Sendable {
     /// The client secrets are the sealed part.
     static let providerRecord: RecordType<NoKey, OIDCProvider> = RecordType(
-        TokenSession.sources.kind, namePrefix: Grant.providerSource, coding: .snakeCase, level: .level6)
+        TokenSession.sources.kind, namePrefix: Grant.providerSource, coding: .snakeCase)
     static let ruleRecords: RecordType<String, TrustRule> = RecordType(
-        TokenSession.sources.kind, namePrefix: Grant.rulePrefix, coding: .snakeCase, level: .level6)
+        TokenSession.sources.kind, namePrefix: Grant.rulePrefix, coding: .snakeCase)
     private static let rulesMax: Int = 200
     static let noProvider = Problem(
         .notFound, "this cluster has no identity provider for single sign-on",
@@ -81,7 +81,6 @@ struct StoredSettings: Sendable {
     /// Stores nothing unless the issuer's discovery document and keys can be read.
     func put(_ wanted: OIDCProvider) async throws -> (settings: OIDCProvider, isNew: Bool) {
         var settings: OIDCProvider = try wanted.checked()
-        try await backend.core.require(settings.deviceClientId == nil ? .level6 : .level7)
         let issuer = Issuer(settings)
         let discovery: JSONValue = try await issuers.download(issuer).discovery
         for name in ["authorization_endpoint", "token_endpoint"] { _ = try issuer.required(name, in: discovery) }
@@ -114,7 +113,6 @@ struct StoredSettings: Sendable {
 
     func put(_ wanted: TrustRule, name: String) async throws -> (rule: TrustRule, isNew: Bool) {
         var rule: TrustRule = try wanted.checked(name: name)
-        try await backend.core.require(.level6)
         rule.issuer = try await issuers.download(Issuer(rule)).discovery["issuer"]?.text ?? rule.issuer
         try await catchUp()
         let old = try await backend.state.read { try $0.get(Self.ruleRecords, name) }

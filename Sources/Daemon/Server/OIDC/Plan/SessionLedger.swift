@@ -6,7 +6,7 @@ package import Store
 package struct SessionLedger: Sendable {
     /// The used OIDC tokens, by their digests.
     static let usedTokens: RecordType<String, Used> = RecordType(
-        "oidc_used", coding: .snakeCase, level: .level6, limits: TokenSession.records.limits)
+        "oidc_used", coding: .snakeCase, limits: TokenSession.records.limits)
     /// A used token is remembered this long after its expiry, for nodes whose clock is behind.
     package static let marginMilliseconds: Int64 = 600_000
     /// A person's next login ends the oldest session.

@@ -35,7 +35,7 @@ package enum ConfigRoutes {
                 if let plain { body = plain } else { body = try request.json(for: ConfigAPI.put) }
                 try Problem.at("data", Validation.configData(body.data))
                 let written = try await Configs(backend).putConfig(key, body.data, condition)
-                // The status is 200 for a new config too, as released clients expect.
+                // The status is 200 for a new config too, as clients expect.
                 var config = written.value
                 config.created = written.created
                 return JSONReply.encoded(config.json, index: written.index, version: config.version)

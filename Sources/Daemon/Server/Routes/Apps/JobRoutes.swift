@@ -70,7 +70,7 @@ package enum JobRoutes {
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
                         .notFound, "an installation has no results other than the model's files",
-                        hint: "hivemind model info \(model.name)"
+                        hint: "hivemind model info \(model.argument)"
                     )
                 }
                 return try await reports.results(ofJob: request.key("job"))

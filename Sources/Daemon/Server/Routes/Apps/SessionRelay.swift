@@ -9,7 +9,6 @@ internal import Store
 /// Finds an open session on whichever node has it. A session takes several requests, and DNS may send each one for
 /// `hivemind.DOMAIN` to another node. The id of such a session therefore ends with the id of its node.
 package struct SessionRelay: Sendable {
-    /// Only a cluster at feature level 8 has a domain, so every node knows these calls.
     fileprivate enum Call: NodeCall {
         case relayOutput(id: String, owner: String)
         case relayInput(id: String, owner: String, bytes: SecretBytes)

@@ -37,7 +37,7 @@ struct InstallationRequest {
                 .notFound,
                 "no job `\(InstallationJob.id(of: key.name))`: an installation is deleted when it is cancelled or "
                     + "its model is removed",
-                hint: "start the installation: hivemind model install OWNER/NAME --name \(key.name)")
+                hint: "start the installation: hivemind model install OWNER/NAME --name \(key.argument)")
         }
     }
 

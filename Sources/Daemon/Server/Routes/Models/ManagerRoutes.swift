@@ -71,7 +71,7 @@ package enum ManagerRoutes {
                 let result: HubRefresh = try await refresher.refreshHub(
                     wanted, withCached: request.caller.namespace == nil)
                 if let reason = result.failure, result.items.allSatisfy({ $0.reason != nil }) {
-                    throw Problem(.registryUnreachable, reason.message, hint: reason.hint)
+                    throw Problem(.registryUnreachable, reason.message, advice: reason.advice)
                 }
                 let index: UInt64 = backend.appliedIndex
                 let summary: [String: JSONValue] = [

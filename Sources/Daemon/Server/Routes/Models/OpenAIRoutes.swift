@@ -92,13 +92,13 @@ package enum OpenAIRoutes {
             app.status == .stopped
             ? Problem(
                 .runtimeUnavailable, "model `\(model.key)` is not active",
-                hint: "activate it: hivemind model activate \(model.key.name)")
+                hint: "activate it: hivemind model activate \(model.key.argument)")
             : Problem(
                 .runtimeUnavailable, "model `\(model.key)` is not ready" + (reason.map { ": \($0.message)" } ?? ""),
                 hint: reason?.hint
                     ?? (app.status == .failed
-                        ? "see why: hivemind model status \(model.key.name)"
-                        : "it may still be loading: hivemind model status \(model.key.name)"))
+                        ? "see why: hivemind model status \(model.key.argument)"
+                        : "it may still be loading: hivemind model status \(model.key.argument)"))
         return .openAI(problem, param: "model", code: "model_not_ready")
     }
 }

@@ -30,7 +30,7 @@ package enum CheckupRoutes {
                     }
                 }
                 var report: FindingReport = try await core
-                report.findings = (report.findings + features.findings).map(\.withActions)
+                report.findings += features.findings
                 report.unchecked += features.unchecked
                 return try .json(report, index: index)
             }

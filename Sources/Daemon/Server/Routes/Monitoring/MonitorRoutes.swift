@@ -58,8 +58,6 @@ package enum MonitorRoutes {
                 var selection = try request.logSelection()
                 if let text = request.query["label"] ?? request.query["labelSelector"] {
                     selection.labels = try LabelSelector(text)
-                    // An older node would ignore the selector and send all its lines.
-                    try await backend.core.require(.level6)
                 }
                 // It goes on, unless an end was asked for.
                 if request.query["follow"] == nil { selection.follow = selection.until == nil && !selection.isPrevious }

@@ -34,14 +34,14 @@ struct PageLinks: Sendable {
             var link: PageLinkView = try await nodeLink(for: caller)
             if link.url.hasPrefix("https://") {
                 link.warning = CertificateTrust.warning(forNodeOf: domain)
-                if let warning { link.warning?.hint = warning.hint }
+                if let warning { link.warning?.advice = warning.advice }
             }
             return link
         }
         guard let domain, domain.servesUI else {
             throw Problem(
                 .conflict, "the cluster does not serve the web UI at its domain",
-                hint: CertificateTrust.warning(forNodeOf: domain).hint)
+                advice: CertificateTrust.warning(forNodeOf: domain).advice)
         }
         let (code, until): (String, Timestamp) = try await SharedLogins(backend).invite(caller)
         let port: String = backend.webPorts.https == 443 ? "" : ":\(backend.webPorts.https)"

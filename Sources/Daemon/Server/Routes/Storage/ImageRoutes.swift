@@ -17,7 +17,7 @@ package enum ImageRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let library = ImageLibrary(backend)
         var pull = Route.perform(ImageAPI.pull, isImageWork: true) { request in
-            let scope = try await ImageScope(request, backend), image = try request.json(for: ImageAPI.pull).image
+            let scope = try ImageScope(request, backend), image = try request.json(for: ImageAPI.pull).image
             let reference = scope.audited(try await scope.transferred(image))
             try Validation.image(image)
             return try await request.caller.storingImages { try await library.pullImage(reference) }
@@ -25,7 +25,7 @@ package enum ImageRoutes {
         pull.waitsForPull = true
         return [
             .list(ImageAPI.list, reads: nil) { request in
-                let scope = try await ImageScope(request, backend)
+                let scope = try ImageScope(request, backend)
                 var list = try await library.images()
                 if try scope.isExact || !request.flag("all") {
                     list.items.removeAll { $0.namespace != scope.owner && (scope.isExact || $0.namespace != nil) }
@@ -33,7 +33,7 @@ package enum ImageRoutes {
                 return list
             },
             .list(ImageAPI.pulls, reads: nil) { request in
-                let scope = try await ImageScope(request, backend)
+                let scope = try ImageScope(request, backend)
                 var list = try await library.imagePulls(everywhere: try request.flag("all"))
                 list.items = scope.visible(list.items)
                 return list
@@ -44,7 +44,7 @@ package enum ImageRoutes {
                 if let name = request.query["name"] { try Validation.image(name) }
                 let slot: FairSlots.Slot = try await imports.take(for: request.caller.share, within: nil)
                 defer { slot.release() }
-                let scope = try await ImageScope(request, backend)
+                let scope = try ImageScope(request, backend)
                 let check = try await backend.imageNameCheck(for: request.caller)
                 let isBuilt = try request.flag("built")
                 let owner: String? = scope.isExact || isBuilt ? scope.owner : nil
@@ -73,7 +73,7 @@ package enum ImageRoutes {
                 return try await library.blobs(request.caller.namespace == nil ? digests : [])
             },
             .list(ImageAPI.pushes, reads: nil) { request in
-                let scope = try await ImageScope(request, backend)
+                let scope = try ImageScope(request, backend)
                 var list = await library.imagePushes()
                 list.items = scope.visible(list.items)
                 return list
@@ -85,7 +85,7 @@ package enum ImageRoutes {
                 return details
             },
             Route(ImageAPI.archive, isImageWork: true) { request in
-                let scope = try await ImageScope(request, backend)
+                let scope = try ImageScope(request, backend)
                 var reply = APIReply(.ok, index: backend.appliedIndex)
                 var images: [String] = []
                 for name in try named(request) { images.append(try await scope.found(name)) }
@@ -93,7 +93,7 @@ package enum ImageRoutes {
                 return reply
             },
             .perform(ImageAPI.tag) { request in
-                let wanted = try request.json(for: ImageAPI.tag), scope = try await ImageScope(request, backend)
+                let wanted = try request.json(for: ImageAPI.tag), scope = try ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
                 try Problem.at("target", Validation.image(wanted.target))
                 let source = try await scope.source(wanted.image, isRenewed: wanted.image == wanted.target)
@@ -106,7 +106,7 @@ package enum ImageRoutes {
                 return try await request.caller.storingImages { try await library.tagImage(source, as: target) }
             },
             .perform(ImageAPI.push, isImageWork: true) { request in
-                let wanted = try request.json(for: ImageAPI.push), scope = try await ImageScope(request, backend)
+                let wanted = try request.json(for: ImageAPI.push), scope = try ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
                 let name = wanted.target ?? wanted.image
                 try Problem.at("target", Validation.image(name))
@@ -124,7 +124,7 @@ package enum ImageRoutes {
                 guard let reference = request.query["name"] else {
                     throw Problem(.badRequest, "no image is specified", hint: "add ?name=REFERENCE")
                 }
-                let scope = try await ImageScope(request, backend)
+                let scope = try ImageScope(request, backend)
                 let stored = scope.audited(try await scope.found(reference))
                 try Validation.image(reference)
                 try await library.removeImage(stored)

@@ -17,16 +17,13 @@ struct ImageScope: Sendable {
     private let request: APIRequest
     private let backend: NodeBackend
 
-    init(_ request: APIRequest, _ backend: NodeBackend) async throws {
+    init(_ request: APIRequest, _ backend: NodeBackend) throws {
         (self.request, self.backend) = (request, backend)
         isExact = request.query["owner"] != nil || request.caller.namespace != nil
         let named: String? = try request.imageOwner()
         request.audit(name: request.name, namespace: isExact ? named ?? "" : "")
         try Authorization.judge(request.caller, .read, .image, namespace: named)
-        let isWrite = RequestContext.current != nil
-        let hasOwners = try await ImageChoice(backend).hasImageOwners(waits: isExact || isWrite)
-        if isExact, named != nil, !hasOwners { try await backend.core.require(.level6) }
-        owner = isExact || hasOwners ? named : nil
+        owner = named
     }
 
     /// The name under which an image or a login is stored. Messages show that form, so it is accepted as well.

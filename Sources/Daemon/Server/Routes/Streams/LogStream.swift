@@ -18,7 +18,7 @@ struct LogStream: BodySource {
     var isSearch: Bool { true }
     /// From the time of the last line.
     var resumes: Bool { follow }
-    /// Lines of JSON have no place for one: each reader, those of 0.1.0 too, takes all that comes for JSON. There the kernel notices.
+    /// Lines of JSON have no place for one: each reader takes all that comes for JSON. There the kernel notices.
     var heartbeat: ByteBuffer? { follow && isEvents ? ByteBuffer(string: ":\n\n") : nil }
 
     func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {

@@ -31,7 +31,7 @@ enum DependencyDown {
                 findings.append(
                     Finding(
                         "scaled_to_zero", target.object(service: row.name), "is scaled to 0 replicas",
-                        command: "hivemind app scale \(name) 1\(key.namespaceFlag)"))
+                        command: "\(FixAction(.appScale, [name, "1"], namespace: key.namespace))"))
             }
         }
         return findings

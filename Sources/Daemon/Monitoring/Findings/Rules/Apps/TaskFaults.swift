@@ -109,7 +109,7 @@ package enum TaskFaults {
             task.spec.restart == .no, app.job == nil
         {
             finding.evidence.append("its restart policy is `no`, which is the default in Compose files")
-            finding.fix = "deploy it again with `restart: always`, or with the flag `--restart always`"
+            finding.setFix("deploy it again with `restart: always`, or with the flag `--restart always`")
             return finding
         }
         return fault.isCrash ? crash(finding, of: task, in: app, facts) : finding
@@ -121,19 +121,21 @@ package enum TaskFaults {
         guard finding.advice == nil else { return finding }
         let empty: [String] = EmptyVariableRule.emptyVariables(of: task.spec)
         if !empty.isEmpty { finding.evidence.append(EmptyVariableRule.statement(empty, of: task.spec)) }
-        let (name, flag): (String, String) = (task.app.name, task.app.namespaceFlag)
-        var fix: String = "correct the error and \(app.job == nil ? "deploy" : "run the job") again"
+        var fix: Hint = "correct the error and \(app.job == nil ? "deploy" : "run the job") again"
         if app.job == nil, app.app.release > 1, app.rollout?.state == .succeeded {
-            fix += ", or run `hivemind app rollback \(name)\(flag)`"
+            fix.append(", or run `\(FixAction(.appRollback, task.app))`")
         }
         let previous: String = task.status.restarts > 0 ? " --previous" : ""
-        let logs: String = app.job == nil ? "logs \(name)/\(task.service)\(previous)" : "job logs \(name)"
+        let logs: Hint =
+            app.job == nil
+            ? "hivemind logs \(task.app.name)/\(task.service)\(previous)\(task.app.namespaceFlag)"
+            : "\(FixAction(.jobLogs, task.app))"
         if facts.observed.nodes[task.node]?.logs[task.id]?.isEmpty == true {
             finding.evidence.append("the container wrote no log line")
         } else {
-            fix += ". For the full log, run: hivemind \(logs)\(flag)"
+            fix.append(". For the full log, run: \(logs)")
         }
-        finding.fix = fix
+        finding.setFix(fix)
         return finding
     }
 
@@ -144,11 +146,10 @@ package enum TaskFaults {
             let limit = task.spec.resources.memoryBytes
         else { return reason }
         let mebibytes: Int64 = max(1, limit >> 20)
-        let command: String =
-            "hivemind app update \(task.app.name) --service \(task.service) --memory \(mebibytes * 2)m"
-            + task.app.namespaceFlag
+        let update = FixAction(
+            .appUpdate, task.app, options: [("service", task.service), ("memory", "\(mebibytes * 2)m")])
         return Reason(
             reason.code, "\(reason.message) (the limit is \(mebibytes) MiB)",
-            hint: "fix the memory leak or raise the limit: \(command)")
+            advice: "fix the memory leak or raise the limit: \(update)")
     }
 }

@@ -41,7 +41,8 @@ enum UnplacedReplicas {
                 if let service, reason.code == .noNode, facts.nodes.contains(where: { $0.liveness == .down }),
                     !facts.nodes.contains(where: { Scheduler.suits(service.spec, $0) })
                 {
-                    (finding.fix, finding.command) = ("change its placement rules, or add a node that meets them", nil)
+                    let add = FixAction(.nodeAdd, ["root@ADDRESS"], needsInput: true)
+                    finding.setFix("change its placement rules, or add a node that meets them: \(add)")
                 }
                 findings.append(finding)
             }

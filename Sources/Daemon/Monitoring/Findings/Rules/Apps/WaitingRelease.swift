@@ -12,7 +12,7 @@ enum WaitingRelease {
             // Display only: a task that is not ready has a finding of its own, whose reason `waitsFor` quotes.
             let told: [String] = app.tasks.filter { $0.goal == .run }.compactMap(\.status.reason?.message)
             let waitsFor: Reason? = rollout.waitsFor.flatMap { told.contains(where: $0.message.hasSuffix) ? nil : $0 }
-            return [waitsFor, rollout.standing(of: app.app.key.name)].compactMap(\.self).map {
+            return [waitsFor, rollout.standing(of: app.app.key)].compactMap(\.self).map {
                 Finding($0, app.object(), code: "release_waiting", about: "release \(rollout.release)", severity: .note)
             }
         }

@@ -27,7 +27,7 @@ enum DiskSpace {
                 Finding(
                     code, .node(node.name), $0, severity: .warning,
                     fix: "see what uses it with `hivemind system df`, and remove unused data",
-                    command: "hivemind system prune")
+                    command: "\(FixAction(.systemPrune))")
             }
         }
     }

@@ -39,7 +39,7 @@ enum FeatureAlerts {
     /// - Parameter off: the disabled alert rules. Their findings are only notes.
     static func finding(_ alert: Alert, off: Set<String>) -> Finding {
         Finding(
-            Reason(.waiting, alert.message, hint: alert.hint), alert.object, code: alert.rule,
+            Reason(.waiting, alert.message, advice: alert.advice), alert.object, code: alert.rule,
             severity: off.contains(alert.rule) ? .note : .warning)
     }
 }

@@ -15,7 +15,7 @@ enum NodeCertificates {
             let end: String = left < 0 ? "has expired" : "expires in \(plural(Int(left / 86_400_000), "day"))"
             var finding = Finding(
                 AlertRule.certificateOld.rawValue, .node(node.name), "the node's certificate \(end)",
-                severity: left < 0 ? .error : .warning, command: "hivemind security certs renew \(node.name)")
+                severity: left < 0 ? .error : .warning, command: "\(FixAction(.renewCertificates, [node.name]))")
             if NodeDown.isSilent(node, facts) { finding.causedBy = NodeDown.reference(node.name) }
             return finding
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Model
 internal import Store
 
 /// Reports an upgrade that was not finished.

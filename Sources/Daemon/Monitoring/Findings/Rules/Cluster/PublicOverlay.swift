@@ -18,7 +18,7 @@ enum PublicOverlay {
         let message: String =
             "the overlay network is not encrypted and uses public addresses, so others on the path can read and forge "
             + "container traffic"
-        let fix: String =
+        let fix: Hint =
             "turn on encryption, or connect the nodes to a private network or VPN and give each its address there"
         let evidence: [String] = exposed.prefix(evidenceMax).map { "node `\($0.name)` uses \($0.address)" }
         return [

@@ -31,8 +31,8 @@ enum Quorum {
                 Finding(
                     "quorum_lost", .cluster, message, evidence: evidence,
                     fix: showsNodes
-                        ? "start the nodes that are down; if they are permanently lost, run `sudo hivemind cluster "
-                            + "recover --dry-run`" : "ask an admin to start the nodes that are down",
+                        ? "start the nodes that are down; if they are permanently lost, run `\(NoLeader.recovery)`"
+                        : "ask an admin to start the nodes that are down",
                     replaces: ["no_leader"])
             ]
         }

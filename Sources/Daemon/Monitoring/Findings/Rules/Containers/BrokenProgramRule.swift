@@ -24,7 +24,7 @@ enum BrokenProgramRule {
                 return task.finding(
                     "program_not_executable", "cannot execute `\(file.path)`, because a tmpfs is mounted with noexec",
                     error: error, fix: "allow programs there",
-                    flags: "--tmpfs " + ExaminedTask.quoted(["\(mount.target):\(options)"]))
+                    flags: [("tmpfs", "\(mount.target):\(options)")])
             }
             guard file.exists == true else { continue }
             let isExecution: Bool = error.map { $0.kind != .denied || file.isProgram } ?? true

@@ -34,7 +34,7 @@ enum CapabilityRule {
                 "missing_capability", "the container lacks the capability \(lacking.joined(separator: " and "))",
                 error: error,
                 fix: "add it\(next.isEmpty ? "" : " and those for switching users"), if you trust the image",
-                flags: (lacking + next).map { "--cap-add \($0)" }.joined(separator: " "), guess: true)
+                flags: (lacking + next).map { ("cap-add", "\($0)") }, guess: true)
         }
         return nil
     }

@@ -33,12 +33,12 @@ enum EarlyExitRule {
             return task.finding(
                 "exits_immediately", "\(message), because `\(name)` has no terminal and nothing to run",
                 fix: "give it the command of your server, or keep it running for `hivemind exec`",
-                flags: "-- sleep infinity")
+                command: ["sleep", "infinity"])
         }
         if let (name, words) = inForeground(arguments, task) {
             return task.finding(
                 "exits_immediately", "\(message), because `\(name)` moves to the background",
-                fix: "run it in the foreground", flags: "-- " + ExaminedTask.quoted(words))
+                fix: "run it in the foreground", command: words)
         }
         return task.finding(
             "exits_immediately", message,

@@ -116,15 +116,17 @@ struct ExaminedTask {
     /// - Parameters:
     ///   - target: of the mount that has the problem. `why` shows the finding for its volume too.
     ///   - error: the log line that shows it.
-    ///   - flags: of the `app update` that fixes it, quoted for a shell.
+    ///   - flags: of the `app update` that fixes it.
+    ///   - command: the container's command that fixes it.
     ///   - explains: it is why the task fails, if it does.
     func finding(
         _ code: String, _ message: String, at target: String? = nil, error: LoggedError? = nil, evidence: [String] = [],
-        fix: String, flags: String? = nil, guess: Bool = false, explains: Bool = true
+        fix: String, flags: FixAction.Options? = nil, command: [String]? = nil, guess: Bool = false,
+        explains: Bool = true
     ) -> Finding {
         var finding = Finding(
             code, app.object(service: row.service), message, severity: explains ? .error : .warning,
-            evidence: evidence, fix: fix, guess: guess || error?.isFollowed == true,
+            evidence: evidence, fix: Hint(text: fix), guess: guess || error?.isFollowed == true,
             replaces: explains && isFailing ? ["task_failing"] : [])
         if case .volume(let name)? = mount(at: target)?.source {
             finding.affects = [Finding.Object("volume", namespace: row.app.namespace, name: name)]
@@ -137,12 +139,15 @@ struct ExaminedTask {
             && app.services.contains {
                 $0.name == row.service && ($0.generation == row.generation || $0.spec.taskFields == row.spec.taskFields)
             }
-        if let flags, isUpdatable {
-            let target: String = "hivemind app update \(row.app.name) --service \(row.service)"
-            let scope: String = row.app.namespaceFlag
-            finding.command = flags.hasBytePrefix("-- ") ? "\(target)\(scope) \(flags)" : "\(target) \(flags)\(scope)"
-        } else if let flags {
-            finding.fix = "\(fix) (`\(flags)`)"
+        let ending: [String] = command.map { ["--"] + $0 } ?? []
+        if flags != nil || command != nil, isUpdatable {
+            var update = FixAction(.appUpdate, row.app, options: [("service", row.service)] + (flags ?? []))
+            update.arguments += command ?? []
+            if command != nil { update.command += " \(Self.quoted(ending))" }
+            finding.setCommand("\(update)")
+        } else if flags != nil || command != nil {
+            let words: [String] = (flags ?? []).flatMap { ["--\($0.name)"] + ($0.value.isEmpty ? [] : [$0.value]) }
+            finding.setFix("\(fix) (`\(Self.quoted(words + ending))`)")
         }
         guard let error else { return finding }
         // A wrong guess must not hide the error that ended the program.

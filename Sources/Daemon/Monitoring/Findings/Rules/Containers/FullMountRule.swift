@@ -52,8 +52,9 @@ enum FullMountRule {
             flags: canGrow ? larger(space.target, space.bytes, task) : nil, explains: error != nil)
         finding.severity = .error
         if space.isNodeDisk, isShown {
-            finding.fix = "free space on the disk of node `\(task.nodeName)`, for example by removing unused images"
-            finding.command = "hivemind system prune --yes"
+            finding.setFix(
+                "free space on the disk of node `\(task.nodeName)`, for example by removing unused images",
+                command: "\(FixAction(.systemPrune, options: [("yes", "")]))")
         }
         return finding
     }
@@ -63,9 +64,9 @@ enum FullMountRule {
         return target == "/dev/shm" && task.mount(at: target) == nil
     }
 
-    private static func larger(_ target: String, _ bytes: Int64, _ task: ExaminedTask) -> String {
+    private static func larger(_ target: String, _ bytes: Int64, _ task: ExaminedTask) -> FixAction.Options {
         let mode: String = task.mount(at: target)?.mode.map { ",mode=\($0)" } ?? ""
-        return "--tmpfs " + ExaminedTask.quoted(["\(target):size=\(max(4, bytes >> 20) * 4)m"]) + mode
+        return [("tmpfs", "\(target):size=\(max(4, bytes >> 20) * 4)m\(mode)")]
     }
 }
 

@@ -33,14 +33,14 @@ enum HealthCheckRule {
         let url: (port: UInt16, path: String)? = check.flatMap { target(of: $0.probe) }
         let port: UInt16? =
             url?.port ?? check?.probe.port ?? task.spec.ports.first { $0.protocol == .tcp }?.containerPort
-        let tcp: String? = port.map { "--health-tcp \($0)" }
+        let tcp: FixAction.Options? = port.map { [("health-tcp", "\($0)")] }
         let evidence: [String] = [text.splitBytes(at: "\n").joined(separator: " ")]
 
         if let program = missingProgram(text) {
             return task.finding(
                 "health_check_program", "its health check cannot run, because the image has no `\(program)`",
                 evidence: evidence, fix: "install it in the image, or let the node do the check",
-                flags: url.map { "--health-http " + ExaminedTask.quoted([":\($0.port)\($0.path)"]) } ?? tcp)
+                flags: url.map { [("health-http", ":\($0.port)\($0.path)")] } ?? tcp)
         }
         if fault == .cannotRun {
             return task.finding(
@@ -80,26 +80,17 @@ enum HealthCheckRule {
             "health_check_timeout",
             "its health check does not finish within its timeout of \(DurationText.text(milliseconds: timeout))",
             evidence: evidence, fix: "if the app is only slow, raise the timeout",
-            flags: task.spec.health == nil ? nil : "--health-timeout \(longer)")
+            flags: task.spec.health == nil ? nil : [("health-timeout", "\(longer)")])
     }
 
     /// Nil unless the reason is that of a failed check.
     private static func cause(of reason: Reason) -> Problem.Cause? {
         let causes: [Problem.Cause] = [.notYetHealthy, .checkFailed, .livenessFailed]
-        if let own = reason.cause { return causes.contains(own) ? own : nil }
-        // Released wording: the state stores no cause below level 7.
-        if reason.message.containsBytes("liveness probe failed") { return .livenessFailed }
-        let isCheck: Bool = reason.message.containsBytes("health check") || reason.message.containsBytes(" probe ")
-        return isCheck ? Problem.Cause.checkFailed : nil
+        return causes.first(where: reason.has)
     }
 
     private static func fault(of reason: Reason) -> ProbeResult.Fault {
-        if reason.cause != nil { return reason.subject.flatMap { ProbeResult.Fault(rawValue: $0) } ?? .other }
-        // Released wording: the state stores no subject below level 7.
-        let text: String = reason.message
-        if text.containsBytes("exit code 126") || text.containsBytes("cannot run the check") { return .cannotRun }
-        if text.containsBytes("cannot connect to port") { return .noConnection }
-        return text.containsBytes("no response within") ? .timeout : .other
+        reason.subject.flatMap { ProbeResult.Fault(rawValue: $0) } ?? .other
     }
 
     private static func cannotConnect(_ reason: Reason) -> Bool {
@@ -114,7 +105,7 @@ enum HealthCheckRule {
         let open: [HostPort] = task.facts.sockets(of: task.row)?.open(.tcp) ?? []
         guard let first = open.first, task.spec.options?.network != .host else { return nil }
         let isOpen: Bool = open.contains { $0.number == url.port }
-        let flags: String = "--health-http " + ExaminedTask.quoted([":\(isOpen ? url.port : first.number)\(url.path)"])
+        let flags: FixAction.Options = [("health-http", ":\(isOpen ? url.port : first.number)\(url.path)")]
         guard isOpen else {
             return task.finding(
                 "health_check_port",

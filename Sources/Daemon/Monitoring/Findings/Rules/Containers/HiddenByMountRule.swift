@@ -20,7 +20,7 @@ enum HiddenByMountRule {
                     ? "mount only the source directories, or install the packages in the mounted directory"
                     : "mount it at another path, or remove the mount",
                 flags: isPackage
-                    ? nil : task.mount(at: target).map { "--volume-rm " + ExaminedTask.quoted([$0.target]) })
+                    ? nil : task.mount(at: target).map { [("volume-rm", $0.target)] })
         }
         guard let error = task.ongoing(.isDirectory) else { return nil }
         let named: InspectedTask.File? = task.file(of: error)

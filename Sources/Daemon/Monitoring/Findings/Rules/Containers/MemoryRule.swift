@@ -10,7 +10,7 @@ enum MemoryRule {
 
     static func find(_ task: ExaminedTask) -> Finding? {
         let limit: Int64 = task.spec.resources.memoryBytes ?? 0
-        let flags: String? = limit > 0 ? "--memory \(max(1, limit >> 20) * 2)m" : nil
+        let flags: FixAction.Options? = limit > 0 ? [("memory", "\(max(1, limit >> 20) * 2)m")] : nil
         if let error = task.ongoing(.heap) {
             return task.finding(
                 "heap_exhausted", "the program reached the memory limit of its language runtime", error: error,

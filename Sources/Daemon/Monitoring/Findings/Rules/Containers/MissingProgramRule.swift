@@ -16,7 +16,7 @@ enum MissingProgramRule {
             return task.finding(
                 "missing_program", "the command is one word with spaces, so all of it is taken as the program's name",
                 fix: "pass the program and its arguments as separate words",
-                flags: isAlone ? "-- " + ExaminedTask.quoted(needsShell ? ["sh", "-c"] + command : words) : nil)
+                command: isAlone ? (needsShell ? ["sh", "-c"] + command : words) : nil)
         }
         for error in task.errors where error.kind == .noProgram && error.isOngoing {
             guard let name = error.subject else { continue }

@@ -16,7 +16,8 @@ enum OpenFilesRule {
         return task.finding(
             "open_files_limit", "a process has reached its limit of \(limit.map { "\($0) " } ?? "")open files",
             error: error, evidence: isFull ? ["it has \(count) files and sockets open"] : [],
-            fix: "make it close files that it no longer needs, or raise the limit", flags: "--ulimit nofile=\(higher)",
+            fix: "make it close files that it no longer needs, or raise the limit",
+            flags: [("ulimit", "nofile=\(higher)")],
             explains: error != nil)
     }
 }

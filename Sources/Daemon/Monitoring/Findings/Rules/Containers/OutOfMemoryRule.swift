@@ -23,7 +23,8 @@ enum OutOfMemoryRule {
             let mebibytes: Int64 = max(1, limit >> 20)
             finding = task.finding(
                 "out_of_memory", "\(incident.reason.message) (the limit is \(mebibytes) MiB)",
-                fix: "fix the memory leak or raise the limit", flags: "--memory \(mebibytes * 2)m", explains: isCause)
+                fix: "fix the memory leak or raise the limit", flags: [("memory", "\(mebibytes * 2)m")],
+                explains: isCause)
         } else {
             finding = task.finding(
                 "out_of_memory", "a process was killed because node `\(task.nodeName)` ran out of memory",

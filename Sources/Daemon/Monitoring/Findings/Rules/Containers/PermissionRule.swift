@@ -57,7 +57,7 @@ enum PermissionRule {
             error: error, fix: "start it again", guess: true)
         let key: ObjectKey = task.row.app
         if task.app.job == nil {
-            finding.command = "hivemind app restart \(key.name(ofService: task.row.service))\(key.namespaceFlag)"
+            finding.setCommand("\(key.action(.appRestart, service: task.row.service))")
         }
         return finding
     }
@@ -87,10 +87,10 @@ enum PermissionRule {
             entry.path.utf8.count >= task.inspected.files[$0]?.path.utf8.count ?? 0 ? $0 : nil
         }
         var fix: String = "give it to user \(user.uid)\(target == nil ? " in the image" : ""), or run as its owner"
-        var flags: String? = "--user \(entry.uid):\(entry.gid)"
+        var flags: FixAction.Options? = [("user", "\(entry.uid):\(entry.gid)")]
         var command: String?
         if user.uid == 0 {
-            (fix, flags) = ("let root override file permissions", "--cap-add DAC_OVERRIDE")
+            (fix, flags) = ("let root override file permissions", [("cap-add", "DAC_OVERRIDE")])
         } else if entry.uid == user.uid {
             (fix, flags) = ("change its mode with chmod", nil)
         } else if case .volume(let name)? = task.mount(at: target)?.source, let target, isOnlyUser(of: name, task),
@@ -105,14 +105,14 @@ enum PermissionRule {
             let change: String = "sudo chown -R \(user.uid) \(ExaminedTask.quoted([path]))"
             fix = "run `\(change)` on node `\(task.nodeName)`, or run the container as root"
         } else if denial.bits != 0, entry.mode >> 3 & denial.bits == denial.bits {
-            (fix, flags) = ("add the user to its group", "--group-add \(entry.gid)")
+            (fix, flags) = ("add the user to its group", [("group-add", "\(entry.gid)")])
         }
         var finding: Finding = task.finding(
             "permission_denied",
             "the container runs as user \(user.uid) and cannot \(denial.action) `\(entry.path)`, which belongs to user "
                 + "\(entry.uid)", error: error, evidence: [owner(entry, task.place(target))], fix: fix, flags: flags,
             guess: guess)
-        finding.command = command ?? finding.command
+        if let command { finding.setCommand(Hint(text: command)) }
         return finding
     }
 

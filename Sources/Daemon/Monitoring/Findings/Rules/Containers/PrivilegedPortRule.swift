@@ -14,10 +14,11 @@ enum PrivilegedPortRule {
             let error = task.errors.first(where: { $0.kind == .denied && $0.mentions("bind", "listen") }),
             !error.mentions(".sock", "unix")
         else { return nil }
-        let remedy: (fix: String, flags: String) =
+        let remedy: (fix: String, flags: FixAction.Options) =
             !usesHost
-            ? ("allow it", "--sysctl \(sysctl)=0")
-            : user.uid == 0 ? ("add the capability", "--cap-add NET_BIND_SERVICE") : ("run as root", "--user 0")
+            ? ("allow it", [("sysctl", "\(sysctl)=0")])
+            : user.uid == 0
+                ? ("add the capability", [("cap-add", "NET_BIND_SERVICE")]) : ("run as root", [("user", "0")])
         return task.finding(
             "privileged_port", "user \(user.uid) may not listen on a port below 1024", error: error,
             evidence: [usesHost ? "the container uses the node's network" : "the service sets \(sysctl)"],

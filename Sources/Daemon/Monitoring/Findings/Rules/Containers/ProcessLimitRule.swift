@@ -19,7 +19,7 @@ enum ProcessLimitRule {
         }
         return task.finding(
             "process_limit", "has reached its limit of \(limit) processes and threads", error: error,
-            evidence: evidence, fix: "raise the limit", flags: "--pids \(min(4_194_304, max(4096, limit * 2)))",
+            evidence: evidence, fix: "raise the limit", flags: [("pids", "\(min(4_194_304, max(4096, limit * 2)))")],
             guess: evidence.isEmpty)
     }
 }

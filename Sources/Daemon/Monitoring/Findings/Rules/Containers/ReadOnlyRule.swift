@@ -28,7 +28,7 @@ enum ReadOnlyRule {
                     fix: mount == nil
                         ? "secrets and configs are always read-only: copy the file to a writable place at the start"
                         : "mount it writable",
-                    flags: source.map { "--volume " + ExaminedTask.quoted(["\($0):\(target)"]) })
+                    flags: source.map { [("volume", "\($0):\(target)")] })
             }
             guard task.spec.readOnlyRoot, file != nil || error.isOngoing else { continue }
             let directory: String? = scratch.first { "\(file?.path ?? "")/".hasBytePrefix($0 + "/") }
@@ -36,7 +36,7 @@ enum ReadOnlyRule {
                 "read_only", "cannot write \(path), because the root file system is read-only", error: error,
                 fix: directory == nil
                     ? "mount a volume or a tmpfs there, or make the root writable" : "mount a tmpfs there",
-                flags: directory.map { "--tmpfs \($0)" } ?? "--reset read-only", guess: file == nil)
+                flags: directory.map { [("tmpfs", "\($0)")] } ?? [("reset", "read-only")], guess: file == nil)
         }
         return nil
     }

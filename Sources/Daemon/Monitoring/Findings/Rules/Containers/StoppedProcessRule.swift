@@ -11,7 +11,7 @@ enum StoppedProcessRule {
         var finding: Finding = task.finding(
             "process_stopped", "the main process of `\(task.row.shownName)` was suspended by a signal such as SIGSTOP",
             fix: "resume it")
-        finding.command = "hivemind kill --signal CONT \(task.row.id)\(task.row.app.namespaceFlag)"
+        finding.setCommand("hivemind kill --signal CONT \(task.row.id)\(task.row.app.namespaceFlag)")
         return finding
     }
 }

@@ -18,7 +18,7 @@ enum ThrottlingRule {
             evidence: [
                 "throttled in \(usage.throttledPeriods) of the last \(usage.periods) periods of 100 ms, and in "
                     + "\(usage.throttledPeriodsEver) since its start"
-            ], fix: "raise the limit", flags: "--cpu \(Double(millis < 500 ? 1000 : millis * 2) / 1000)",
+            ], fix: "raise the limit", flags: [("cpu", "\(Double(millis < 500 ? 1000 : millis * 2) / 1000)")],
             explains: false)
         // A job is expected to use all that it may.
         if task.app.job != nil { finding.severity = .note }

@@ -37,8 +37,8 @@ enum UnexpandedVariableRule {
                 return task.finding(
                     "unexpanded_variable", "the program gets the text `\(text)`, because no shell expands it",
                     fix: "\(isSet ? "" : "set \(name) and ")run the command with `sh -c`, or write the value itself",
-                    flags: isSet && isPlain && task.inspected.entrypointWords == 0
-                        ? "-- sh -c \(script.singleQuoted)" : nil
+                    command: isSet && isPlain && task.inspected.entrypointWords == 0
+                        ? ["sh", "-c", script] : nil
                 ).showing([line], of: task.row)
             }
         }

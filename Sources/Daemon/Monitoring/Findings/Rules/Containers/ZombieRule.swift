@@ -13,6 +13,6 @@ enum ZombieRule {
             "has \(usage.zombies) zombie processes, which count against its limit of \(task.spec.resources.pidsMax)",
             evidence: needsInit ? ["its main process does not reap them"] : [],
             fix: needsInit ? "run an init process" : "make their parent process wait for its children",
-            flags: needsInit ? "--init" : nil, explains: false)
+            flags: needsInit ? [("init", "")] : nil, explains: false)
     }
 }

@@ -88,21 +88,21 @@ struct BlockedCall {
             "\(names.joined(separator: " and ")) \(names.count == 1 ? "blocks" : "block") the calls from "
             + "`\(name(of: caller))` to port \(port.shown) of \(target)"
         let commands: [String] = blocks.compactMap(\.command)
-        finding.command = commands.count == blocks.count ? commands.joined(separator: " && ") : nil
         let owner: String =
             finding.affects.first?.namespace.flatMap {
                 $0 == task.app.namespace ? nil : "; the service is in namespace `\($0)`"
             } ?? ""
-        finding.fix =
-            finding.command == nil
-            ? "if these calls are wanted, ask the owner of that rule to allow them" + owner
-            : "if these calls are wanted, allow them"
         finding.evidence += blocks.compactMap(\.alternative)
         finding.affects += blocks.flatMap(\.objects)
-        // A policy cannot name a single app of another namespace.
-        if finding.command != nil, call.callee?.app.namespace ?? task.app.namespace != task.app.namespace {
-            finding.fix? += "; this opens the port for all apps of the other namespace"
+        guard commands.count == blocks.count else {
+            finding.setFix("if these calls are wanted, ask the owner of that rule to allow them\(owner)")
+            return finding
         }
+        // A policy cannot name a single app of another namespace.
+        let isForeign: Bool = call.callee?.app.namespace ?? task.app.namespace != task.app.namespace
+        let warning: String = isForeign ? "; this opens the port for all apps of the other namespace" : ""
+        finding.setFix(
+            "if these calls are wanted, allow them\(warning)", command: Hint(text: commands.joined(separator: " && ")))
         return finding
     }
 

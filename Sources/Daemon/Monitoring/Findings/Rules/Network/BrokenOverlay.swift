@@ -27,9 +27,8 @@ enum BrokenOverlay {
                     fix: "ask an administrator to run `hivemind network doctor`", affects: users.map(\.object),
                     replaces: ["overlay_path", "route_errors"])
                 if facts.visibleNamespace == nil {
-                    (finding.object, finding.message, finding.fix) = (
-                        .node(node.name), "\(cause): \(reason.message)", reason.hint
-                    )
+                    (finding.object, finding.message) = (.node(node.name), "\(cause): \(reason.message)")
+                    finding.setFix(reason.advice)
                 }
                 finding.reasonCode = .networkFailed
                 if let walled = [path.node, node.id].first(where: {

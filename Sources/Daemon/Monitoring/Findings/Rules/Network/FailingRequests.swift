@@ -111,12 +111,13 @@ enum FailingRequests {
             finding.message = "the app expects HTTPS on port \(route.port), but the proxy sends plain HTTP"
             finding.evidence = ["\(share) got \(status)"]
             finding.guess = log(tlsWords).isEmpty
-            finding.fix = "let the app serve plain HTTP; the proxy provides HTTPS to the clients"
+            finding.setFix("let the app serve plain HTTP; the proxy provides HTTPS to the clients")
             let plain: HostPort? = facts.sockets(of: task)?.open(.tcp)
                 .first { [80, 8080, 8000].contains($0.number) && $0.number != route.port }
             if let plain, route.place == 0, task.spec.options?.network != .host {
-                finding.fix = "use the app's port for plain HTTP; the proxy provides HTTPS to the clients"
-                finding.command = route.command("--port \(plain.number)")
+                finding.setFix(
+                    "use the app's port for plain HTTP; the proxy provides HTTPS to the clients",
+                    command: route.change([("port", "\(plain.number)")]))
             }
             return finding.showing(log(tlsWords), of: task)
         }
@@ -124,13 +125,13 @@ enum FailingRequests {
             let flag: String = route.row.spec.proxyProtocol == true ? "--proxy-protocol" : "--http2"
             finding.message = "\(route.name) uses \(flag), which the app does not seem to support"
             finding.evidence = ["\(share) got \(status)"]
-            finding.fix = "enable that protocol in the app, or add the route again with --reset and without \(flag)"
+            finding.setFix("enable that protocol in the app, or add the route again with --reset and without \(flag)")
             finding.guess = true
             return finding
         }
         if isAllRejected {
             guard !log(hostWords).isEmpty else { return nil }
-            finding.fix = "add `\(route.row.address.domain)` to the host names that the app allows"
+            finding.setFix("add `\(route.row.address.domain)` to the host names that the app allows")
             return finding.showing(log(hostWords), of: task)
         }
         switch last.fault {
@@ -138,21 +139,21 @@ enum FailingRequests {
             // While an app starts, and after its port has opened, such errors are no fault.
             guard facts.now - last.at < 15_000, facts.uptime(of: task) > Facts.recentMilliseconds else { return nil }
             finding.message = "the proxy could not connect to port \(route.port) for \(share)"
-            finding.fix = "check that the app is not overloaded, and test the nodes with `hivemind network doctor`"
+            finding.setFix("check that the app is not overloaded, and test the nodes with `hivemind network doctor`")
         case .appSilent:
             let seconds: Int = (route.row.spec.timeoutMilliseconds ?? 300_000) / 1_000
             finding.message =
                 "the app did not respond within the timeout of \(seconds) s, so the proxy gave up on \(share)"
-            finding.fix = "make the app respond sooner, or allow it more time"
-            finding.command = route.command("--timeout \(min(max(seconds * 2, 60), 86_400))s")
+            finding.setFix(
+                "make the app respond sooner, or allow it more time",
+                command: route.change([("timeout", "\(min(max(seconds * 2, 60), 86_400))s")]))
         case .appLeft:
             finding.message = "the app closed the connection without a complete response for \(share)"
-            finding.fix =
-                "check that port \(route.port) serves plain HTTP, not HTTPS or gRPC, and look for a worker that "
-                + "crashes in `\(logs)`"
+            let check: String = "check that port \(route.port) serves plain HTTP, not HTTPS or gRPC"
+            finding.setFix("\(check), and look for a worker that crashes in `\(logs)`")
         case .invalidAnswer:
             finding.message = "the app's response was not valid HTTP, so the proxy returned \(status) for \(share)"
-            finding.fix = "check that port \(route.port) serves plain HTTP, not HTTPS; a gRPC server needs --http2"
+            finding.setFix("check that port \(route.port) serves plain HTTP, not HTTPS; a gRPC server needs --http2")
         case .clientLeft, .clientSilent, nil: break
         }
         let words: [String] = errorWords + KnownErrorRule.entries.flatMap(\.phrases)
@@ -161,11 +162,12 @@ enum FailingRequests {
         let newest: [String] = facts.log(of: task, since: last.at + -1_000, containing: words).suffix(3).map(\.text)
         if last.fault == nil, let known = newest.compactMap(KnownErrorRule.entry).last, known.source != .crash {
             finding.message += ": \(known.cause)"
-            (finding.fix, finding.replaces) = (known.fix, [KnownErrorRule.code])
+            finding.setFix(Hint(text: known.fix))
+            finding.replaces = [KnownErrorRule.code]
         } else if last.fault == nil,
             newest.contains(where: { connectionWords.contains(where: $0.lowercased().contains) })
         {
-            finding.fix = "check the server to which its log says it cannot connect. For the full log, run `\(logs)`"
+            finding.setFix("check the server to which its log says it cannot connect. For the full log, run `\(logs)`")
         }
         let passed: Int = requests.reversed().prefix { !isError($0) }.count
         if passed >= 3 {
@@ -176,9 +178,7 @@ enum FailingRequests {
             failed.allSatisfy({ request in tasks.contains { $0.id == request.task && $0.release == rollout.release } })
         {
             finding.evidence = ["all these requests went to the canary of release \(rollout.release)"]
-            (finding.fix, finding.command) = (
-                "roll back the release", "hivemind rollout abort \(task.app.name)\(task.app.namespaceFlag)"
-            )
+            finding.setFix("roll back the release", command: "\(FixAction(.rolloutAbort, task.app))")
             finding.replaces.append("release_waiting")
         }
         return finding.showing(

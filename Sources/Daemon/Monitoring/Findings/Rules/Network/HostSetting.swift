@@ -40,7 +40,7 @@ struct HostSetting {
         guard !settings.isEmpty else { return }
         finding.evidence.append("the address is set in \(settings.map { "`\($0.variable)`" }.joined(separator: ", "))")
         guard host != nil || port != nil, finding.object.kind == "app" else { return }
-        var flags: [String] = []
+        var flags: FixAction.Options = []
         for setting in settings {
             let (value, range): (String, Range<String.Index>) = (setting.value, setting.range)
             let isPlain: Bool = (setting.variable + value).allSatisfy {
@@ -50,9 +50,9 @@ struct HostSetting {
             let name: String = host ?? String(value[range].prefix { $0 != ":" })
             let address: String = name + ((port ?? setting.port).map { ":\($0)" } ?? "")
             flags.append(
-                "--env \(setting.variable)=\(value[..<range.lowerBound])\(address)\(value[range.upperBound...])")
+                ("env", "\(setting.variable)=\(value[..<range.lowerBound])\(address)\(value[range.upperBound...])"))
         }
-        finding.command = task.app.updateCommand(service: task.service, flags.joined(separator: " "))
+        finding.setCommand(task.app.update(service: task.service, flags))
     }
 
     /// The shortest name by which a task of `caller` reaches a service.

@@ -52,11 +52,11 @@ enum LocalhostCall {
         let host: String? = servers.count == 1 ? HostSetting.host(of: servers[0], among: services, from: task.app) : nil
         if let host, let port {
             finding.evidence = ["`\(host)` serves port \(port)"]
-            finding.fix = "use the host name `\(host)` instead of localhost"
+            finding.setFix("use the host name `\(host)` instead of localhost")
         }
         if host == nil, let open = sockets?.listeners.map(\.port).filter({ $0.protocol == .tcp }), !open.isEmpty {
             finding.evidence = ["the container and its sidecars listen on \(open.shown)"]
-            finding.fix = "call that port, or use the name of another service instead of localhost"
+            finding.setFix("call that port, or use the name of another service instead of localhost")
         }
         // Of several variables without a port, some may be meant for the container itself.
         let isClear: Bool = settings.count == 1 || settings.allSatisfy { $0.port != nil }

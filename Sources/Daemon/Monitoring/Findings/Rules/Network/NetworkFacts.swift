@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
-internal import BaseText
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -16,11 +15,9 @@ struct RouteUse {
     var object: Finding.Object { Finding.Object("route", namespace: row.namespace, name: row.address.domain) }
 
     /// Nil for a route that its address alone does not name.
-    func command(_ flags: String) -> String? {
+    func change(_ options: FixAction.Options) -> Hint? {
         guard row.address.match == nil else { return nil }
-        let address: String = row.address.description
-        let isPlain: Bool = address.allSatisfy { $0.isLetter || $0.isNumber || "./-_".contains($0) }
-        return "hivemind route create \(isPlain ? address : address.singleQuoted) \(flags)\(row.app.namespaceFlag)"
+        return "\(FixAction(.routeCreate, [row.address.description], namespace: row.app.namespace, options: options))"
     }
 }
 
@@ -71,7 +68,8 @@ extension Facts {
         else { return finding }
         var past: Finding = finding
         // The command would change the release that runs now.
-        (past.severity, past.at, past.command) = (.note, rollout.endedAt, nil)
+        past.setCommand(nil)
+        (past.severity, past.at) = (.note, rollout.endedAt)
         return past
     }
 
@@ -110,8 +108,13 @@ extension ObjectKey {
     /// A service of this app as commands accept it: `web` or `shop/db`.
     func name(ofService service: String) -> String { service == name ? name : "\(name)/\(service)" }
 
-    func updateCommand(service: String, _ flags: String) -> String {
-        "hivemind app update \(name)\(service == name ? "" : " --service \(service)") \(flags)\(namespaceFlag)"
+    /// A fix that takes a service as `web` or `shop/db`.
+    func action(_ kind: FixAction.Kind, service: String, _ arguments: String...) -> FixAction {
+        FixAction(kind, [name(ofService: service)] + arguments, namespace: namespace)
+    }
+
+    func update(service: String, _ options: FixAction.Options) -> Hint {
+        "\(FixAction(.appUpdate, self, options: (service == name ? [] : [("service", service)]) + options))"
     }
 }
 

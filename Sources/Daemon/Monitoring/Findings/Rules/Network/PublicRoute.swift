@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
-internal import BaseText
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -17,11 +16,12 @@ enum PublicRoute {
             let missing: RouteAccess = try inheritance.inherited(by: row)
             guard let origin = missing.usersFrom ?? missing.allowFrom else { return nil }
             let address: String = row.address.description
+            let close = FixAction(.routeCreate, [address], namespace: row.app.namespace, options: [("no-public", "")])
             return Finding(
                 "route_public", Finding.Object("route", namespace: row.namespace, name: address),
                 "route `\(address)` lacks the \(missing.users == nil ? "address list" : "login") of `\(origin)`",
                 severity: .warning, fix: "close it, or confirm it with --public (`public: true` in a Compose file)",
-                command: "hivemind route create \(address.singleQuoted) --no-public\(row.app.namespaceFlag)")
+                command: "\(close)")
         }
     }
 }

@@ -115,7 +115,7 @@ enum RefusedCall {
         guard facts.isVisible(callee.app.namespace) else {
             guard isDown || !sockets.isEmpty else { return nil }
             finding.message = "a service in another namespace refuses the calls to its port \(port.shown)"
-            finding.fix = "check the port, and ask the owner of that service whether it runs"
+            finding.setFix("check the port, and ask the owner of that service whether it runs")
             return finding
         }
         if isDown { return down(callee, app, call, facts) }
@@ -127,7 +127,7 @@ enum RefusedCall {
             finding.object = .app(callee.app, service: callee.name)
             finding.message = "the container \(listener.limitation), so other services cannot reach it"
             finding.evidence = [refusals(call, facts)]
-            finding.fix = "make the app listen on 0.0.0.0:\(port.number)"
+            finding.setFix("make the app listen on 0.0.0.0:\(port.number)")
             return finding
         }
         let open: [HostPort] = own.open(port.protocol)
@@ -138,7 +138,7 @@ enum RefusedCall {
             + (open.isEmpty ? "nothing listens there" : "that service listens on \(open.shown)")
         finding.evidence = [refusals(call, facts)]
         finding.guess = isYoung
-        finding.fix = "make `\(name)` listen on 0.0.0.0:\(port.number)"
+        finding.setFix("make `\(name)` listen on 0.0.0.0:\(port.number)")
         var meant: UInt16? = open.count == 1 ? open[0].number : nil
         if let published = callee.spec.ports.first(where: {
             $0.hostPort == port.number && $0.containerPort != port.number
@@ -148,7 +148,7 @@ enum RefusedCall {
                 "\(port.number) is the published port; services call each other at the container port")
         }
         guard !open.isEmpty else { return finding }
-        finding.fix = meant.map { "call port \($0) instead" } ?? "call one of these ports instead"
+        finding.setFix(meant.map { "call port \($0) instead" } ?? "call one of these ports instead")
         let hosts: [String] = [HostSetting.host(of: callee, among: services, from: caller.app), callee.name]
         let settings: [HostSetting] = HostSetting.all(naming: hosts, in: caller.spec).filter { $0.port == port.number }
         HostSetting.change(settings, of: caller, port: meant, in: &finding)
@@ -156,7 +156,7 @@ enum RefusedCall {
             $0.key.hasSuffix("_PORT") && $0.value == "\(port.number)" && $0.key.allSatisfy { $0.isLetter || $0 == "_" }
         }.map(\.key)
         if settings.isEmpty, variables.count == 1, let meant, finding.object.kind == "app" {
-            finding.command = caller.app.updateCommand(service: caller.service, "--env \(variables[0])=\(meant)")
+            finding.setCommand(caller.app.update(service: caller.service, [("env", "\(variables[0])=\(meant)")]))
         }
         return finding
     }
@@ -172,11 +172,11 @@ enum RefusedCall {
         finding.about = "service \(name)"
         if app.isStopped || app.stoppedServices.contains(callee.name) {
             finding.message = "is stopped, so calls to it are refused"
-            finding.command =
-                "hivemind start \(app.isStopped ? callee.app.name : "\(callee.app.name)/\(callee.name)")\(flag)"
+            let stopped: String = app.isStopped ? callee.app.name : "\(callee.app.name)/\(callee.name)"
+            finding.setCommand("\(FixAction(.appStart, [stopped], namespace: callee.app.namespace))")
         } else if callee.replicas == 0, !callee.spec.isGlobal {
             finding.message = "is scaled to zero, so calls to it are refused"
-            finding.command = "hivemind app scale \(name) 1\(flag)"
+            finding.setCommand("\(callee.app.action(.appScale, service: callee.name, "1"))")
         } else if facts.apps.contains(where: { $0.app.key == callee.app }) {
             // The merge adds this to the finding that says why it has no replica.
             var symptom: Finding = Finding(DependencyDown.code, facts.object(of: call.caller), refusals(call, facts))
@@ -184,7 +184,7 @@ enum RefusedCall {
             return symptom
         } else {
             finding.message = "has no ready replica, so calls to it are refused"
-            finding.fix = "find the cause with `hivemind why app \(callee.app.name)\(flag)`"
+            finding.setFix("find the cause with `hivemind why app \(callee.app.name)\(flag)`")
             finding.replaces = []
         }
         return finding
@@ -199,14 +199,14 @@ enum RefusedCall {
         if ranges.virtual.contains(address) {
             finding.message =
                 "it calls \(address), which belongs to no service; it may have cached that of a deleted app"
-            finding.fix = "use the service's name, and make the app resolve it again"
-            finding.command =
-                "hivemind app restart \(caller.app.name(ofService: caller.service))\(caller.app.namespaceFlag)"
+            finding.setFix(
+                "use the service's name, and make the app resolve it again",
+                command: "\(caller.app.action(.appRestart, service: caller.service))")
             return finding
         }
         guard !call.log.isEmpty else { return nil }
         finding.message = "\(address) refuses its connections to port \(call.seen.port.shown)"
-        finding.fix = "check that the server runs there, and that it listens on that address and port"
+        finding.setFix("check that the server runs there, and that it listens on that address and port")
         return finding
     }
 

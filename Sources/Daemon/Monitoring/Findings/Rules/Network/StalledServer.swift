@@ -32,10 +32,10 @@ enum StalledServer {
         var finding: Finding = Finding(
             "server_stalled", facts.object(of: task), "",
             fix: "look for a deadlock, a call that hangs or too few workers; a restart may help for now",
-            command: "hivemind app restart \(task.app.name(ofService: task.service))\(task.app.namespaceFlag)",
+            command: "\(task.app.action(.appRestart, service: task.service))",
             affects: routes.map(\.object), replaces: routes.isEmpty ? [] : ["route_errors"])
         finding.reasonCode = .networkFailed
-        if finding.object.kind != "app" { finding.command = nil }
+        if finding.object.kind != "app" { finding.setCommand(nil) }
         if listener.unacceptedMilliseconds >= waitMilliseconds {
             // Some servers bind their port long before they have loaded.
             guard task.status.ready || facts.uptime(of: task) >= UnreachablePort.startMilliseconds else { return nil }

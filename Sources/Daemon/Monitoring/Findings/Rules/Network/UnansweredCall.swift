@@ -19,11 +19,11 @@ enum UnansweredCall {
             // The kernel remembers an attempt for two minutes, so only the log shows that it still fails.
             let log: [TaskLogLine] = facts.log(of: task, since: facts.now + -30_000, containing: errorWords)
             guard !log.isEmpty, calls.count >= 2 || facts.isTroubled(task) else { return nil }
+            let node: String = facts.nodeName(task.node)
             var finding: Finding = Finding(
                 "call_unanswered", facts.object(of: task),
                 "its connections to port \(calls.port.shown) of \(calls.destination) get no answer",
-                fix: "check the address, and that the firewalls on the way allow connections from node "
-                    + "`\(facts.nodeName(task.node))`")
+                fix: "check the address, and that the firewalls on the way allow connections from node `\(node)`")
             finding.reasonCode = .networkFailed
             return facts.dated(finding.showing(log.suffix(1).map(\.text), of: task), of: task)
         }.onePerCause

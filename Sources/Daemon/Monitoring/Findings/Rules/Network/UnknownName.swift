@@ -11,7 +11,7 @@ enum UnknownName {
     private struct Meaning {
         var cause: String
         var host: String?
-        var fix: String?
+        var fix: Hint?
     }
 
     private static let errorWords: [String] = [
@@ -74,14 +74,15 @@ enum UnknownName {
         if finding.guess, !facts.isTroubled(task) { finding.severity = .note }
         if name == "host.docker.internal" {
             finding.message += "only Docker Desktop defines this name"
-            finding.fix = "map it to the node"
-            finding.command = task.app.updateCommand(service: task.service, "--add-host \(name):\(ExtraHost.gateway)")
+            finding.setFix(
+                "map it to the node",
+                command: task.app.update(service: task.service, [("add-host", "\(name):\(ExtraHost.gateway)")]))
         } else if let meaning {
             finding.message += meaning.cause
-            finding.fix = meaning.host.map { "use the host name `\($0)`" } ?? meaning.fix
+            finding.setFix(meaning.host.map { "use the host name `\($0)`" } ?? meaning.fix)
         } else if isBare {
             finding.message += "no app or service in namespace `\(task.app.namespace)` has this name"
-            finding.fix = "correct the host name, or deploy an app with this name"
+            finding.setFix("correct the host name, or deploy an app with this name")
             let siblings: [String] = services.filter { $0.app == task.app && $0.name != task.service }.map(\.name)
             if !siblings.isEmpty {
                 finding.evidence = ["the app's other services: \(siblings.prefix(6).joined(separator: ", "))"]
@@ -94,12 +95,13 @@ enum UnknownName {
             guard facts.now - miss.at < 30_000 || task.status.pid == nil else { return nil }
             finding.message +=
                 miss.isDenied ? "the DNS server says that it does not exist" : "the DNS server gave no answer"
-            finding.fix =
-                miss.isDenied ? "correct the host name" : "check the host name, and the DNS servers of the node"
+            finding.setFix(
+                miss.isDenied ? "correct the host name" : "check the host name, and the DNS servers of the node")
             if mayBeService(name) {
                 finding.message += ", and namespace `\(task.app.namespace)` has no such service"
-                finding.fix =
+                finding.setFix(
                     "correct the host name; a service of another namespace is `SERVICE.APP.NAMESPACE.\(NameTable.zone)`"
+                )
             }
         }
         HostSetting.change(settings, of: task, host: meaning?.host, in: &finding)

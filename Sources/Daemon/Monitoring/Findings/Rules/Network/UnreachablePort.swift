@@ -105,9 +105,10 @@ enum UnreachablePort {
         }
         let meant: HostPort = webPorts.lazy.compactMap { number in others.first { $0.number == number } }.first ?? first
         finding.message += "; the container listens on \(others.shown)"
-        finding.fix = "use port \(meant.shown), or make the app listen on port \(port.shown)"
+        finding.setFix(
+            "use port \(meant.shown), or make the app listen on port \(port.shown)",
+            command: command(uses, to: meant, task))
         finding.guess = isYoung || others.count > 1
-        finding.command = command(uses, to: meant, task)
         if try uses.routes.contains(where: { try !facts.state.routeOwners($0.row.address).isEmpty }) {
             finding.evidence = ["the route is part of the release, so the next deploy must have the right port too"]
         }
@@ -115,34 +116,32 @@ enum UnreachablePort {
     }
 
     /// Nil unless commands can move all uses to the port.
-    private static func command(_ uses: Uses, to port: HostPort, _ task: TaskRow) -> String? {
-        var flags: [String] = []
+    private static func command(_ uses: Uses, to port: HostPort, _ task: TaskRow) -> Hint? {
+        var flags: FixAction.Options = []
         for var spec in uses.published {
             guard spec.mode == .ingress else { return nil }
-            flags.append("--port-rm \(HostPort(spec.hostPort ?? spec.containerPort, protocol: spec.protocol).shown)")
+            flags.append(("port-rm", HostPort(spec.hostPort ?? spec.containerPort, protocol: spec.protocol).shown))
             (spec.containerPort, spec.protocol) = (port.number, port.protocol)
-            flags.append("--port \(spec.hostAddress?.v6 == nil ? "\(spec)" : "'\(spec)'")")
+            flags.append(("port", "\(spec)"))
         }
         if let health = uses.health, health.probe.port != nil {
             guard health.separate == nil else { return nil }
             switch health.probe {
-            case .tcp: flags.append("--health-tcp \(port.number)")
+            case .tcp: flags.append(("health-tcp", "\(port.number)"))
             case .http(let path, _, false, let headers)
             where headers.isEmpty && path.allSatisfy({ $0.isLetter || $0.isNumber || "./-_".contains($0) }):
-                flags.append("--health-http :\(port.number)\(path)")
+                flags.append(("health-http", ":\(port.number)\(path)"))
             default: return nil
             }
         }
         // The routes come first, because the update waits for them. One without a port follows the published port.
-        var commands: [String] = []
+        var commands: [Hint] = []
         for route in uses.routes where uses.published.isEmpty || route.row.spec.goals[route.place].port != nil {
-            guard route.place == 0, let command = route.command("--port \(port.number)") else { return nil }
+            guard route.place == 0, let command = route.change([("port", "\(port.number)")]) else { return nil }
             commands.append(command)
         }
-        if !flags.isEmpty {
-            commands.append(task.app.updateCommand(service: task.service, flags.joined(separator: " ")))
-        }
-        return commands.joined(separator: " && ")
+        if !flags.isEmpty { commands.append(task.app.update(service: task.service, flags)) }
+        return Hint.joined(commands, separator: " && ")
     }
 }
 

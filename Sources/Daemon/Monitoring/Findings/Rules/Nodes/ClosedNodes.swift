@@ -15,7 +15,7 @@ package enum ClosedNodes {
             let isDrained: Bool = node.availability == .drained
             let reason = Reason(
                 isDrained ? .nodeDrained : .nodeCordoned, "is \(node.availability.rawValue)",
-                hint: "hivemind node uncordon \(node.name)")
+                advice: "\(FixAction(.nodeUncordon, [node.name]))")
             return try [Finding(reason, .node(node.name), severity: .note)] + (isDrained ? tasks(on: node, facts) : [])
         }
     }
@@ -41,7 +41,7 @@ package enum ClosedNodes {
             } else if isJob {
                 reason = Reason(
                     .nodeDrained, "keeps running until its job finishes",
-                    hint: "to cancel the job, run: hivemind job cancel \(task.app.argument)")
+                    advice: "to cancel the job, run: \(FixAction(.jobCancel, task.app))")
             } else if task.spec.standalone != nil {
                 reason = Reason(
                     .nodeDrained, "is a standalone container, which stays on its node",
@@ -51,14 +51,13 @@ package enum ClosedNodes {
             } else if isBound {
                 reason = bond(of: task, to: node.name, among: open)
             } else if stays {
-                // Released wording: `node drain` of 0.2.0 looks for `hivemind app restart` in the hint.
+                let restart = FixAction(.appRestart, [target], namespace: task.app.namespace)
                 reason = Reason(
                     .nodeDrained, "runs once and stays on this node until it finishes",
-                    hint: "to restart it on another node, run: hivemind app restart \(target)\(task.app.namespaceFlag)")
+                    advice: "to restart it on another node, run: \(restart)")
             } else {
                 reason = try replacement(of: task, among: services, scheduler, facts)
             }
-            // Released wording: `node drain` of 0.2.0 reads the id from the subject.
             return Finding(
                 reason, Finding.Object("task", namespace: task.app.namespace, name: task.id.raw),
                 code: task.goal == .run && !isBound && !isJob && stays ? runsOnceCode : taskCode,
@@ -79,7 +78,7 @@ package enum ClosedNodes {
             let refusal: Reason = scheduler.refusal(of: service)
         else { return Reason(.nodeDrained, "is waiting for its replacement to be ready") }
         return Reason(
-            refusal.code, "stays because no node can run its replacement: \(refusal.message)", hint: refusal.hint)
+            refusal.code, "stays because no node can run its replacement: \(refusal.message)", advice: refusal.advice)
     }
 
     /// A volume can move, but a path of the node cannot.
@@ -97,10 +96,11 @@ package enum ClosedNodes {
                     + "its host paths, deploy it with the label `\(ServiceSpec.sharedHostPathsLabel)=true`")
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
-        let move = "hivemind volume move \(first) --to \(refuge ?? "NODE")"
+        let move = FixAction(
+            .volumeMove, [first], namespace: task.app.namespace, options: [("to", refuge ?? "NODE")],
+            needsInput: refuge == nil)
         return Reason(
             .volumeElsewhere, "stays with volume\(volumes.count > 1 ? "s" : "") \(names) on node `\(node)`",
-            hint: (refuge == nil ? "\(obstacle); when one does, run: \(move)" : move)
-                + task.app.namespaceFlag)
+            advice: refuge == nil ? "\(obstacle); when one does, run: \(move)" : "\(move)")
     }
 }

@@ -27,13 +27,13 @@ enum NodeConditions {
             }
             let observed: NodeObservation? = facts.observed.nodes[node.id]
             if let condition: String = observed?.diskCondition {
-                let hint: String =
-                    "run `hivemind system df` to show disk usage, and `hivemind system prune` to free space"
-                add(Reason(.noSpace, condition, hint: hint), "node_disk_full", "disk of", .error)
+                let hint: Hint =
+                    "run `hivemind system df` to show disk usage, and `\(FixAction(.systemPrune))` to free space"
+                add(Reason(.noSpace, condition, advice: hint), "node_disk_full", "disk of", .error)
             }
             for obstacle in observed?.obstacles ?? [] { add(obstacle, "traffic_blocked", "traffic on", .error) }
             for alert in clocks where alert.name == node.name {
-                add(Reason(.clockApart, alert.message, hint: alert.hint), alert.rule, "clock of", .warning)
+                add(Reason(.clockApart, alert.message, advice: alert.advice), alert.rule, "clock of", .warning)
             }
             return findings
         }

@@ -24,13 +24,13 @@ enum NodeDown {
                 }.map { app.object(service: $0.name) }
             }
             let isDown: Bool = node.liveness == .down
+            let remove = FixAction(.nodeRemove, [node.name])
             let reason = Reason(
                 .nodeDown,
                 "the node is not responding" + (isDown ? "" : ", so the state of its tasks is unknown"),
-                hint: facts.visibleNamespace != nil
+                advice: facts.visibleNamespace != nil
                     ? "ask an admin to start that node"
-                    : "start the daemon on that node; if the node is permanently lost, run `hivemind node rm "
-                        + "\(node.name)`")
+                    : "start the daemon on that node; if the node is permanently lost, run `\(remove)`")
             var finding = Finding(
                 reason, .node(node.name), code: code, about: "node \(node.name)\(isDown ? " is down" : "")",
                 affects: affected)

@@ -57,9 +57,6 @@ final class ContainerCreation: Sendable {
             spec.options?.logSize = nil
             draft.notes.append("the log driver `none` has no effect until all nodes run version 0.6.0")
         }
-        if level < .level7 {
-            draft.notes += spec.removeLevel7Options().map { "\($0) has no effect until all nodes run version 0.4.0" }
-        }
         (spec.imageDigest, spec.imageOwner) = (image.id, image.owners[image.reference])
         spec.ports = try await choose(draft.ports)
         spec.name = try await ContainerName.app(for: name, task: task, in: request.namespace, backend)

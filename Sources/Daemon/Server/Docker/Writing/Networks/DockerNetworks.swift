@@ -13,7 +13,7 @@ struct DockerNetwork: Sendable {
 
     /// The `settings` of the networks that clients have created.
     static let records: RecordType<ObjectKey, JSONValue> = RecordType(
-        "docker-network", coding: .document, level: .level6, limits: RecordLimits(perNamespace: 500))
+        "docker-network", coding: .document, limits: RecordLimits(perNamespace: 500))
 
     var key: ObjectKey
     var origin: Origin

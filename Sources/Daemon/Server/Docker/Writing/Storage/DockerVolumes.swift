@@ -11,7 +11,7 @@ internal import Store
 /// Creates, finds and removes volumes by their Docker names.
 package struct DockerVolumes: Sendable {
     private static let recordBytesMax: Int = 16 << 10
-    /// Below level 7, all namespaces share one limit on records.
+    /// For a caller that is bound to a namespace.
     private static let limitedCountMax: Int = 500
 
     let catalog: ContainerCatalog
