@@ -30,6 +30,7 @@ extension FuzzTarget {
         let leaderlessMilliseconds: Int64? = nil
         let page: PageSessions = PageSessions()
 
+        func waitForFeatureLevel() async throws {}
         func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 { 0 }
         func apiToken(_ id: String) async throws -> APITokenRow? { nil }
         func tokenRotation(_ id: String) async throws -> TokenRotation? { nil }

@@ -32,7 +32,7 @@ extension ClusterRecover: DaemonTool {
             return block.rendered(style)
         }
         for detail in done.result?.rejected ?? [] {
-            output.note("warning: a change from just before the upgrade was rejected: \(detail.printable)")
+            output.note("warning: a change from just before the upgrade was rejected: \(detail)")
         }
         output.note(
             "nodes that joined with a token rejoin automatically; the old cluster's peer list is no longer valid, so "

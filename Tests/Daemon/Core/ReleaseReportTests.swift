@@ -45,31 +45,23 @@ import Testing
     ])
     func `a port conflict names only an app of the caller's namespace`(owner: String, namespace: String, isNamed: Bool)
     {
-        let released = Problem(.portConflict, "port 5432/tcp is published by app `\(owner)`")
         let parts = owner.split(separator: "/")
         let key = ObjectKey(namespace: parts.count > 1 ? String(parts[0]) : "default", name: "shop")
-        let reworded = Problem(.portConflict, "\(owner) has 5432/tcp", hint: "delete \(owner)")
+        let conflict = Problem(.portConflict, "\(owner) has 5432/tcp", hint: "delete \(owner)")
             .about(Problem.Subject(kind: "port", name: "5432/tcp"), ownedBy: Problem.Subject(kind: "app", key))
-        for conflict in [released, reworded] {
-            let problem = conflict.hidingNames(outside: namespace)
-            expectEqual(problem.description.contains("shop"), isNamed)
-            #expect(problem.detail.contains("5432/tcp"))
-            #expect(isNamed ? problem == conflict : problem.owner == nil)
-        }
+        let problem = conflict.hidingNames(outside: namespace)
+        expectEqual(problem.description.contains("shop"), isNamed)
+        #expect(problem.detail.contains("5432/tcp"))
+        #expect(isNamed ? problem == conflict : problem.owner == nil)
     }
 
     @Test func `a domain conflict does not name the other namespace or its domains`() {
-        let released = Problem(
-            .conflict, "domain `a.example` belongs to namespace `rival`, which has `*.example`",
-            hint: "hivemind route ls --namespace rival")
-        let reworded = Problem(.conflict, "rival has *.example", hint: "contact rival")
+        let conflict = Problem(.conflict, "rival has *.example", hint: "contact rival")
             .about(Problem.Subject(kind: "domain", name: "a.example"), ownedBy: .namespace("rival"))
-        for conflict in [released, reworded] {
-            let problem = conflict.hidingNames(outside: "team")
-            expectEqual(problem.detail, "domain `a.example` belongs to another namespace")
-            expectEqual(problem.hint, "choose another domain, or contact an admin")
-            expectEqual(problem.owner, nil)
-        }
+        let problem = conflict.hidingNames(outside: "team")
+        expectEqual(problem.detail, "domain `a.example` belongs to another namespace")
+        expectEqual(problem.hint, "choose another domain, or contact an admin")
+        expectEqual(problem.owner, nil)
     }
 
     @Test func `an app in a crash loop is degraded and not ready while its process is up`() throws {

@@ -59,13 +59,12 @@ struct ComplianceTests {
 
     @Test func `missing facts make a check unknown, and a long list keeps its most severe findings`() {
         var facts = ComplianceFacts(now: Timestamp(milliseconds: 0))
-        facts.level = .level5
         var spec = ServiceSpec(name: "web", image: "web:1")
         spec.capabilitiesAdd = Array(repeating: "CAP_KILL", count: ComplianceReport.findingsMax) + ["CAP_SYS_ADMIN"]
         facts.workloads = [Workload(kind: .app, key: ObjectKey(name: "web"), spec: spec)]
         let report: ComplianceReport = facts.report()
         let unknown: [String] = report.checks.filter { $0.status == .unknown }.map(\.id)
-        expectEqual(unknown, ["privileges.root", "backups.cluster", "scans.vulnerabilities"])
+        expectEqual(unknown, ["privileges.root", "scans.vulnerabilities"])
         #expect(report.omittedFindings == 1 && report.findings[0].evidence.hasSuffix("CAP_SYS_ADMIN"))
     }
 }

@@ -27,6 +27,7 @@ final class ObservedNode: APINode {
         return try await backend.readBarrier(consistency)
     }
 
+    func waitForFeatureLevel() async throws { try await backend.waitForFeatureLevel() }
     func record(_ act: Act) { backend.record(act) }
     func recordDurably(_ act: Act) async { await backend.recordDurably(act) }
     var appliedIndex: UInt64 { backend.appliedIndex }

@@ -34,7 +34,7 @@ package struct AppLogs: Sendable {
             else {
                 throw Problem(
                     .notFound, "app `\(key)` has no task `\(wanted)`",
-                    hint: "run `hivemind ps \(key.name) --all` to list the tasks")
+                    hint: "run `hivemind ps \(key.argument) --all` to list the tasks")
             }
         }
         return try await clusterLogs.read(LogSelection(key, filter, isJob: picture.job != nil))

@@ -53,6 +53,7 @@ package struct JoinRequests: Sendable {
                 return node
             }, knocks: [:])
         (answer.seenAs, answer.mtu) = (sender.flatMap { IPv4Address($0) }, book.mtu)
+        answer.featureLevel = meta.level.rawValue
         guard let knock = question.knock else {
             answer.findings = Self.objections(to: question, nodes, meta.level)
             return answer
@@ -122,7 +123,7 @@ package struct JoinRequests: Sendable {
     }
 
     /// For a node of the cluster that this one was recovered from.
-    package func succession(of cluster: String, node id: NodeID) async throws -> SuccessionView {
+    package func succession(of cluster: String, node id: NodeID, version: String?) async throws -> SuccessionView {
         let (meta, nodes) = try await backend.state.read { (try $0.meta(), try $0.nodes()) }
         let membership = meta.configuration.membership
         guard backend.membership.cluster?.isFixed == false, !cluster.isEmpty, cluster == meta.previousClusterID,
@@ -134,6 +135,7 @@ package struct JoinRequests: Sendable {
                     + "is not part of it",
                 hint: "try another node")
         }
+        try DirectUpgrade.checkReturn(of: node, version: version)
         guard !membership.removed.contains(node.member) else {
             throw Problem(
                 .conflict, "the node has not been assigned a new member id yet", hint: "try again in a moment")

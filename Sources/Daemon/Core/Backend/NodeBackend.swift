@@ -40,6 +40,7 @@ package final class NodeBackend: Sendable {
     let sharedReads = SharedReads()
     package let releaseChecks = ReleaseChecks()
     let operators = Mutex<[any ServiceOperator]>([])
+    private let isInitialized: Atomic<Bool> = Atomic(false)
     private let deployHooks = Mutex<[any DeployHook]>([])
     let listDirectory: DirectoryListing
     package let grants: Grants
@@ -179,9 +180,22 @@ package final class NodeBackend: Sendable {
         try await core.proposals.watch(for: index + 1, deadline: end)
     }
 
+    /// The first command of a log, or a snapshot, sets the level together with the cluster's ID.
+    package func waitForFeatureLevel() async throws {
+        let end: ContinuousClock.Instant = .now + .seconds(3)
+        while !isInitialized.load(ordering: .relaxed), ContinuousClock.now < end {
+            let index: UInt64 = appliedIndex
+            if try await state.read({ try $0.meta().clusterID.isEmpty }) {
+                try await waitForIndex(beyond: index, limit: end - .now)
+            } else {
+                isInitialized.store(true, ordering: .relaxed)
+            }
+        }
+    }
+
     package func isReady() async -> Bool {
         guard core.status.isCaughtUp, core.status.isAdopted else { return false }
-        // Until a new node has registered itself, it rejects `cluster init` and whatever needs a feature level.
+        // Until a new node has registered itself, it rejects `cluster init`.
         return (try? await state.read { try $0.nodes().isEmpty }) == false
     }
 

@@ -123,7 +123,8 @@ package struct AlertWatcher: Controller {
             memory.causes.record(await findings(for: questions), for: questions, now: now)
         }
         found = memory.causes.explain(found)
-        if let change = memory.plan.next(found, known: known, nodes: nodes, now: now) {
+        let level: FeatureLevel = try await state.read { try $0.meta().level }
+        if let change = memory.plan.next(found, known: known, nodes: nodes, level: level, now: now) {
             try await core.propose(.changeAlerts(change), as: leader, deadline: .seconds(5))
         }
         if let change = try await notifier.tellOfAlerts(now: now) { try await core.noteDeliveries(change) }

@@ -11,6 +11,8 @@ package protocol APINode: Sendable {
     /// The logins to the web UI.
     var page: PageSessions { get }
 
+    /// Waits briefly while a new node does not know its feature level, on which the defaults of a change depend.
+    func waitForFeatureLevel() async throws
     /// Waits until local reads are as current as `consistency` requires.
     /// - Returns: the index that the state must have reached; 0 if any index will do.
     @discardableResult

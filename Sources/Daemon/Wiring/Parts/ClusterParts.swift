@@ -16,7 +16,7 @@ extension NodeParts {
     func containers() -> FeatureParts {
         TaskCall.register(with: calls, runtime: effects.runtime, seal: seal)
         NetworkCall.register(
-            with: calls, networking: effects.networking, names: effects.names, repair: backend.networkRepair)
+            with: calls, networking: effects.networking, repair: backend.networkRepair)
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
         SessionRelay(backend, sessions: features.sessions).register(served: sessions)
         let transport: [any Service] = peers.map { [$0.transport] } ?? []

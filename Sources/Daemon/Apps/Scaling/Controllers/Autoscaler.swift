@@ -185,7 +185,8 @@ package struct Autoscaler: Controller {
         times = reason == nil ? 0 : times + 1
         let (row, known) = (subject.row, subject.row.fault)
         // It may use other words each time.
-        let isNews = reason?.code != known?.code || reason != known && times.isMultiple(of: Self.looksPerNews)
+        let isReworded: Bool = reason?.isRecorded(as: known) == false
+        let isNews = reason?.code != known?.code || isReworded && times.isMultiple(of: Self.looksPerNews)
         guard isNews, reason == nil || times > 1 else { return }
         try await backend.write(
             .recordScalingFault(RecordScalingFault(app: row.app, service: row.service, reason: reason)))

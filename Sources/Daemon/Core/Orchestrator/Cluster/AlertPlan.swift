@@ -38,7 +38,10 @@ public struct AlertPlan: Sendable {
 
     /// What changes now; nil when nothing does.
     /// - Parameter known: the alerts of the state.
-    public mutating func next(_ found: [Alert], known: [AlertRow], nodes: [NodeRow], now: Timestamp) -> ChangeAlerts? {
+    /// - Parameter level: of the state. Below 9 it stores no actions.
+    public mutating func next(
+        _ found: [Alert], known: [AlertRow], nodes: [NodeRow], level: FeatureLevel = .newest, now: Timestamp
+    ) -> ChangeAlerts? {
         var change = ChangeAlerts()
         let isAgeRefreshDue = agesRefreshedAt.map { now - $0 >= Self.ageRefreshMilliseconds } ?? true
         if isAgeRefreshDue { agesRefreshedAt = now }
@@ -52,7 +55,8 @@ public struct AlertPlan: Sendable {
                 // Other words for the same trouble are not worth a change each second.
                 let hasAge = Self.changingRules.contains(alert.rule)
                 let isAged = hasAge && old.message != alert.message && isAgeRefreshDue
-                if old.hint != alert.hint || isAged { change.present.append(alert) }
+                let lacksActions: Bool = level >= .level9 && old.actions == nil && alert.actions != nil
+                if old.hint != alert.hint || isAged || lacksActions { change.present.append(alert) }
             } else if now - since >= patience(of: alert) {
                 change.present.append(alert)
             }

@@ -80,6 +80,7 @@ package final class LocalAPI: Sendable {
     }
 
     private func handle(_ route: Route, _ request: APIRequest) async throws -> APIReply {
+        if request.changeContext != nil { try await node.waitForFeatureLevel() }
         if let dryRun = request.dryRun { return try await dryRun.answer(route, request) }
         if let standard = route.reads {
             let consistency = request.consistency ?? standard

@@ -55,7 +55,8 @@ package enum MembershipRoutes {
             // node without a leader does not answer.
             Route(JoinAPI.succession, reads: .linearizable) { request in
                 let found = try await JoinRequests(backend).succession(
-                    of: request.names["cluster"] ?? "", node: NodeID(request.names["node"] ?? ""))
+                    of: request.names["cluster"] ?? "", node: NodeID(request.names["node"] ?? ""),
+                    version: request.query["version"])
                 return try .json(found)
             },
             Route(JoinAPI.join) { request in
@@ -86,5 +87,5 @@ enum JoinAPI {
         .post, "/v1/renew", access: .public, group: .nodes, summary: "Renew an expired node certificate")
     static let succession = Endpoint<NoBody, SuccessionView>(
         .get, "/v1/succession/{cluster}/{node}", access: .public, group: .nodes,
-        summary: "Get the data that a node needs to move to a recovered cluster")
+        summary: "Get the data that a node needs to move to a recovered cluster", query: ["version"])
 }

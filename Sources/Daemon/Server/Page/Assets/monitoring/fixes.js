@@ -53,7 +53,7 @@ const kinds = {
   'node.rm': onNode(remove), 'node.uncordon': onNode(activate),
   'volume.restore': onVolume(restoreOther, ({ options, arguments: [, file] }) => ({ origin: 'empty' in options ? 'empty' : file ? 'file' : 'latest' })),
   'volume.failover': onVolume(failOver), 'volume.standby': onVolume(setStandby),
-  'volume.backup': fix => !('test' in fix.options) && onVolume(options => ('schedule' in options ? addSchedule : backUp))(fix),
+  'volume.backup': fix => !('test' in fix.options || 'off' in fix.options) && onVolume(options => ('schedule' in options ? addSchedule : backUp))(fix),
   'volume.move': onVolume(move, fix => ({ to: given(fix.options.to ?? fix.arguments[1]) })),
   'database.restore': toDatabase, 'database.backup': toDatabase,
   'app.start': onApp(start), 'app.restart': onApp(restart), 'app.rollback': onApp(rollback, ({ options }) => ({ to: Number(options.to) || undefined })),
@@ -71,7 +71,7 @@ const kinds = {
 
 function buttonOf(fix) {
   const [name] = fix.arguments;
-  if (!Object.hasOwn(kinds, fix.action) || isPlaceholder(name) && !fix.action.startsWith('cluster.')) return null;
+  if (!Object.hasOwn(kinds, fix.action) || name && isPlaceholder(name)) return null;
   return kinds[fix.action]({ ...fix, name, namespace: fix.namespace ?? 'default' });
 }
 
