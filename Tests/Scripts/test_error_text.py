@@ -46,5 +46,5 @@ class ErrorText(unittest.TestCase):
         self.assertEqual(lines_of(READING, "Tests/CLI/DeployTests.swift"), [])
 
     def test_a_marked_exception_ends_at_the_next_empty_line(self):
-        for mark in ("Released wording", "Foreign text", "Display only"):
+        for mark in ("Foreign text", "Display only"):
             self.assertEqual(lines_of(f"// {mark}: why.\n{READING}\n\n{READING}\n"), [4], mark)

@@ -19,8 +19,8 @@ class Spellings(unittest.TestCase):
         text = "Each route adds one. `ip route add`."
         self.assertEqual(self.lines("README.md", text), [])
 
-    def test_messages_but_not_released_text(self):
-        text = 'f("hivemind route "\n + "add")\nworded("a", was: "hivemind route add")\n'
+    def test_messages(self):
+        text = 'f("hivemind route "\n + "add")\n'
         self.assertEqual(self.lines("Sources/A.swift", text), [1])
 
     def test_web_ui(self):

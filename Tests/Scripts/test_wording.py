@@ -33,10 +33,6 @@ class Wording(unittest.TestCase):
         text = '// Released wording: 0.2.0 stores it.\nlet a = "nobody asks"\n\n\n\nlet b = "nobody asks"\n'
         self.assertEqual(self.found("Sources/A.swift", text), [(6, "nobody")])
 
-    def test_old_wording_of_the_state_is_exempt(self):
-        text = 'let a = worded("anew it", was: "nobody \\(f(b))"\n + " goes on") + "at once"\n'
-        self.assertEqual(self.found("Sources/A.swift", text), [(1, "anew"), (2, "at once")])
-
     def test_web_ui(self):
         text = "// nobody\nconst a = h('button', 'I look after it');\nconst b = `${nobody} goes on`;\n"
         self.assertEqual(

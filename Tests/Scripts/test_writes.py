@@ -33,7 +33,7 @@ class Switches(unittest.TestCase):
                 self.assertEqual(lines(FEATURE, switch("case .putApp(let body): body", "case .putJob: 1", rest)), [4])
 
     def test_a_default_among_the_facts_of_a_change_is_reported(self):
-        for case in ("case .deployApp: 1", "case .replicas: 1", "case .autoscale: 1", "case .overlap: 1"):
+        for case in ("case .deployApp: 1", "case .replicas: 1", "case .autoscale: 1"):
             with self.subTest(case):
                 self.assertEqual(lines("Sources/State/Quotas/New.swift", switch(case, "default: 0")), [3])
 

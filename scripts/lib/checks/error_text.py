@@ -19,7 +19,7 @@ BINDING = re.compile(r"\b(?:let|var) (\w+)(?:: \[?String\]?\??)? =\s+([^\n,=]+)"
 # What may follow the text in the value of that variable.
 UNCHANGED = r"[?!]?(?:\.lowercased\(\)|\.first\b.*)?(?: \?\? .*| else.*|[ {})]*)$"
 # A comment with one of these allows the lines up to the next empty one.
-EXCEPTION = re.compile(r"//.*\b(?:Released wording|Foreign text|Display only):")
+EXCEPTION = re.compile(r"//.*\b(?:Foreign text|Display only):")
 # This file only translates the errors of ArgumentParser.
 EXEMPT = ("Sources/CLI/Commands/Root/UsageError.swift",)
 ADVICE = (

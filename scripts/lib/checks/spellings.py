@@ -5,9 +5,8 @@ import re
 from collections.abc import Iterator
 
 from . import cli_reference
-from .swift_source import SwiftSource
 from .tree import Tree, Violation
-from .wording import EXEMPTION, is_read_by_users, without_released_wording
+from .wording import is_read_by_users
 
 # The parser accepts both names.
 SECOND_NAMES = {
@@ -18,7 +17,7 @@ SECOND_NAMES = {
     "template source add": "template source create",
 }
 # They list the old names, or are generated from help that is checked at its source.
-SKIPPED = ("Sources/Model/Errors/Spelling.swift", "CHANGELOG.md", cli_reference.FOLDER)
+SKIPPED = ("CHANGELOG.md", cli_reference.FOLDER)
 # The gap between two words, which may be the end of one literal and the start of the next, or a comma in a list.
 GAP = r"""(?: "\s*\+\s*"|"\s*\+\s*" |', '|", "| \\\n *|\n *| )"""
 # The text before a command: the program, a backtick, or the start of a literal or of a list of words.
@@ -45,8 +44,4 @@ def check(tree: Tree) -> Iterator[Violation]:
         for old, new in SECOND_NAMES.items():
             for offset in old_names(text, old):
                 number = text.count("\n", 0, offset) + 1
-                if any(EXEMPTION in line for line in text.split("\n")[max(0, number - 4) : number]):
-                    continue
-                if path.endswith(".swift") and without_released_wording(SwiftSource(path, text)).raw[offset] == " ":
-                    continue
                 yield Violation(path, number, f"replace `{old}` with `{new}`")

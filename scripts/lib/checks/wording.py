@@ -51,17 +51,6 @@ ASSERTION = re.compile(r"\b(?:precondition|preconditionFailure|assert|assertionF
 SQL = re.compile(r"\b(?:SELECT|INSERT|UPDATE|DELETE|FROM|TABLE|INDEX|INTO|WHERE|NOT NULL)\b")
 
 
-def without_released_wording(source: SwiftSource) -> SwiftSource:
-    """Blanks the second argument of each `worded("new", was: "old")`, which the state keeps below feature level 6."""
-    raw = source.raw
-    for label in re.finditer(r",\s*was:", source.code):
-        end, depth = label.end(), 0
-        while end < len(raw) and (depth := depth + {"(": 1, ")": -1}.get(source.code[end], 0)) >= 0:
-            end += 1
-        raw = raw[: label.end()] + re.sub(".", " ", raw[label.end() : end]) + raw[end:]
-    return source if raw == source.raw else SwiftSource(source.path, raw)
-
-
 def swift_texts(source: SwiftSource) -> Iterator[tuple[int, str]]:
     code = source.code.split("\n")
     for number, text in source.literal_lines:
@@ -79,7 +68,7 @@ def javascript_texts(text: str) -> Iterator[tuple[int, str]]:
 def texts(path: str, text: str) -> Iterator[tuple[int, str]]:
     """The pieces of a file that users read, each with its line number."""
     if path.endswith(".swift"):
-        return swift_texts(without_released_wording(SwiftSource(path, text)))
+        return swift_texts(SwiftSource(path, text))
     if path.endswith(".js"):
         return javascript_texts(text)
     return enumerate(text.split("\n"), 1)

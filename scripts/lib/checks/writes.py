@@ -11,7 +11,7 @@ from .tree import CheckError, Violation
 # The enums that rights, policies, quotas and feature levels are decided by, and the files that declare them.
 DECIDING_ENUMS = {
     "Command.swift": ("Change",),
-    "ChangeImpact.swift": ("Deployment", "Access", "Start", "Operation", "Growth"),
+    "ChangeImpact.swift": ("Deployment", "Access", "Start", "Operation"),
 }
 # No switch in these folders has a `default`, whatever it switches over.
 DECIDING_FOLDERS = (
