@@ -37,7 +37,7 @@ DEADLINE = 120
 # A dead proxy keeps a daemon in this machine's network from reaching a default registry or model hub.
 NO_INTERNET = {"HTTPS_PROXY": "http://127.0.0.1:1", "NO_PROXY": "localhost,127.0.0.0/8,::1,198.19.0.0/16"}
 RANDOM = random.SystemRandom()
-# The feature level that each release opens.
+# The feature level that each release opens. The tests of migrations let the old ones write their data.
 LEVELS = {(0, 1): 4, (0, 2): 5, (0, 3): 6, (0, 4): 7, (0, 5): 8, (0, 6): 9}
 # A run that is terminated still removes its nodes.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))

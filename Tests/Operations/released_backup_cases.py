@@ -9,7 +9,7 @@ from pathlib import Path
 from unittest import mock
 
 from postgres.backup_cases import SEGMENT, Objects, repository
-from replica import basebackups, pgbackrest, server
+from replica import migration, pgbackrest, server
 
 sys.path.append(str(Path(__file__).parents[1] / "Released"))
 from recordings import unpacked  # noqa: E402
@@ -44,11 +44,11 @@ class ReleasedBackups(unittest.TestCase):
             store = repository(
                 Objects({name: (objects / name).read_bytes() if (objects / name).exists() else b"" for name in sizes})
             )
-            self.assert_listed(folder, found := basebackups.backups(store.bucket))
+            self.assert_listed(folder, found := migration.backups(store.bucket))
             self.assertEqual(store.incomplete(found), [])
             for backup in found:
                 # The parts are not recorded. Each reads as an empty tar archive.
-                with mock.patch.object(basebackups, "download", return_value=bytes(1024)) as download:
+                with mock.patch.object(migration, "download", return_value=bytes(1024)) as download:
                     store.unpack(backup, folder / backup["label"], None)
                 self.assertIn(download.call_args.args[1], sizes)
                 history = store.history(backup, store.archive(backup["stanza"]), SEGMENT)

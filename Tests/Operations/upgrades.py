@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Packages and load for the tests of `cluster upgrade`."""
+"""Packages, load and the direct path for the tests of upgrades."""
 
 import contextlib
 import hashlib
+import http.client
+import json
 import os
 import platform
 import shutil
@@ -86,6 +88,66 @@ def api_calls(nodes):
         assert node.api("GET", path)["data"] == value
 
     return {f"API of {node.name}": lambda node=node: use(node) for node in nodes}
+
+
+def fetch(connection, path, headers):
+    connection.request("GET", path, headers=headers)
+    reply = connection.getresponse()
+    body = reply.read()
+    assert reply.status == 200, (reply.status, body)
+
+
+def web_call(node, port, headers=None):
+    def call():
+        fetch(connection := http.client.HTTPConnection(node.address, port, timeout=30), "/", headers or {})
+        connection.close()
+
+    return call
+
+
+def tasks(node):
+    return {(t["id"], t["state"], t["pid"], t["restarts"]) for t in node.api("GET", "/v1/tasks")["items"]}
+
+
+def stop_all(nodes):
+    """Stops the daemons together, so that no leader has the time to mark one of them as down."""
+    for node in nodes:
+        node.process.terminate()
+    for node in nodes:
+        node.process.wait(DEADLINE)
+
+
+def recover(node, flag):
+    """Runs `cluster recover` of the built programs on a stopped node."""
+    words = ["cluster", "recover", flag, "--data-dir", node.data, "-o", "json"]
+    return json.loads(node.run(PROGRAMS / "hivemind", *words).stdout)
+
+
+def newest_log(nodes):
+    reports = {node: recover(node, "--dry-run") for node in nodes}
+    return max(nodes, key=lambda node: (reports[node]["last_term"], reports[node]["last_index"]))
+
+
+def start_upgraded(nodes):
+    for node in nodes:
+        node.programs = PROGRAMS
+        node.start(wait=False)
+    for node in nodes:
+        node.wait_ready()
+
+
+def wait_for_newest_level(node):
+    eventually(lambda: node.api("GET", "/v1/cluster")["feature_level"] == newest_level(node), "the newest level")
+
+
+def upgrade_directly(nodes):
+    """Upgrades a cluster that is too old for a rolling upgrade. The recovered node starts last."""
+    stop_all(nodes)
+    chosen = newest_log(nodes)
+    recover(chosen, "--yes")
+    start_upgraded(sorted(nodes, key=lambda node: node is chosen))
+    for node in nodes:
+        wait_for_newest_level(node)
 
 
 class UpgradeTest(NodeTest):

@@ -120,7 +120,7 @@ extension BlackBox {
                         try await Self.replace(cluster, node)
                         guard place < 2 else { continue }
                         let status = try await node.json("cluster", "status")
-                        expectEqual(status["feature_level"].int, FeatureLevel.known(to: version).rawValue)
+                        expectEqual(status["feature_level"].int, FeatureLevel.previous.rawValue)
                         expectEqual(status["versions"]["node3"].string, version)
                         // Calls between nodes reach real containers on both versions.
                         for (asked, replica) in zip(cluster.nodes, [2, 3, 1]) {
@@ -192,7 +192,7 @@ extension BlackBox {
                     // There and back while one is old.
                     try await Self.replace(cluster, third)
                     try await Self.replace(cluster, third, by: released)
-                    try await expectEqual(Self.level(first), FeatureLevel.known(to: version).rawValue)
+                    try await expectEqual(Self.level(first), FeatureLevel.previous.rawValue)
                     for node in [third, second, fourth] { try await Self.replace(cluster, node) }
                     try await eventually("the level rises") { try await Self.level(first) == Self.newest }
                 } catch {

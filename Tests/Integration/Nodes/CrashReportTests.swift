@@ -74,7 +74,6 @@ extension BlackBox.Installation {
 
             let daemon = try start(
                 "hivemind daemon --runtime simulated --data-dir \(directory.file("data"))", as: "hivemindd")
-            try await daemon.wait(for: "raised the cluster's feature level")
             try await daemon.wait(for: "api listening")
             let client = try start("hivemind ps --watch", as: "hivemind")
             try await client.wait(for: "RESTARTS")

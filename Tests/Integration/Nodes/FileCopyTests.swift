@@ -146,15 +146,8 @@ extension BlackBox {
         @Test(.enabled(if: Released.hasPrograms, "\(Released.needsPrograms)"))
         func `an upgrade from 0.2.0 restarts no service`() async throws {
             let released = try await Released.program("0.2.0")
-            try await withDevCluster("oldfiles", nodes: 2, program: released) { cluster in
+            try await withDevCluster("oldfiles", nodes: 1, program: released) { cluster in
                 let (node, work) = (cluster.nodes[0], try cluster.directory.subdirectory("shop"))
-                func upgrade(_ node: TestDevCluster.Node) async throws {
-                    try await cluster.stop(node)
-                    try await cluster.start(node)
-                    try await eventually("\(node.name) is back") {
-                        try await cluster.states(seenBy: node, isCurrent: true).values.allSatisfy { $0 == "ready" }
-                    }
-                }
                 try await Self.importImage(into: cluster)
                 try work.write(
                     """
@@ -168,8 +161,8 @@ extension BlackBox {
                     """, to: "compose.yaml")
                 try await Self.sh("mkdir media conf; echo 1 | tee media/a >conf/a", in: work.path)
                 try await Shell.run([released, "up", work.path, "--socket", node.socket]).checked()
-                try await upgrade(node)
-                try await upgrade(cluster.nodes[1])
+                try await cluster.stop(node)
+                try await cluster.start(node)
                 try await eventually("the level rises") {
                     try await node.ask("/v1/cluster")["feature_level"].int == FeatureLevel.newest.rawValue
                 }

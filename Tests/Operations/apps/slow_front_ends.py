@@ -195,8 +195,7 @@ class AfterAnUpgrade(FrontEndTest):
         specs, tasks = self.specs(), self.tasks()
         self.assertIn("git.hive.internal/", specs[0]["image"])
         self.one.programs = PROGRAMS
-        self.one.restart()
-        eventually(lambda: self.one.api("GET", "/v1/cluster")["feature_level"] > 7, "the new feature level")
+        self.one.restart().settled()
         self.assertEqual((self.specs(), self.tasks()), (specs, tasks))
         self.sync({"index.html": "two"})
         self.assertEqual((self.read(), self.specs()[0]["image"]), ("two", f"{self.app}-web"))

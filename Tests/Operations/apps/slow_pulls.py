@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import tarfile
 
-from nodes import NodeTest, eventually, released
+from nodes import NodeTest, eventually
 
 from apps.layer_cases import LayerTest, containerd, directory, large_layer, member
 from apps.registries import MIB, Registry, RegistryTest, digest_of, write_helper
@@ -247,13 +247,6 @@ class Logins(RegistryTest):
         self.registry.logins = ["anna:two"]
         self.one.cli("image", "pull", image, env=environment)
         self.assertEqual(self.users(), ["anna"])
-
-    def test_a_released_cli_leaves_a_stored_login_alone(self):
-        self.registry.logins = ["ci:one", "anna:two"]
-        self.one.cli("registry", "login", self.registry.host, "-u", "ci", "--password-stdin", stdin="one")
-        command = [released("0.4.0") / "hivemind", "image", "pull", f"{self.registry.host}/typo:1"]
-        self.one.run(*command, env=self.docker_environment("anna:two"), code=5)
-        self.assertEqual(self.users(), ["ci"])
 
     def test_the_users_login_lifts_the_limit_of_anonymous_pulls(self):
         image, _ = self.registry.push("limited")

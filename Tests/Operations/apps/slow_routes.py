@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The routes of a release, with HAProxy on real nodes and in a cluster that is being upgraded."""
+"""The routes of a release, with HAProxy on real nodes and after an upgrade."""
 
 import http.client
 import threading

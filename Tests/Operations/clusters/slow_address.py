@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Address changes with real containers, lost quorums, crashes and older nodes."""
+"""Address changes with real containers, lost quorums and crashes."""
 
 import subprocess
 import time
 
-from nodes import eventually, image_archive, released
+from nodes import eventually, image_archive
 
 from clusters.addresses import AddressTest, add_address, drop_old_address, identities, renumber, rows
 
@@ -183,13 +183,3 @@ class Members(AddressTest):
         node.run("ip", "address", "add", "10.210.9.9/32", "dev", "eth0")
         node.start()
         eventually(lambda: rows(node).get("node1", {}).get("address") == "10.210.9.9")
-
-    def test_a_cluster_with_an_older_node_rejects_the_change(self):
-        cluster = self.real_cluster(1, runtime="simulated", programs=released("0.2.0"))
-        node = cluster.join(cluster.network.node(runtime="simulated").start())
-        cluster.nodes.append(node)
-        new = add_address(node)
-        for flags in [], ["--force"]:
-            self.assert_rejected(node, [new, *flags], 7, "`node1` runs 0.2.0")
-        self.assert_start_fails(node, new, "`node1` runs 0.2.0")
-        self.assert_settled(cluster)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`cluster set --encrypt` with nodes that are down, crash, join or are too old. Tests/VM has the real traffic."""
+"""`cluster set --encrypt` with nodes that are down, crash or join. Tests/VM has the real traffic."""
 
 import signal
 
-from nodes import PROGRAMS, NodeTest, eventually, released
+from nodes import NodeTest, eventually
 
 
 def state(node):
@@ -60,13 +60,3 @@ class Encryption(NodeTest):
         self.assertIn("nothing was changed: node `node3`", failed.stderr)
         self.assertEqual(state(cluster[0]), "none")
         self.assertFalse(any(row.get("encryption") for row in cluster[0].api("GET", "/v1/nodes")["items"]))
-
-    def test_a_node_of_the_last_release_must_be_upgraded_first(self):
-        cluster = self.cluster(2, programs=released("0.4.0"))
-        cluster[0].stop()
-        cluster[0].programs = PROGRAMS
-        cluster[0].start()
-        cluster.settled()
-        failed = cluster[0].cli("cluster", "set", "--encrypt", code=None)
-        self.assertIn("node2", failed.stderr)
-        self.assertEqual(state(cluster[0]), "none")

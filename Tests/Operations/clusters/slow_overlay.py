@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The overlay's check of senders across an upgrade, and the finding for a public address."""
 
-from nodes import PROGRAMS, NodeTest, eventually, released, run
+from nodes import NodeTest, eventually, released, run
+from upgrades import upgrade_directly
 
 
 class Overlay(NodeTest):
-    def test_an_upgraded_node_accepts_an_older_one_and_no_other_machine(self):
+    def test_an_upgraded_node_accepts_its_peer_and_no_other_machine(self):
         cluster = self.real_cluster(2, "--min-healthy", "1s", programs=released("0.4.0"))
         first, second = cluster.nodes
         first.cli("deploy", "web", "--image", cluster.import_image(), "--constraint", "node.hostname==node1")
@@ -30,9 +31,7 @@ class Overlay(NodeTest):
             return int(run(*count).stdout) - before
 
         eventually(lambda: delivered() == 1, "a datagram through the open port of 0.4.0")
-        first.stop()
-        first.programs = PROGRAMS
-        first.start()
+        upgrade_directly(cluster.nodes)
         eventually(lambda: delivered() == 0, "the check of senders")
 
     def test_the_fix_for_a_public_address_ends_the_finding(self):

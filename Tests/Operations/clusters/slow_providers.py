@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import databases
-from nodes import PROGRAMS, Node, NodeTest, eventually, image_archive, released, run
+from nodes import Node, NodeTest, eventually, image_archive, released, run
+from upgrades import upgrade_directly
 
 from clusters.providers import Internet, inside, ip, rows, token
 
@@ -267,7 +268,7 @@ class Providers(NodeTest):
         node.cli("node", "set-public-address", "vm", node.public)
         self.assertIn(node.public, name_step())
 
-    def test_a_cluster_of_the_last_release_gains_its_private_network(self):
+    def test_a_cluster_of_0_4_0_gains_its_private_network(self):
         internet = self.internet()
         old = released("0.4.0")
         nodes = first, second = [internet.public_server(f"b{n}", f"172.31.0.{n}", programs=old) for n in (1, 2)]
@@ -279,16 +280,10 @@ class Providers(NodeTest):
             node.cli("image", "import", image_archive())
             deploy(first, node)
 
-        # Older nodes need only the public address of a node behind NAT.
+        upgrade_directly(nodes)
         cloud = internet.cloud_server("cloud", "172.31.0.5", mtu=1500).start()
         cloud.cli("cluster", "join", token(first), "--advertise", cloud.public)
         deploy(first, cloud)
-        assert_large_calls(first, [*nodes, cloud])
-
-        for node in nodes:
-            node.stop()
-            node.programs = PROGRAMS
-            node.start()
         eventually(lambda: overlay_peers(first) == {"172.31.0.2", cloud.public}, "the private network")
         eventually(lambda: {container_mtu(first, node) for node in [*nodes, cloud]} == {1400}, "its MTU")
         assert_large_calls(first, [*nodes, cloud])

@@ -124,11 +124,11 @@ class RealMachines(NodeTest):
             self.assertIn("enable hivemind", machine.sh("cat /run/systemctl.log"))
 
     def test_a_released_node_is_reached(self):
-        programs = released("0.2.0")
+        programs = released("0.5.0")
         server = self.node(programs=programs)
         machine = Machine()
         self.addCleanup(machine.remove)
         machine.sh(f"install {programs}/hivemind /usr/local/bin/")
         user = {**machine.env, **NO_SOCKET}
         server.run(PROGRAMS / "hivemind", "context", "create", "old", "--ssh", f"ssh://edge{server.socket}", env=user)
-        self.assertIn("0.2.0", server.run(PROGRAMS / "hivemind", "status", env=user).stdout)
+        self.assertIn("0.5.0", server.run(PROGRAMS / "hivemind", "status", env=user).stdout)

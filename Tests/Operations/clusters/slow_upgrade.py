@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`cluster upgrade` with real containers and packages, with dpkg, with nodes that die, and with older nodes."""
+"""`cluster upgrade` with real containers and packages, with dpkg, and with nodes that die."""
 
 import functools
 import http.client
@@ -13,23 +13,8 @@ import threading
 import time
 from pathlib import Path
 
-from nodes import CHECKOUT, DEADLINE, PROGRAMS, Node, eventually, released, run
-from upgrades import VERSION, Load, UpgradeTest, api_calls, newest_level, on_trial, sha256
-
-
-def fetch(connection, path, headers):
-    connection.request("GET", path, headers=headers)
-    reply = connection.getresponse()
-    body = reply.read()
-    assert reply.status == 200, (reply.status, body)
-
-
-def web_call(node, port, headers=None):
-    def call():
-        fetch(connection := http.client.HTTPConnection(node.address, port, timeout=30), "/", headers or {})
-        connection.close()
-
-    return call
+from nodes import CHECKOUT, DEADLINE, PROGRAMS, Node, eventually, run
+from upgrades import VERSION, Load, UpgradeTest, api_calls, fetch, on_trial, sha256, tasks, web_call
 
 
 def tls_call(test, node, token):
@@ -39,10 +24,6 @@ def tls_call(test, node, token):
     connection = http.client.HTTPSConnection(node.address, node.api_port, timeout=DEADLINE, context=context)
     test.addCleanup(connection.close)
     return lambda: fetch(connection, "/v1/apps", {"Authorization": f"Bearer {token}"})
-
-
-def tasks(node):
-    return {(t["id"], t["state"], t["pid"], t["restarts"]) for t in node.api("GET", "/v1/tasks")["items"]}
 
 
 class RealPackages(UpgradeTest):
@@ -219,39 +200,3 @@ class OtherSizes(UpgradeTest):
         # The other nodes wait only five seconds for a leader, which a busy machine may exceed.
         with Load(api_calls([cluster[0]])):
             self.assertEqual(list(self.upgrade(cluster[2], self.package())), ["node2", "node3", "node1"])
-
-
-class OlderNodes(UpgradeTest):
-    def test_this_cli_only_reads_and_backs_up_a_cluster_of_0_4_0_until_it_has_upgraded_it(self):
-        node = self.node("--min-healthy", "100ms", programs=self.installed_release("0.4.0")).settled()
-        node.cli("deploy", "web", "--image", "web:1", "--volume", "data:/data")
-        cli = functools.partial(node.run, PROGRAMS / "hivemind")
-        for line in ("app scale web 0", "app rm web --yes", "secret set a --file /etc/hostname", "volume create b"):
-            self.assertRegex(cli(*line.split(), code=7).stderr, "`node1` runs 0.4.0.*\nhint: .*cluster upgrade")
-        for line in ("ps web", "why web", "cluster backup export state", "cluster backup snapshot create"):
-            cli(*line.split())
-        cli("cluster", "upgrade", self.package(), timeout=300)
-        cli("app", "scale", "web", "0")
-
-    def test_a_cluster_of_0_3_0_skips_a_version_and_reports_its_work_without_a_grant(self):
-        cluster = self.cluster(2, "--min-healthy", "100ms", programs=self.installed_release("0.3.0"))
-        node, job = cluster[0], {"service": {"name": "report", "image": "example/web:1"}}
-        node.api("PUT", "/v1/crons/report", {"schedule": "@yearly", "spec": job})
-        self.assertEqual(list(self.upgrade(node, self.package()).values()), ["upgraded"] * 2)
-        self.assertEqual(node.api("GET", "/v1/cluster")["feature_level"], newest_level(node))
-        self.assertIn("auth grant take schedule/report", " ".join(node.cli("doctor", code=None).stdout.split()))
-
-    def test_nodes_of_0_2_0_must_be_upgraded_by_hand(self):
-        cluster = self.cluster(2, "--min-healthy", "1s", programs=released("0.2.0"))
-        (old, new), package = cluster.nodes, self.package()
-        new.programs = self.programs()
-        new.restart()
-        cluster.wait_healthy()
-        self.assert_fails(new, [package], 7, "`node1` runs 0.2.0")
-        self.assert_fails(new, [package, "--socket", old.socket], 7, "this node runs 0.2.0 or older")
-        self.assertEqual(new.json("cluster", "status")["feature_level"], 5)
-        self.assert_clean([new])
-        old.programs = self.programs()
-        old.restart()
-        eventually(lambda: new.json("cluster", "status")["feature_level"] == newest_level(new), "the newest level")
-        self.assertEqual(list(self.upgrade(new, package).values()), ["upgraded"] * 2)

@@ -14,9 +14,7 @@ from kubernetes.test_resources import EXAMPLE, watching, website
 
 class SlowResources(NodeTest):
     def defined(self, node):
-        eventually(
-            lambda: node.cli("resource", "kind", "create", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6"
-        )
+        node.cli("resource", "kind", "create", "-f", EXAMPLE / "website-crd.yaml")
         return node
 
     def test_the_example_operator_runs_as_an_app_with_an_identity(self):

@@ -51,9 +51,7 @@ class Resources(NodeTest):
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms"))
         cls.first = cls.nodes[0]
-        eventually(
-            lambda: cls.first.cli("resource", "kind", "create", "-f", EXAMPLE / "website-crd.yaml"), "feature level 6"
-        )
+        cls.first.cli("resource", "kind", "create", "-f", EXAMPLE / "website-crd.yaml")
 
     def resource(self, *words, **options):
         return self.first.cli("resource", *words, **options)
@@ -376,7 +374,7 @@ class Watches(NodeTest):
     def test_a_watch_loses_nothing_when_the_leader_dies(self):
         cluster = self.cluster()
         leader, (one, other) = cluster.leader(), cluster.followers()
-        eventually(lambda: one.api("PUT", "/v1/resource-definitions/ticks", {"kind": "Tick", "schema": {}}), "level 6")
+        one.api("PUT", "/v1/resource-definitions/ticks", {"kind": "Tick", "schema": {}})
 
         def write(numbers):
             for n in numbers:

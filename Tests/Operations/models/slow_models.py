@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Model events while a node is down, and models in a cluster with an older node."""
+"""Models while a node, a hub or the daemon is down."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor

@@ -10,7 +10,7 @@ import unittest
 from concurrent import futures
 from unittest import mock
 
-from replica import archiver, backups, basebackups, pgbackrest, recovery, target, wal
+from replica import archiver, backups, migration, pgbackrest, recovery, target, wal
 from replica.bucket import Missing
 from replica.settings import DATA, VOLUME, Fault
 
@@ -276,9 +276,9 @@ class Archive(unittest.TestCase):
         (VOLUME / "bucket").write_text("{}")
         bucket = Objects({"wal/s/empty.gz": b"", "wal/s/short.gz": gzip.compress(b"rows")[:-1]})
         for name in ("empty", "short", "missing"):
-            with mock.patch.object(basebackups, "Bucket", return_value=bucket), self.assertRaises(SystemExit) as end:
-                basebackups.fetch(VOLUME / "bucket", "s", name, DATA / "fetched")
-            self.assertEqual(end.exception.code == basebackups.ABSENT, name == "missing")
+            with mock.patch.object(migration, "Bucket", return_value=bucket), self.assertRaises(SystemExit) as end:
+                migration.fetch(VOLUME / "bucket", "s", name, DATA / "fetched")
+            self.assertEqual(end.exception.code == migration.ABSENT, name == "missing")
 
     def test_a_gap_is_a_missing_file_before_later_wal_of_the_same_history(self):
         history = {"00000002.history": "1\t1/1000100\tno recovery target specified\n"}

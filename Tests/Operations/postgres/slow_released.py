@@ -7,7 +7,16 @@ from pathlib import Path
 from databases import PORT, DatabaseCluster, Writer, bucket_server
 from disasters import KEYS, Objects, delete_data, endpoint, recovery_code, restore_command, stop_machines
 from nodes import CHECKOUT, PROGRAMS, eventually, released
-from upgrades import LATEST_RELEASE, VERSION, UpgradeTest, newest_level
+from upgrades import (
+    LATEST_RELEASE,
+    VERSION,
+    Load,
+    UpgradeTest,
+    api_calls,
+    upgrade_directly,
+    wait_for_newest_level,
+    web_call,
+)
 
 
 def sources(folder):
@@ -25,15 +34,17 @@ def has_new_tools(cluster):
 
 
 class Upgrade(UpgradeTest):
-    def upgrade_by_hand(self, cluster, writer):
-        for node in [*cluster.followers(), cluster.leader()]:
-            node.programs = PROGRAMS
-            node.restart()
-            cluster.wait_healthy()
-            writer.progress()
+    def upgrade_by_recovery(self, cluster):
+        upgrade_directly(cluster.nodes)
+        cluster.wait_healthy()
 
-    def upgrade_with_a_package(self, cluster, _writer):
-        statuses = self.upgrade(cluster[0], self.package(), "--timeout", "2m")
+    def upgrade_with_a_package(self, cluster):
+        cluster[0].cli("deploy", "web", "--image", cluster.import_image(), "--replicas", "3", "--port", "8080:8080")
+        calls = api_calls(cluster) | {f"port of {node.name}": web_call(node, 8080) for node in cluster}
+        for call in calls.values():
+            eventually(lambda call=call: call() is None, "a first response")
+        with Load(calls):
+            statuses = self.upgrade(cluster[0], self.package(), "--timeout", "2m")
         self.assertEqual(list(statuses.values()), ["upgraded"] * 3)
 
     def upgrade_and_restore(self, version, upgrade, is_current=False):
@@ -45,7 +56,7 @@ class Upgrade(UpgradeTest):
                 return super().new_node(programs=own_programs(), **options)
 
         cluster = self.keep(Installed(is_current=is_current))
-        server = self.enterContext(bucket_server(cluster.network, accepts_unsigned_md5=version == "0.4.0"))
+        server = self.enterContext(bucket_server(cluster.network))
         first = cluster[0]
         # On a busy machine a restart can take longer than the default, after which tasks move.
         first.cli("cluster", "set", "--down-after", "60s")
@@ -59,9 +70,10 @@ class Upgrade(UpgradeTest):
         before_upgrade = cluster.sql("SELECT now()")
 
         with Writer(cluster) as writer:
-            upgrade(cluster, writer)
+            upgrade(cluster)
+            writer.progress()
             self.assertEqual({row["version"] for row in first.api("GET", "/v1/nodes")["items"]}, {VERSION})
-            eventually(lambda: first.api("GET", "/v1/cluster")["feature_level"] == newest_level(first), "the level")
+            wait_for_newest_level(first)
             eventually(lambda: has_new_tools(cluster), "the new tools on every replica", within=240)
             primary = cluster.roles()["primary"]
             first.cli("database", "switchover", "db", "--yes")
@@ -94,10 +106,10 @@ class Upgrade(UpgradeTest):
         self.upgrade_and_restore(LATEST_RELEASE, self.upgrade_with_a_package)
 
     def test_0_3_0_with_backups_of_pgbackrest(self):
-        self.upgrade_and_restore("0.3.0", self.upgrade_by_hand)
+        self.upgrade_and_restore("0.3.0", self.upgrade_by_recovery)
 
     def test_0_3_0_with_backups_of_pg_basebackup(self):
-        self.upgrade_and_restore("0.3.0", self.upgrade_by_hand, is_current=True)
+        self.upgrade_and_restore("0.3.0", self.upgrade_by_recovery, is_current=True)
 
     def test_a_database_comes_back_from_a_cluster_backup_of_the_latest_release(self):
         cluster = self.keep(DatabaseCluster(1, programs=released(LATEST_RELEASE)))

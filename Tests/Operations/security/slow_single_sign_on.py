@@ -7,7 +7,7 @@ import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
 from issuers import CLIENT_SECRET, MockIssuer
-from nodes import NodeTest, eventually, released
+from nodes import NodeTest, eventually
 
 from security.test_single_sign_on import REMOTE, exchange, https, poll, set_provider, trust
 
@@ -77,9 +77,3 @@ class SingleSignOn(NodeTest):
         self.issuer.gate.clear()
         self.assertIn("did not respond in time", set_provider(node, self.issuer, code=1).stderr)
         node.cli("auth", "oidc", "info", code=6)
-
-    def test_a_cluster_with_an_old_node_rejects_the_settings(self):
-        cluster = self.cluster(1, programs=released("0.2.0"))
-        new = cluster.join(cluster.new_node(programs=self.node().programs).start())
-        self.assertIn("node1", set_provider(new, self.issuer, code=7).stderr)
-        self.assertEqual(exchange(new, self.issuer.token())[0], 401)

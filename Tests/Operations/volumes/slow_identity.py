@@ -97,7 +97,7 @@ class Identity(NodeTest):
         node.cli(*schedule)
         [old] = eventually(lambda: node.api("GET", "/v1/volumes/orders/backups")["files"], "the first backup")
         node.programs = PROGRAMS
-        node.restart()
+        node.restart().settled()
         data = eventually(lambda: volume(node, "orders").get("data_id"), "the ID")
         self.assertEqual(node.api("GET", "/v1/volumes/orders/backups")["files"], [old | {"data_id": data}])
         node.cli("volume", "restore", "orders", "--from", "latest", "--yes")

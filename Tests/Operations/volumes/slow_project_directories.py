@@ -154,7 +154,7 @@ class ProjectDirectories(NodeTest):
         old.cli("stop", "shop")
         old.programs = PROGRAMS
         old.restart()
-        eventually(lambda: f"directory `{data}`" in old.cli("doctor", code=None).stdout, "feature level 8")
+        eventually(lambda: f"directory `{data}`" in old.cli("doctor", code=None).stdout, "the finding")
         old.cli("secret", "set", "keys", stdin=KEYS)
         flags = ["--credentials", "keys", "--endpoint", endpoint(server), "--schedule", RARELY]
         code = old.json("cluster", "backup", "--to", "s3://backups/prod", *flags)["recovery_code"]

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`why` with dead nodes, without a leader, beside a released version, and for failing backups and schedules."""
+"""`why` with dead nodes, without a leader, and for failing backups and schedules."""
 
 import time
 
-from nodes import PROGRAMS, NodeTest, eventually, image_archive, released, run
+from nodes import NodeTest, eventually, image_archive, run
 from projects import RARELY
 from standbys import connect
 
@@ -60,17 +60,6 @@ class DeadNodes(NodeTest):
             connect(cluster, node, True)
         for name in ("store", "pinned", "front"):
             wait_healthy(first, name)
-
-    def test_a_released_node_is_not_checked_but_answers_the_new_client(self):
-        cluster = self.real_cluster(1, "--min-healthy", "0s", runtime="simulated", programs=released("0.3.0"))
-        old = cluster[0]
-        old.cli("deploy", "web", "--image", "web:1", "--volume", "pages:/data")
-        new = cluster.join(cluster.new_node(programs=PROGRAMS).start())
-        eventually(lambda: f"node `{old.name}` (an older version)" in new.cli("why", "web").stdout)
-        self.assertEqual(findings(new, "web"), [])
-        client = PROGRAMS / "hivemind"
-        self.assertIn("is running", old.run(client, "why", "web").stdout)
-        self.assertIn("did you mean `web`?", old.run(client, "why", "wbe", code=6).stderr)
 
 
 class ScheduledWork(NodeTest):
