@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A node of 0.3.0 with a running app upgrades to the release, first with the installer and then with `cluster upgrade`.
+# A node of 0.3.0 with a running app upgrades to the release, with the installer. Its `cluster upgrade` is rejected.
 # The containers keep running, and the app keeps its volume, secret, port and domain.
 # shellcheck source=lib/steps.sh
 . /root/vm/steps.sh
@@ -65,12 +65,13 @@ remove_node() {
     [[ ! -e /var/lib/hivemind ]]
 }
 
-# The CLI of 0.3.0 takes only a package, and installs no dependencies.
+# A rolling upgrade could not roll back the conversion of the state.
 upgrade_with_old_cli() {
     local package
     package=$(echo /srv/www/release/hivemind_*_amd64.deb)
     hivemind cluster init --advertise 10.0.2.15 >/dev/null
-    without_downtime hivemind cluster upgrade "$package" --timeout 5m
+    rejects 8 'on this single node by hand' hivemind cluster upgrade "$package" --timeout 5m
+    without_downtime run_installer "$RELEASE" "$RELEASE"
     is_upgraded
 }
 

@@ -60,7 +60,9 @@ struct KubeCertificates: Sendable {
         let joined: String = KubeData.name(.secret, name, "pem")
         let stored: Set<String> = draft.existing.secrets[namespace] ?? []
         if let found = [joined, name].first(where: stored.contains) { return found }
-        let remedy: String = "to use your own, run this first: cat tls.crt tls.key | hivemind secret set \(joined)"
+        let remedy: String =
+            "to use your own, run this first: cat tls.crt tls.key | hivemind secret set \(joined)"
+            + (namespace.map(ObjectKey.flag) ?? "")
         if source == nil {
             draft.say(
                 .changed, place,

@@ -22,12 +22,14 @@ public struct AddressFinding: Hashable, Codable, Sendable {
     /// What is wrong, and with which task or service.
     public var message: String
     public var hint: String
+    /// The commands in `hint`, as data.
+    public var actions: [FixAction]?
 
-    public init(_ kind: Kind, _ address: IPv4Address, node: String?, _ message: String, hint: String) {
+    public init(_ kind: Kind, _ address: IPv4Address, node: String?, _ message: String, advice: Hint) {
         self.kind = kind
         self.address = address
         self.node = node
         self.message = message
-        self.hint = hint
+        (hint, actions) = (advice.text, advice.actions)
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import GRDB
 public import Model
 public import Raft
 
@@ -11,6 +12,11 @@ extension StateMachine {
             guard case .refused(let problem) = result.outcome else { return nil }
             return problem
         }
+    }
+
+    /// The daemons of a cluster stop one after the other, so the last ones suspect the first, whose containers still run.
+    public func clearSuspicions() throws {
+        try database.write { try $0.run("UPDATE nodes SET liveness = 'ready' WHERE liveness = 'suspect'") }
     }
 }
 

@@ -90,6 +90,7 @@ extension Applier {
         if let problem = try refusal(ofUnfinishedName: key) ?? refusal(ofPendingCopy: key) { return problem }
         guard let move = try StateView(db: db).volumeMove(of: key), !move.phase.isOver else { return nil }
         let name = try StateView(db: db).node(move.leftover)?.name ?? move.leftover.raw
+        // Plain command: it only shows the progress.
         return Problem(
             .conflict,
             move.phase == .cleaning

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The daemon offers a fix as a `FixAction`, because the web UI shows no button for a command in plain text."""
 
+import itertools
 import re
 from collections.abc import Iterator
 
@@ -9,7 +10,14 @@ from .tree import CheckError, Violation
 
 KINDS = "Sources/Model/Errors/FixAction.swift"
 # These programs print their hints themselves.
-CLIENTS = ("Sources/CLI/", "Sources/API/Client/", "Sources/Hops/", "Sources/Fleet/")
+CLIENTS = ("Sources/CLI/", "Sources/API/Client/", "Sources/API/Deploys/", "Sources/Hops/", "Sources/Fleet/")
+# A comment with this mark exempts the rest of its paragraph.
+MARK = "Plain command:"
+
+
+def is_marked(lines: list[str], number: int) -> bool:
+    paragraph = itertools.takewhile(str.strip, reversed(lines[:number]))
+    return any(MARK in line for line in paragraph)
 
 
 def commands(files: list[SwiftSource]) -> list[str]:
@@ -23,9 +31,10 @@ def commands(files: list[SwiftSource]) -> list[str]:
 
 def check(files: list[SwiftSource]) -> Iterator[Violation]:
     # In `literal_lines`, an underscore stands for an interpolation.
-    pattern = re.compile(rf"\bhivemind ({'|'.join(commands(files))}) _")
+    # A button could not supply the input of a pipe.
+    pattern = re.compile(rf"(?<!\| )\bhivemind ({'|'.join(commands(files))}) _")
     for file in files:
         if file.path.startswith("Sources/") and not file.path.startswith(CLIENTS):
             for number, text in file.literal_lines:
-                for match in pattern.finditer(text):
+                if (match := pattern.search(text)) and not is_marked(file.raw.splitlines(), number):
                     yield Violation(file.path, number, f"interpolate a `FixAction` instead of `hivemind {match[1]}`")

@@ -28,6 +28,7 @@ NOT_PURE = tuple(
     f"Sources/State/{name}"
     for name in (
         "Snapshots/",
+        "Migration/StateMigration.swift",
         "Reading/DecodedSpecs.swift",
         "Reading/ReadGate.swift",
         "Reading/Readers.swift",

@@ -23,6 +23,8 @@ DECIDING_FOLDERS = (
 SAFE_DEFAULTS = (
     # It only words the hint of a denial.
     "private static func hint(for caller: Caller, toGet role: APIRole) -> String {",
+    # `ReleasedStateTests` fails for a new command that lacks the newest level.
+    "var level: FeatureLevel {",
     # Its `default` applies a new command in a savepoint, which is the safe choice.
     "var mayUndo: Bool {",
     # After a new command, nodes read all tasks of its apps again, which is always correct.

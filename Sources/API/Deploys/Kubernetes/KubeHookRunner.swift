@@ -163,7 +163,8 @@ package struct KubeHookRunner: Sendable {
         output.tell("\(name) runs as job `\(id)`")
         let watch = RolloutWatch(
             client: client, app: id, terminal: terminal, timeout: timeout, started: terminal.elapsed())
-        let hint = "run `hivemind job logs \(id)` to see its output, or add --hooks none to import without hooks"
+        let hint =
+            "run `hivemind job logs \(id)\(output.context)` to see its output, or add --hooks none to import without hooks"
         if isRelease { return try await finish(id, name, watch, policies) }
         let ended: JobView
         do { ended = try await watch.job(id) } catch let error as CLIError where error.exit == .timeout {

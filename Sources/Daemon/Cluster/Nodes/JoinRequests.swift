@@ -90,6 +90,7 @@ package struct JoinRequests: Sendable {
                     hint: "use at most 40 letters, digits and dashes"))
         }
         if let other = nodes.first(where: { $0.name == question.name }) {
+            // Plain command: a button on the joining machine would act on another cluster.
             findings.append(
                 JoinFinding(
                     .name, .conflict, "the cluster already has a node named `\(question.name)`, at \(other.address)",

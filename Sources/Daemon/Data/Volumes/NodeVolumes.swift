@@ -165,6 +165,7 @@ package struct NodeVolumes: Sendable {
 extension StateView {
     package func checkNotMoving(_ key: ObjectKey) throws {
         if let move = try volumeMove(of: key), !move.phase.isOver {
+            // Plain command: it only shows the progress.
             throw Problem(
                 .conflict, "volume `\(key)` is being moved",
                 hint: "run `hivemind volume move \(key.argument)` to see the progress")

@@ -51,7 +51,7 @@ package struct WhySubject: Sendable {
             // The refusals of several nodes can name several volumes, and the subject is only the first.
             if object.kind != "volume" { return false }
         }
-        // A reason with another cause, such as that of an init container, names the object only in its text.
+        // Display only: a reason with another cause, such as that of an init container, names the object only in its text.
         return reason.message.contains("\(object.kind) `\(object.name)`")
     }
 

@@ -20,10 +20,12 @@ extension Declaration {
                 hint: "rename the declaration, or delete the schedule: hivemind cron rm \(id.key.name)\(scope)")
         }
         guard object.isPaused else { return nil }
+        let remove: FixAction = FixAction(
+            .volumeBackup, id.key, options: [("off", ""), ("to", id.part ?? "")],
+            label: "Remove a backup schedule of \(id.key.name)")
         return Problem(
             .conflict, "\(id) is suspended, because the volume was deleted",
-            hint: "restore the volume, or remove the old schedule: hivemind volume backup \(id.key.name) "
-                + "--off --to \(id.part ?? "")\(scope)")
+            advice: "restore the volume, or remove the old schedule: \(remove)")
     }
 }
 

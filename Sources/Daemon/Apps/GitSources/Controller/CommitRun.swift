@@ -237,7 +237,7 @@ struct CommitRun: Sendable {
                 failure.advice = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
             }
         }
-        // A message with several lines is cut later, so the log keeps them.
+        // Display only: a message with several lines is cut later, so the log keeps them.
         let lines: [String] = failure.log ?? (failure.message.contains("\n") ? [failure.message] : [])
         let log: [String] = lastLines(
             30, of: own?.buildLog ?? Array(lines.joined(separator: "\n").utf8), hiding: secrets)

@@ -148,6 +148,7 @@ package struct Why: Sendable {
         }
         var clauses: [String] = []
         if app.status == .stopped, report.findings.contains(where: { $0.reason.code == .stopped }) {
+            // Plain command: the finding has the action.
             clauses.append("start it with `hivemind start \(key.name)\(key.namespaceFlag)`")
         }
         let stopped: [String] = app.services.filter { $0.stopped == true }.map { "`\($0.name)`" }

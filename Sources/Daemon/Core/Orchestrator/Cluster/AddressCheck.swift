@@ -32,7 +32,7 @@ public struct AddressCheck: Sendable {
                         .outside, vip, node: nil,
                         "service `\(service.app.name)/\(service.name)` has an address outside the range "
                             + "\(ranges.virtual)",
-                        hint: "report this as a bug; delete and redeploy the app to get a new address"))
+                        advice: "report this as a bug; delete and redeploy the app to get a new address"))
             }
         }
         return found.sorted { ($0.address, $0.kind.rawValue, $0.message) < ($1.address, $1.kind.rawValue, $1.message) }
@@ -51,7 +51,7 @@ public struct AddressCheck: Sendable {
                             .wrong, address, node: node.name,
                             "the network interface of task \(id) of app `\(task.app.name)` has this address, but the "
                                 + "task was assigned \(task.address)",
-                            hint: "recreate the interface: hivemind app restart \(task.app.argument)"))
+                            advice: "recreate the interface: \(FixAction(.appRestart, task.app))"))
                 }
             } else {
                 found.append(
@@ -59,7 +59,7 @@ public struct AddressCheck: Sendable {
                         .leaked, address, node: node.name,
                         "a leftover network interface of task \(id) has this address, but the task no longer "
                             + "exists",
-                        hint: "restart the daemon on node `\(node.name)` to remove unused interfaces"))
+                        advice: "restart the daemon on node `\(node.name)` to remove unused interfaces"))
             }
         }
         for task in living.sorted(by: { $0.id < $1.id }) {
@@ -69,7 +69,7 @@ public struct AddressCheck: Sendable {
                         .outside, task.address, node: node.name,
                         "task \(task.id) of app `\(task.app.name)` has an address outside the node's subnet "
                             + "\(node.subnet)",
-                        hint: "assign a new address: hivemind app restart \(task.app.argument)"))
+                        advice: "assign a new address: \(FixAction(.appRestart, task.app))"))
             }
             if task.status.state == .running, task.goal == .run, links[task.id] == nil {
                 found.append(
@@ -77,7 +77,7 @@ public struct AddressCheck: Sendable {
                         .missing, task.address, node: node.name,
                         "task \(task.id) of app `\(task.app.name)` is running, but no network interface has "
                             + "its address",
-                        hint: "recreate the interface: hivemind app restart \(task.app.argument)"))
+                        advice: "recreate the interface: \(FixAction(.appRestart, task.app))"))
             }
         }
         return found
@@ -93,7 +93,7 @@ public struct AddressCheck: Sendable {
         return holders.filter { $0.value.count > 1 }.sorted { $0.key < $1.key }.map { address, names in
             AddressFinding(
                 .duplicate, address, node: nil, "\(names.sorted().joined(separator: " and ")) have the same address",
-                hint: "restart one of these apps: hivemind app restart NAME")
+                advice: "restart one of these apps: hivemind app restart NAME")
         }
     }
 }

@@ -97,6 +97,7 @@ extension Scheduler {
                     ? "start node `\(owner.name)`, or recover the volume: \(restore)"
                     : "hivemind why node \(owner.name)", cause: .volumeUnavailable, subject: volume.name)
         case .movingVolume(let volume):
+            // Plain command: it only shows the progress.
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is being moved to another node",
                 hint: "run `hivemind volume move \(volume.argument)` to see the progress", cause: .volumeUnavailable,

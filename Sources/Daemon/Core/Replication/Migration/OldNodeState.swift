@@ -102,6 +102,7 @@ package struct OldNodeState {
             rejected += try state.applyOldEntries(entries)
             next += UInt64(entries.count)
         }
+        try state.clearSuspicions()
         _ = try state.checkpoint()
         return (state, rejected)
     }

@@ -125,6 +125,7 @@ struct ImportPlan: Sendable {
             guard let cause = usesHost ? "host network escapes egress policies" : reach.leadToOriginal(in: texts)
             else { continue }
             report.apps[index].staysStopped = true
+            // Plain command: it is safe only after that change.
             report.notes.insert(
                 "the copy of app `\(app.key.name)` stays stopped, because its \(cause): change that, then run "
                     + "`hivemind start \(app.key.name) --namespace \(app.key.namespace)`", at: 1)
@@ -243,6 +244,7 @@ struct ImportPlan: Sendable {
                 // The cluster has backed it up as an ordinary volume, which may be the only copy.
                 let kept: String = ReplicaVolumes.name(volume.name, of: old.holder ?? old.lastPrimary)
                 keptVolumes.insert(ObjectKey(namespace: volume.namespace, name: kept))
+                // Plain command: it works only after the deploy.
                 report.notes.append(
                     "database `\(key)` had data but no app: its files come back in volume `\(kept)`; to run it, deploy it, "
                         + "then run `hivemind database restore \(key.argument)`")

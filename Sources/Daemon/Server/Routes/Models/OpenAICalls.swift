@@ -51,7 +51,7 @@ final class OpenAICalls: Sendable {
             default:
                 throw Problem(
                     .runtimeUnavailable, "the connection to model `\(model)` failed: \(error.message)",
-                    hint: "try again, or check the model with `hivemind model status \(model.name)`")
+                    hint: "try again, or check the model with `hivemind model status \(model.argument)`")
             }
         }
     }

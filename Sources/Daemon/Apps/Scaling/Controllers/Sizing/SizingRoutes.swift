@@ -126,6 +126,7 @@ package enum SizingRoutes {
         let key: ObjectKey = sized.app.key
         if sized.service.name != key.name { flags = ["--service", sized.service.name] + flags }
         if key.namespace != ObjectKey.defaultNamespace { flags += ["--namespace", key.namespace] }
+        // Plain command: the recommendation has its values as data.
         result.command = "hivemind app update \(key.name) " + flags.joined(separator: " ")
         return result
     }
