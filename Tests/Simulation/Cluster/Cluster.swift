@@ -34,6 +34,8 @@ final class Cluster {
     static let stepsMax = 2_000_000
     var blocked: [Bool]
     var cloggedUntil: [UInt64]
+    /// The answers to forwarded reads, by the member that asked and the number of its question.
+    var readAnswers: [MemberID: [UInt64: Message]] = [:]
     var partition = 0
     var isPartitioned = false
 

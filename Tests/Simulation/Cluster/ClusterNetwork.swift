@@ -12,6 +12,7 @@ extension Cluster {
 
     func send(_ message: Message, from member: Member) throws {
         try checker.sends(message, member)
+        repeatOldAnswer(around: message)
         guard let receiver = members[message.to], !perMille(isHealing ? 0 : options.dropPerMille) else { return }
         let copies = perMille(isHealing ? 0 : options.duplicatePerMille) ? 2 : 1
         for _ in 0..<copies {
@@ -20,6 +21,15 @@ extension Cluster {
             let clogged = cloggedUntil[member.slot * Self.slotsMax + receiver.slot]
             if clogged > now { wait += clogged - now }
             plan(.deliver(message), after: wait)
+        }
+    }
+
+    /// The network may deliver a copy of any message at any later time. The worst time for the answer to a read is when
+    /// its member asks with the same number again, which random delays almost never hit.
+    private func repeatOldAnswer(around message: Message) {
+        if case .readIndexReply(let id, _) = message.body { readAnswers[message.to, default: [:]][id] = message }
+        if case .readIndex(let id) = message.body, let old = readAnswers[message.from]?[id] {
+            plan(.deliver(old), after: 1)
         }
     }
 
