@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site video coverage protos \
+.PHONY: help setup build debug test test-all test-extra test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site video coverage protos \
 	demo demo-hops install install-hops package release audit vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
@@ -25,9 +25,13 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/setup test
 	@scripts/test
 
-test-all: ## Run every test, in parts; resumes after the parts that passed on this commit (as root; ONLY="clusters hops")
+test-all: ## Also run the slow tests, except those of test-extra; resumes after those that passed on this commit (as root; ONLY="clusters hops")
 	@scripts/setup test vault charts docker gitea firewalld hops-slow connectors engines database hops-services vm video notices audit publish
 	@scripts/test --all --resume $(ONLY)
+
+test-extra: ## Compare hops with Spark, Feast and HDFS, and test the build script (as root)
+	@scripts/setup test hops-slow hops-services
+	@scripts/test --all --resume extra
 
 test-bare: ## Run make demo and make test from a fresh clone, on a new Debian that has only Swift (as root; SUITE=trixie)
 	@scripts/setup bare

@@ -2,7 +2,9 @@
 """Runs Python test modules, and reports in the format of Swift Testing, which scripts/test summarises."""
 
 import argparse
+import collections
 import importlib
+import json
 import os
 import re
 import signal
@@ -91,6 +93,17 @@ def is_selected(test, arguments):
     return re.search(arguments.filter, test.id()) and not test.id().startswith(tuple(arguments.skip))
 
 
+def count_tests(arguments):
+    """The number of tests of each class, for the modules whose classes can run in separate processes."""
+    counts = {}
+    for name in arguments.modules:
+        found, loaded = tests_of(name)
+        if loaded and not any(hasattr(sys.modules[name], fixture) for fixture in ("setUpModule", "tearDownModule")):
+            classes = (type(test).__qualname__ for test in found if is_selected(test, arguments))
+            counts[name] = collections.Counter(classes)
+    return counts
+
+
 def stop_once(*_):
     """After Ctrl-C, scripts/test also sends SIGTERM, which must not interrupt the clean-up."""
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -104,8 +117,12 @@ def main():
     parser.add_argument("modules", nargs="+", help="such as kubernetes.test_helm")
     parser.add_argument("--filter", default="", metavar="REGEX", help="run only the tests whose identifier matches")
     parser.add_argument("--skip", action="append", default=[], metavar="PREFIX", help="leave out these identifiers")
+    parser.add_argument("--count", action="store_true", help="only print the classes and their sizes, as JSON")
     arguments = parser.parse_args()
     sys.path.insert(0, os.path.abspath(arguments.folder))
+    if arguments.count:
+        print(f"\n{json.dumps(count_tests(arguments))}")
+        return 0
     started, tests = time.monotonic(), []
     for name in arguments.modules:
         found, loaded = tests_of(name)

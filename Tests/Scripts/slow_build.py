@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs scripts/build with the real compiler on a tiny package. It takes minutes, so only `make test-all` runs it."""
+"""Runs scripts/build with the real compiler on a tiny package. It takes minutes, so `make test-extra` runs it."""
 
 import os
 import shutil

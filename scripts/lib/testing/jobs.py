@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs parts as child processes, several at a time. No test is ever repeated."""
+"""Runs parts or classes as child processes, several at a time. No test is ever repeated."""
 
 import os
 import signal
@@ -10,12 +10,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from . import results
-from .parts import Part, next_part
+from . import results, supervisor
+from .parts import Part, part_name
 from .results import Result
 
 # The time that a terminated part has to remove its nodes.
 GRACE_SECONDS = 30
+MEMORY_SAMPLE_SECONDS = 3
 
 
 @dataclass(frozen=True)
@@ -25,6 +26,9 @@ class Command:
     words: list[str]
     env: dict[str, str | None] = field(default_factory=dict)
     test: str | None = None
+
+    def environment(self) -> dict[str, str]:
+        return {name: value for name, value in {**os.environ, **self.env}.items() if value is not None}
 
 
 @dataclass(frozen=True)
@@ -38,8 +42,11 @@ class Plan:
 
 @dataclass(frozen=True)
 class Rules:
-    lanes: int
-    limit_seconds: float
+    """`next_job` chooses among the pending jobs, given the running ones. `supervises` uses supervisor.py."""
+
+    next_job: Callable[[list[Part], list[Part]], Part | None]
+    limit_seconds: Callable[[Part], float]
+    supervises: bool
     requires_programs: bool
     prints_output: bool
 
@@ -50,7 +57,7 @@ class Job:
     def __init__(self, plan: Plan, rules: Rules, out: Path) -> None:
         self.plan: Plan = plan
         self.rules: Rules = rules
-        self.log: Path = out / f"{plan.part.name.replace('/', '-')}.log"
+        self.log: Path = out / results.log_name(plan.part.name)
         self.commands: list[Command] = list(plan.commands)
         self.problems: list[str] = []
         self.exits: list[str] = []
@@ -58,6 +65,8 @@ class Job:
         self.kill_at: float | None = None
         self.printed: int = 0
         self.cpu_seconds: float = 0
+        self.megabytes: int = 0
+        self.sample_at: float = self.started + 1
         self.log.write_bytes(b"")
         self.start_command()
 
@@ -65,17 +74,18 @@ class Job:
         self.command: Command = self.commands.pop(0)
         self.command_started: float = time.monotonic()
         self.command_offset: int = self.log.stat().st_size
-        env = {name: value for name, value in {**os.environ, **self.command.env}.items() if value is not None}
+        env = self.command.environment()
+        prefix = [sys.executable, "-B", supervisor.__file__] * self.rules.supervises
         with self.log.open("ab") as log:
             self.process: subprocess.Popen[bytes] = subprocess.Popen(
-                self.command.words, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                prefix + self.command.words, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
 
     def stop(self, reason: str) -> None:
         if self.kill_at is None:
             self.problems.append(reason)
             self.commands.clear()
-            self.kill_at = time.monotonic() + GRACE_SECONDS
+            self.kill_at = time.monotonic() + GRACE_SECONDS + supervisor.CLEAN_UP_SECONDS * self.rules.supervises
             self.process.terminate()
 
     def end_command(self, code: int) -> None:
@@ -102,14 +112,18 @@ class Job:
             pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
             if pid:
                 self.cpu_seconds += usage.ru_utime + usage.ru_stime
+                self.megabytes = max(self.megabytes, usage.ru_maxrss >> 10)
                 self.process.returncode = os.waitstatus_to_exitcode(status)
         return self.process.returncode
 
     def poll(self) -> Result | None:
         """Returns the result once the last command has ended."""
         now = time.monotonic()
-        if now > self.started + self.rules.limit_seconds:
-            self.stop(f"the part did not end within {self.rules.limit_seconds / 60:.0f} minutes")
+        if now > self.started + (limit := self.rules.limit_seconds(self.plan.part)):
+            self.stop(f"the tests did not end within {limit / 60:.0f} minutes")
+        if self.rules.supervises and now > self.sample_at:
+            self.megabytes = max(self.megabytes, supervisor.megabytes_below(self.process.pid))
+            self.sample_at = now + MEMORY_SAMPLE_SECONDS
         if self.kill_at is not None and now > self.kill_at:
             self.process.kill()
         code = self.exit_code()
@@ -126,6 +140,7 @@ class Job:
         result = results.parse(self.plan.part.name, text, self.plan.expected, self.rules.requires_programs)
         result.seconds = now - self.started
         result.cpu_seconds = self.cpu_seconds
+        result.megabytes = self.megabytes
         # A failed test explains an exit code, unless the run also broke off.
         is_explained = result.failed and not result.problems
         result.problems = self.problems + ([] if is_explained else self.exits) + result.problems
@@ -140,7 +155,7 @@ def run(plans: list[Plan], rules: Rules, out: Path, on_result: Callable[[Result]
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda received, _: signals.append(received))
     while running or (pending and not signals):
-        while not signals and (part := next_part(list(pending), [job.plan.part for job in running], rules.lanes)):
+        while not signals and (part := rules.next_job(list(pending), [job.plan.part for job in running])):
             running.append(Job(pending.pop(part), rules, out))
         time.sleep(0.1)
         for job in list(running):
@@ -150,5 +165,5 @@ def run(plans: list[Plan], rules: Rules, out: Path, on_result: Callable[[Result]
                 running.remove(job)
                 on_result(result)
     if pending:
-        names = " ".join(part.name for part in pending)
+        names = " ".join(dict.fromkeys(part_name(part.name) for part in pending))
         on_result(Result("not started", problems=[f"the run was interrupted before these parts: {names}"]))

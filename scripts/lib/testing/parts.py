@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Divides all tests into named parts, and decides which part starts next."""
+"""Divides all tests into named parts, and those into classes. Decides which part of `make test` starts next."""
 
+import dataclasses
 import enum
 import re
 from dataclasses import dataclass
 from pathlib import Path
+
+from .imports import Importers, users
 
 SLOW_LIST = "Tests/slow.txt"
 
@@ -24,17 +27,24 @@ class SwiftPart:
     pattern: str
     is_parallel: bool = True
     tests_at_once: int | None = None
+    locks: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
 class PythonPart:
-    """Test modules below `folder`, which holds their harness."""
+    """Test modules below `folder`, which holds their harness. Jobs that have a lock in common never run together."""
 
     name: str
     load: Load
     folder: str
     modules: tuple[str, ...]
     through_server: bool = False
+    only_class: str | None = None
+    test_count: int | None = None
+    locks: tuple[str, ...] = ()
+
+    def path(self, module: str) -> str:
+        return f"{self.folder}/{module.replace('.', '/')}.py"
 
 
 Part = SwiftPart | PythonPart
@@ -80,12 +90,23 @@ SWIFT_PARTS = [
     SwiftPart("threads/other", Load.WAITS, r".", is_parallel=False),
 ]
 PYTHON_FOLDERS = {"Tests/Operations": Load.WAITS, "Tests/Fleet": Load.WAITS, "Tests/Hops": Load.COMPUTES}
-# These modules are parts of their own, because their folder would take more than an hour with them.
-LONG_MODULES = ("postgres.slow_administration", "postgres.slow_backups", "postgres.slow_rounds")
+# These modules are parts of their own, such as hops/views/feast.
+OWN_PARTS = (
+    *("postgres.slow_administration", "postgres.slow_backups", "postgres.slow_rounds"),
+    *("services.slow_hdfs", "spark.slow_spark", "views.slow_feast", "slow_build"),
+)
+# `make test-extra`: comparisons with other products, and the build script. They run only if they are named.
+EXTRA = ("hops/services/hdfs", "hops/spark/spark", "hops/views/feast", "scripts/build")
+# This starts one cluster for the whole process, so the classes of a module that uses it stay together.
+MODULE_FIXTURE = "Tests/Hops/cluster.py"
+# The users of such a file share something on the host, and run one at a time. This one creates a disk at a fixed path.
+# All other tests reserve their ports, subnets and names, or have namespaces.
+LOCKS = ("Tests/Operations/debian_server.py",)
 ALIASES = {
     "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
     "integration": ("nodes", "verbs", "upgrades"),
+    "extra": EXTRA,
 }
 # These start first, so that no lane is still busy with a long part when the others have ended.
 LONGEST = (
@@ -103,11 +124,12 @@ def python_parts(root: Path, runs_slow: bool) -> list[PythonPart]:
         return [".".join(path.relative_to(root / folder).with_suffix("").parts) for path in paths]
 
     parts = []
-    for folder, load in PYTHON_FOLDERS.items():
+    for folder, load in {**PYTHON_FOLDERS, "Tests/Scripts": Load.COMPUTES}.items():
         by_name: dict[str, list[str]] = {}
-        for module in modules(folder, "test", *["slow"] * runs_slow):
+        # `make check` runs the quick tests of Tests/Scripts.
+        for module in modules(folder, *["test"] * (folder in PYTHON_FOLDERS), *["slow"] * runs_slow):
             *path, file = module.split(".")
-            if module in LONG_MODULES:
+            if module in OWN_PARTS:
                 path.append(file.removeprefix("slow_"))
             by_name.setdefault("/".join([Path(folder).name.lower(), *path]), []).append(module)
         parts += [PythonPart(name, load, folder, tuple(found)) for name, found in by_name.items()]
@@ -115,8 +137,6 @@ def python_parts(root: Path, runs_slow: bool) -> list[PythonPart]:
         # The commands must behave the same when the store is behind a server.
         again = tuple(modules("Tests/Hops", "test"))
         parts.append(PythonPart("hops/through-server", Load.COMPUTES, "Tests/Hops", again, through_server=True))
-        # `make check` runs the other tests of this folder.
-        parts.append(PythonPart("scripts", Load.COMPUTES, "Tests/Scripts", tuple(modules("Tests/Scripts", "slow"))))
     return parts
 
 
@@ -130,6 +150,40 @@ def named(name: str, parts: list[Part]) -> list[Part]:
     """The parts that a part's name, its first components or an alias selects."""
     names = ALIASES.get(name, (name,))
     return [part for part in parts if any(f"{part.name}/".startswith(f"{each}/") for each in names)]
+
+
+def chosen_by(name: str, parts: list[Part]) -> list[Part]:
+    """Like `named`, but a part of EXTRA needs its full name or the alias."""
+    return [part for part in named(name, parts) if part.name not in EXTRA or name in (part.name, "extra")]
+
+
+def is_test(name: str) -> bool:
+    return name.startswith(("test_", "slow_"))
+
+
+def classes_of(part: PythonPart, counts: dict[str, dict[str, int]], importers: Importers) -> list[PythonPart]:
+    """Divides a part into jobs, with names such as operations/apps/slow_build.Builds.
+
+    `counts` has the number of tests of each class of each module. A module that it lacks is one job.
+    """
+    together, locked = users(MODULE_FIXTURE, importers), {lock: users(lock, importers) for lock in LOCKS}
+    jobs = []
+    for module in part.modules:
+        *package, file = module.split(".")
+        name = "/".join([part.name, "-".join([file, *package * part.through_server])])
+        locks = tuple(lock for lock, paths in locked.items() if part.path(module) in paths)
+        job = dataclasses.replace(part, name=name, modules=(module,), locks=locks)
+        if module not in counts or (counts[module] and part.path(module) in together):
+            jobs.append(job)
+        else:
+            for each, count in counts[module].items():
+                jobs.append(dataclasses.replace(job, name=f"{name}.{each}", only_class=each, test_count=count))
+    return jobs
+
+
+def part_name(job: str) -> str:
+    part, _, last = job.rpartition("/")
+    return part if is_test(last) else job
 
 
 def slow_prefixes(root: Path) -> list[str]:

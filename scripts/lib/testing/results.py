@@ -18,11 +18,12 @@ INSTALLABLE = "scripts/setup"
 
 @dataclass
 class Result:
-    """The outcome of one part. A problem is a failure of the part that is not that of one test."""
+    """The outcome of one part or class. A problem is a failure that is not that of one test."""
 
     name: str
     seconds: float = 0
     cpu_seconds: float = 0
+    megabytes: int = 0
     passed: list[tuple[str, float]] = field(default_factory=list)
     failed: list[str] = field(default_factory=list)
     skipped: list[tuple[str, str]] = field(default_factory=list)
@@ -32,6 +33,10 @@ class Result:
     @property
     def failures(self) -> int:
         return len(self.failed) or int(bool(self.problems))
+
+
+def log_name(job: str) -> str:
+    return f"{job.replace('/', '-')}.log"
 
 
 def issues_in(lines: list[str]) -> list[str]:

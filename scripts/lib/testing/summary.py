@@ -3,9 +3,9 @@
 
 from collections.abc import Iterable, Iterator
 
-from .results import Result
+from .parts import part_name
+from .results import Result, log_name
 
-PART_SECONDS_AIM = 3600
 # For all parts of `make test` together, on an EPYC. It is only reported, because other CPUs need up to twice as long.
 CPU_SECONDS_BUDGET = 1000
 
@@ -15,9 +15,9 @@ def counts(results: list[Result]) -> str:
     return f"{passed} passed, {sum(each.failures for each in results)} failed, {skipped} skipped"
 
 
-def part_line(result: Result) -> str:
-    note = "; over an hour, so divide it" if result.seconds > PART_SECONDS_AIM else ""
-    return f"{result.name}: {result.seconds:.0f} s, {result.cpu_seconds:.0f} CPU s, {counts([result])}{note}"
+def line(name: str, results: list[Result]) -> str:
+    seconds, cpu_seconds = sum(each.seconds for each in results), sum(each.cpu_seconds for each in results)
+    return f"{name}: {seconds:.0f} s, {cpu_seconds:.0f} CPU s, {counts(results)}"
 
 
 def budget(results: list[Result]) -> str:
@@ -28,24 +28,32 @@ def budget(results: list[Result]) -> str:
 
 def times(results: list[Result]) -> list[str]:
     """One line for each passed test, the slowest first."""
-    rows = sorted(((seconds, each.name, test) for each in results for test, seconds in each.passed), reverse=True)
+    rows = sorted(
+        ((seconds, part_name(each.name), test) for each in results for test, seconds in each.passed), reverse=True
+    )
     return [f"{seconds:.1f} {part}: {test}" for seconds, part, test in rows]
 
 
 def section(title: str, texts: Iterable[str]) -> Iterator[str]:
-    if lines := [f"  {line}" for text in texts for line in text.split("\n")]:
+    if lines := [f"  {row}" for text in texts for row in text.split("\n")]:
         yield title
         yield from lines
 
 
 def summary(results: list[Result], notes: list[str]) -> Iterator[str]:
+    parts: dict[str, list[Result]] = {}
     for each in results:
-        yield from section(f"Skipped in {each.name}:", sorted(f"{test}: {reason}" for test, reason in each.skipped))
+        parts.setdefault(part_name(each.name), []).append(each)
+    for name, jobs in parts.items():
+        skipped = sorted(f"{test}: {reason}" for each in jobs for test, reason in each.skipped)
+        yield from section(f"Skipped in {name}:", skipped)
     if len(results) > 1:
         yield from section("The slowest tests, in seconds (out/times.txt has all):", times(results)[:10])
     for each in results:
-        yield from section(f"Failed in {each.name}:", each.issues[:10] + each.problems)
-    yield from section("Parts, by CPU time:", map(part_line, sorted(results, key=lambda each: -each.cpu_seconds)))
+        log = f" (out/{log_name(each.name)})" if each.seconds else ""
+        yield from section(f"Failed in {each.name}{log}:", each.issues[:10] + each.problems)
+    order = sorted(parts, key=lambda name: -sum(each.cpu_seconds for each in parts[name]))
+    yield from section("Parts, by CPU time:", (line(name, parts[name]) for name in order))
     yield from notes
     for each in results:
         if each.failures:
