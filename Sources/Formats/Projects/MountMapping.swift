@@ -206,6 +206,7 @@ struct MountMapping: Sendable {
             let isInUse = ground.present.flatMap(\.mounts).contains { present in
                 if case .bind = present.source { present.target == mount.target } else { false }
             }
+            // Plain command: it is part of the message.
             let first = isInUse ? "run `hivemind app stop \(app)` so that the copy misses no write, " : ""
             return (
                 .refused,

@@ -81,7 +81,7 @@ extension Applier {
                 Problem(
                     .conflict,
                     "app `\(key)` has no earlier successful release to \(step.need)",
-                    hint: "run `hivemind app stop \(key.argument)` to stop the app and keep its configuration"))
+                    advice: "run `\(FixAction(.appStop, key))` to stop the app and keep its configuration"))
         }
         switch step {
         case .pause: return guide?.pausedAt == nil ? nil : .done(.unchanged)

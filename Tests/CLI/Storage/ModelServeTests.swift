@@ -253,7 +253,8 @@ import Testing
 
     @Test func `a model whose runtime does not answer yet is loading, and nothing is wrong with it`() async throws {
         var app = Sample.app(of: try Self.service())
-        app.reason = Reason(.waiting, "its health check has not passed yet: cannot connect to 10.210.0.5:8000")
+        app.reason = Reason(
+            .waiting, "its health check has not passed yet: cannot connect to 10.210.0.5:8000", cause: .notYetHealthy)
         app.replicas = ReplicaCounts(desired: 1, running: 1, ready: 0)
         for status in [AppView.Status.degraded, .deploying] {
             app.status = status

@@ -97,7 +97,7 @@ import Testing
         // While the app is being deleted, it shows why a container cannot be removed.
         try apply(.deleteApp(AppChange(app: key)))
         var stuck = TaskStatus(state: .stopping, ready: false, pid: 7, restarts: 6, startedAt: now + 40_000)
-        stuck.reason = Reason(.stopped, "stopped; its container cannot be removed yet: busy")
+        stuck.reason = Reason(.stopped, "stopped; its container cannot be removed yet: busy", cause: .removalFailed)
         try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: stuck)])))
         let deleted = try #require(try state.read { try AppPicture($0, key) })
         let deleting = Views.app(deleted, placement: nil, now: now + 60_000)

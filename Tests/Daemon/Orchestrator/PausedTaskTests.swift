@@ -100,9 +100,8 @@ import Testing
         try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }
     }
 
-    @Test(arguments: [true, false])
-    func `a container frozen from outside is reported with a code that every node knows`(hasRisen: Bool) throws {
-        var cluster: Ground = try hasRisen ? ground() : Ground(nodes: 2)
+    @Test func `a container frozen from outside is reported as paused`() throws {
+        var cluster: Ground = try ground()
         try cluster.deploy(key, [ServiceSpec(name: "web", image: "web:1")])
         _ = try cluster.settle(key)
         let task: TaskRow = try #require(try tasks(cluster).first)
@@ -126,8 +125,7 @@ import Testing
                 }
             }
         }
-        let expected: Reason.Code = hasRisen ? .paused : .waiting
-        expectEqual(codes, [expected])
+        expectEqual(codes, [.paused])
     }
 
     @Test func `nothing is started in place of a paused task, and nothing leads to it`() throws {

@@ -165,10 +165,13 @@ class Refusals(MigrationTest, UpgradeTest):
         # Only the killed node leaves a WAL.
         cluster[1].kill()
         cluster[0].stop()
+        level = stored_level(cluster[0].data)
+        # Opening the log rewrites its newest segment, but the state stays as it is.
+        recover(cluster[0], "--dry-run")
+        self.assertEqual(stored_level(cluster[0].data), level)
         sums = [checksums(node) for node in cluster]
         for node in cluster:
             node.programs = PROGRAMS
-            recover(node, "--dry-run")
             node.start(wait=False)
         for node in cluster:
             self.assertNotEqual(node.process.wait(DEADLINE), 0)

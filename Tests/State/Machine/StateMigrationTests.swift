@@ -94,8 +94,8 @@ import Testing
         try await Released.withData(of: "0.3.0") { directory in
             let path = directory.file("alpha/state.sqlite")
             let sql = """
-                SELECT m.name || ' ' || c.seqno || ' ' || c.name || ' ' || c."desc" || ' ' || (instr(m.sql, 'WHERE') > 0)
-                FROM sqlite_master m, pragma_index_xinfo(m.name) c WHERE m.type = 'index' AND c.name IS NOT NULL
+                SELECT json_array(m.name, c.seqno, c.name, c."desc", instr(m.sql, 'WHERE') > 0)
+                FROM sqlite_master m, pragma_index_xinfo(m.name) c WHERE m.type = 'index'
                 """
             let before = try Self.withFile(path) { try String.fetchSet($0, sql: sql) }
             try StateMachine(path: path).close()

@@ -35,9 +35,10 @@ enum RefreshPlan {
             return Alert(
                 rule: AlertRule.secretStale.rawValue, kind: "secret", namespace: link.key.namespace,
                 name: link.key.name, message: "secret `\(link.key)` cannot be refreshed: \(error)",
-                hint: "apps keep the last value; fix the store or the link, or take over a paused link, "
-                    + "then run: hivemind secret refresh "
-                    + "\(link.key.name) --namespace \(link.key.namespace)")
+                advice: """
+                    apps keep the last value; fix the store or the link, or take over a paused link, then run: \
+                    \(FixAction(.secretRefresh, link.key))
+                    """)
         }
     }
 }

@@ -294,14 +294,16 @@ package struct WeightsKeeper: NodeLoop {
             if !damaged.isEmpty {
                 let names = damaged.prefix(3).map { "`\($0)`" }.joined(separator: ", ")
                 // Installed once more, only these are fetched.
+                let install: FixAction = FixAction(
+                    .modelInstall, [weights.source.model], namespace: row.key.namespace,
+                    options: [("name", row.weights)])
                 try await record(
                     row, .failed,
                     Reason(
                         .digestMismatch,
                         "\(damaged.count) of \(plural(weights.files.count, "file")) "
                             + "\(damaged.count == 1 ? "is" : "are") corrupt or missing: \(names)",
-                        hint: "hivemind model install \(weights.source.model) --name \(row.weights)"
-                            + row.key.namespaceFlag))
+                        advice: "\(install)"))
             }
         } catch {
             let reason = Self.reason(of: error)

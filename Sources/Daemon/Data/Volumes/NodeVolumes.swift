@@ -190,7 +190,7 @@ extension StateView {
         guard let app = users.first?.app.name else { return }
         throw Problem(
             .conflict, "app `\(app)` is running and uses volume `\(key)`",
-            hint: "stop the app first: hivemind stop \(app)\(key.namespaceFlag)")
+            advice: "stop the app first: \(FixAction(.appStop, [app], namespace: key.namespace))")
     }
 
 }

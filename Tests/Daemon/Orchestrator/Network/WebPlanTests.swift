@@ -188,8 +188,9 @@ import Testing
         (row.fault, row.faults, row.triedAt) = ("no", 3, now)
         expectEqual(next([account, row], acme, after: 1_700_000), nil)
         expectEqual(next([account, row], acme, after: 1_800_000), .ask(domain: domain, acme))
-        let given = WebCertificateRow(
+        var given = WebCertificateRow(
             name: domain, source: .acme, sealed: "AA==", endsAt: now + 90 * Self.day, triedAt: now)
+        given.renewalCheckAt = given.endsAt
         expectEqual(next([account, given], acme, after: 59 * Self.day), nil)
         expectEqual(next([account, given], acme, after: 61 * Self.day), .ask(domain: domain, acme))
     }
@@ -219,6 +220,9 @@ import Testing
         let routes = try ground.state.read { try $0.webRoutes() }
         let known = WebCertificateRow(
             name: "account", source: .account, open: "x", triedAt: Timestamp(milliseconds: 0))
+        // The CA has suggested no time of its own.
+        var row = row
+        row.renewalCheckAt = now + 1
         return CertificatePlan.next(routes, [account ?? known, row], acme, now: now)
     }
 

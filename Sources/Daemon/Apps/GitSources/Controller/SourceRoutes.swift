@@ -175,8 +175,7 @@ package enum SourceRoutes {
     private static func checkEdit(from old: Source, to new: Source, of owner: Caller, keepsEnv: Bool) throws(Problem) {
         let name: String = "`\(old.grant.name)`"
         let hint: String =
-            "give everyone who can push your permissions: hivemind app source set \(old.key.argument) "
-            + "--namespace \(old.key.namespace)"
+            "give everyone who can push your permissions: hivemind app source set \(old.key.argument)"
         guard new.grant != old.grant else {
             do throws(Problem) { try SourceGrants.permit(owner, toRun: new) } catch {
                 throw Problem(.forbidden, "the source keeps the permissions of \(name): \(error.detail)", hint: hint)

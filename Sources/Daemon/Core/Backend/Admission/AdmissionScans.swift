@@ -21,6 +21,7 @@ extension NodeBackend {
             }
             for policy in policies {
                 guard let (message, action) = policy.vulnerabilities?.judge(scan), action != .allow else { continue }
+                // Plain command: it may also end up in a warning, which is only text.
                 let command: String = "hivemind image scan \(container.image) --namespace \(namespace)"
                 var hint: String = "update the image; to list the findings, run: \(command)"
                 if scan.result == nil {

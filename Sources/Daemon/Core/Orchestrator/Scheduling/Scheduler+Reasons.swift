@@ -57,15 +57,15 @@ extension Scheduler {
                 .constraintUnmet, "is \(platform) and does not meet constraint `\(constraint)`",
                 hint: "add a matching node, or deploy with another --constraint or `platform`")
         case .constraint(let constraint):
-            let hint: String? =
+            let advice: Hint =
                 if case .label(let label) = constraint.field, constraint.isEqual {
-                    "hivemind node label \(node.name) \(label)=\(constraint.value)"
+                    "\(FixAction(.nodeLabel, [node.name, "\(label)=\(constraint.value)"]))"
                 } else if case .label(let label) = constraint.field {
-                    "hivemind node label \(node.name) \(label)-"
+                    "\(FixAction(.nodeLabel, [node.name, "\(label)-"]))"
                 } else {
                     "deploy with another --constraint"
                 }
-            return Reason(.constraintUnmet, "does not meet constraint `\(constraint)`", hint: hint)
+            return Reason(.constraintUnmet, "does not meet constraint `\(constraint)`", advice: advice)
         case .architectures(let only):
             let fact: String =
                 only.isEmpty
@@ -75,12 +75,10 @@ extension Scheduler {
                 .constraintUnmet, "is \(node.platform ?? ""), but \(fact)",
                 hint: "deploy images that include \(node.platform ?? ""), or add a matching node")
         case .taint(let taint):
+            let remove: FixAction = FixAction(.nodeTaint, [node.name, "\(taint)-"])
             return Reason(
                 .nodeTainted, "has the taint `\(taint)`",
-                hint:
-                    "deploy with --toleration \(taint), or remove the taint: hivemind node taint \(node.name) "
-                    + "\(taint)-"
-            )
+                advice: "deploy with --toleration \(taint), or remove the taint: \(remove)")
         case .volume(let volume, let home):
             let restore: Hint = recovery(of: volume)
             guard let owner = positions[home].map({ nodes[$0] }) else {

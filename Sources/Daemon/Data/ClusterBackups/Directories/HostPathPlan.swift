@@ -55,7 +55,7 @@ struct HostPathPlan: Sendable {
                     entry.canBeIncluded = true
                     entry.leftOut = Reason(
                         .stopped, "it is not in the directory of a Compose project",
-                        hint: "hivemind cluster backup include \(path)")
+                        advice: "\(FixAction(.clusterBackupInclude, [path]))")
                 }
                 found.append(entry)
             }

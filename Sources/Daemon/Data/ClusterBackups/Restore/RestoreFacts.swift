@@ -110,6 +110,7 @@ struct RestoreFacts {
                 return (node.name, labels)
             }
             guard let gap = gaps.min(by: { $0.labels.count < $1.labels.count }), !gap.labels.isEmpty else { continue }
+            // Plain command: it is part of the message.
             commands.insert("`hivemind node label \(gap.node) \(gap.labels.joined(separator: " "))`")
         }
         guard !commands.isEmpty else { return nil }

@@ -178,7 +178,7 @@ struct RiskFacts: Sendable {
         }
         if let reason = path.leftOut {
             data.exclusion = "`\(path.apps[0].name)` writes to it, and backups leave it out, because \(reason.message)"
-            data.backupCommand = reason.advice ?? "hivemind cluster backup include \(path.path)"
+            data.backupCommand = reason.advice ?? "\(FixAction(.clusterBackupInclude, [path.path]))"
             return data
         }
         (data.needsBackup, data.backupSeconds) = (path.facts?.kind != .missing, clusterPause)

@@ -39,7 +39,7 @@ struct BackupSchedules: Sendable {
         var alert: Alert = Alert(
             rule: AlertRule.backupTestFailed.rawValue, kind: "database", namespace: namespace, name: name,
             message: "the test restore of database `\(name)` failed: \(error)",
-            hint: "hivemind database verify \(database.view.key.argument)")
+            advice: "\(FixAction(.databaseVerify, database.view.key))")
         // A volume may have the same name.
         alert.id = "\(alert.rule)/\(namespace)/database/\(name)"
         return alert

@@ -87,12 +87,12 @@ struct ScanPlan: Sendable {
             for namespace in Set(entry.uses.map(\.key.namespace)).sorted() {
                 guard let use = entry.uses.first(where: { $0.key.namespace == namespace }) else { continue }
                 let subject: String = "image `\(use.image)` of \(use.kind) `\(use.key)`"
-                let command: String = "hivemind image scan \(use.image) --namespace \(namespace)"
-                func add(_ rule: AlertRule, _ message: String, hint: String) {
+                let command: FixAction = FixAction(.imageScan, [use.image], namespace: namespace)
+                func add(_ rule: AlertRule, _ message: String, hint: Hint) {
                     let name: String = String(record.digest.dropFirst("sha256:".count).prefix(12))
                     let alert: Alert = Alert(
                         rule: rule.rawValue, kind: "image", namespace: namespace, name: name, message: message,
-                        hint: hint)
+                        advice: hint)
                     if !alerts.contains(where: { $0.id == alert.id }) { alerts.append(alert) }
                 }
                 if let found = record.result?.counts.text(from: settings?.alertOn ?? .high) {

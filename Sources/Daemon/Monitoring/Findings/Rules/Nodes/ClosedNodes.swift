@@ -45,7 +45,7 @@ package enum ClosedNodes {
             } else if task.spec.standalone != nil {
                 reason = Reason(
                     .nodeDrained, "is a standalone container, which stays on its node",
-                    hint: "to stop it, run: hivemind app stop \(task.app.argument)")
+                    advice: "to stop it, run: \(FixAction(.appStop, task.app))")
             } else if task.spec.isGlobal, !stays {
                 reason = Reason(.nodeDrained, "is about to stop")
             } else if isBound {
@@ -92,8 +92,10 @@ package enum ClosedNodes {
         guard let first = volumes.first, !hasPath else {
             return Reason(
                 .volumeElsewhere, "cannot move because it writes to a volume or path on node `\(node)`",
-                hint: "to stop it, run: hivemind app stop \(task.app.argument); if all nodes share "
-                    + "its host paths, deploy it with the label `\(ServiceSpec.sharedHostPathsLabel)=true`")
+                advice: """
+                    to stop it, run: \(FixAction(.appStop, task.app)); if all nodes share its host paths, deploy it \
+                    with the label `\(ServiceSpec.sharedHostPathsLabel)=true`
+                    """)
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
         let move = FixAction(
