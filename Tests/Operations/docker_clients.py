@@ -5,15 +5,29 @@ import contextlib
 import http.client
 import json
 import os
+import re
+import shlex
 import socket
 import threading
 import urllib.parse
 from pathlib import Path
 
-from nodes import DEADLINE, needs
+from nodes import CHECKOUT, DEADLINE, needs
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind"
 DOCKER = CACHE / "docker-clients/bin/docker"
+
+
+def write_buildx_plugin(path):
+    """Wraps buildx to report its pinned version. conda-forge's reports v0.0.0+unknown, which Compose rejects."""
+    version = re.findall(r"/docker-buildx[-_]([\d.]+)", (CHECKOUT / "packaging/pins.txt").read_text())[0]
+    metadata = json.dumps({"SchemaVersion": "0.1.0", "Vendor": "Docker Inc.", "Version": f"v{version}"})
+    path.write_text(
+        "#!/bin/sh\n"
+        f'[ "$1" != docker-cli-plugin-metadata ] || exec echo {shlex.quote(metadata)}\n'
+        f'exec {shlex.quote(str(CACHE / "docker-buildx"))} "$@"\n'
+    )
+    path.chmod(0o755)
 
 
 def docker_node(node):
@@ -24,7 +38,7 @@ def docker_node(node):
     plugins = node.directory / ".docker/cli-plugins"
     plugins.mkdir(parents=True)
     (plugins / "docker-compose").symlink_to(DOCKER.with_name("docker-compose"))
-    (plugins / "docker-buildx").symlink_to(CACHE / "docker-buildx")
+    write_buildx_plugin(plugins / "docker-buildx")
     return node
 
 
