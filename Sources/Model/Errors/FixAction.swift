@@ -39,7 +39,8 @@ public struct FixAction: Hashable, Codable, Sendable {
         action = kind.rawValue
         self.arguments = arguments
         self.options = Dictionary(options) { $1 }
-        self.namespace = namespace == ObjectKey.defaultNamespace ? nil : namespace
+        // Without the flag, a context or HIVEMIND_NAMESPACE would aim the command at another object of that name.
+        self.namespace = namespace == ObjectKey.defaultNamespace && !kind.replacesData ? nil : namespace
         self.label = label ?? (kind.label.hasSuffix(" ") ? kind.label + (arguments.first ?? "") : kind.label)
         // `options` has only the last value of a repeated flag.
         self.needsInput = needsInput || self.options.count < options.count ? true : nil
@@ -47,8 +48,8 @@ public struct FixAction: Hashable, Codable, Sendable {
         var words: [String] = kind == .clusterRecover ? ["sudo", "hivemind"] : ["hivemind"]
         words += action.split(separator: ".").map(String.init)
         words += arguments.map(\.shellWord)
-        if let named: String = self.namespace { words += ["--namespace", named.shellWord] }
         for (name, value) in options { words += value.isEmpty ? ["--\(name)"] : ["--\(name)", value.shellWord] }
+        if let named: String = self.namespace { words += ["--namespace", named.shellWord] }
         command = words.joined(separator: " ")
     }
 }
@@ -95,6 +96,8 @@ extension FixAction {
         case volumeMove = "volume.move"
         case volumeRestore = "volume.restore"
         case volumeStandby = "volume.standby"
+
+        fileprivate var replacesData: Bool { [.databaseRestore, .volumeFailover, .volumeRestore].contains(self) }
 
         /// A label that ends with a space gets the first argument.
         fileprivate var label: String {

@@ -202,7 +202,11 @@ extension Applier {
         let uses = try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }
         guard let app = uses.first?.app else { return try refusal(ofTaking: kind, key) }
         let apps = Set(uses.map(\.app.name)).sorted().prefix(5).map { "`\($0)`" }.joined(separator: ", ")
-        let remove: FixAction = FixAction(.appUpdate, app, options: [("\(kind.rawValue)-rm", key.name)])
+        let services: [Row] = try db.rows(
+            "SELECT 1 FROM services WHERE namespace = ? AND app = ? AND removed = 0", [app.namespace, app.name])
+        let service: FixAction.Options = services.count > 1 ? [("service", "SERVICE")] : []
+        let remove: FixAction = FixAction(
+            .appUpdate, app, options: service + [("\(kind.rawValue)-rm", key.name)], needsInput: !service.isEmpty)
         return Problem(
             .conflict, "\(kind.rawValue) `\(key)` is used by app \(apps)",
             advice: "remove it from the app first: \(remove)")

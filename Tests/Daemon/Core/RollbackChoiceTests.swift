@@ -64,7 +64,7 @@ import Testing
         let problem = #expect(throws: Problem.self) {
             try RollbackChoice.choose(nil, among: all, of: ObjectKey(namespace: "red", name: "web"))
         }
-        expectEqual(problem?.hint?.contains("rollback web --namespace red --to N"), true)
+        expectEqual(problem?.hint?.contains("rollback web --to N --namespace red"), true)
     }
 
     @Test(arguments: [["one", "two", "three!"], ["one", "two", "three!", "four!"]])

@@ -110,7 +110,8 @@ import Testing
             try apply(.recordVolumeData(RecordVolumeData(volume: lost, version: version, finding: finding)))
         }
         let views = try state.read { try StandbyGroup(of: key, $0).views($0, clocks: [:], now: clock.wall) }
-        expectEqual(views[0].alert?.actions?.map(\.command), ["hivemind volume restore b --from latest"])
+        expectEqual(
+            views[0].alert?.actions?.map(\.command), ["hivemind volume restore b --from latest --namespace default"])
     }
 
     @Test func `a group that is too large gets no standbys, and a tenant gets a share of them`() throws {

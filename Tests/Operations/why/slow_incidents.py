@@ -82,7 +82,7 @@ class DeadNode(NodeTest):
         found = first.json("doctor", code=1)["findings"]
         self.assertEqual([row["object"]["name"] for row in found], [dead.name, "odd"])
         self.assertEqual([action["action"] for action in found[0]["actions"]], ["node.rm"])
-        self.assertNotIn("actions", found[1], "removing the node does not help an app that it could not run")
+        self.assertEqual([action["action"] for action in found[1]["actions"]], ["node.add"], "removing does not help")
 
         def began():
             return [message["alert"] for message in messages if message["event"] == "alert.began"]
@@ -120,7 +120,7 @@ class DeadNode(NodeTest):
         first.cli("app", "rm", "web", "pinned", "shard", "--yes", timeout=PROMPT)
         self.assertEqual(first.cli("app", "ls", "-o", "name").stdout.split(), ["kept"])
         _, problem = first.http("DELETE", "/v1/volumes/kept")
-        self.assertEqual([action["action"] for action in problem["actions"]], ["volume.restore"])
+        self.assertEqual([action["action"] for action in problem["actions"]], ["volume.restore"] * 2)
 
         connect(self.nodes, dead, True)
         eventually(lambda: [task["ready"] for task in first.json("ps")["items"]] == [True], "the restarted app", 120)
@@ -141,5 +141,5 @@ class DeadNodeWithBackup(NodeTest):
         def steps():
             return [line.strip() for line in first.cli("doctor", code=1, timeout=PROMPT).stdout.splitlines()[3:5]]
 
-        expected = ["hivemind volume restore kept --from latest", f"hivemind node rm {dead.name}"]
+        expected = ["hivemind volume restore kept --from latest --namespace default", f"hivemind node rm {dead.name}"]
         eventually(lambda: self.assertEqual(steps(), expected) or True, "the steps of the recovery")

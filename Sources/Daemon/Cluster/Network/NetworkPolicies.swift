@@ -70,6 +70,8 @@ package struct NetworkPolicies: Sendable {
     package func setNetworkDefault(
         _ namespace: String, to rule: NetworkDefaultRequest.Default, isBound: Bool
     ) async throws -> UInt64 {
+        // The previous release isolates no namespaces.
+        if rule == .private { try await backend.core.require(.level9) }
         let (level, policies): (FeatureLevel, [NetworkPolicyRow]) = try await backend.state.read {
             (try $0.meta().level, try $0.networkPolicies(namespace: namespace))
         }

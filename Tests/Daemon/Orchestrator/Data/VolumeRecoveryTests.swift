@@ -65,7 +65,7 @@ import Testing
         ground.now = ground.now + 17_000
         let alert = try #require(try Self.alerts(ground).first)
         #expect(alert.rule == "volume_lost" && alert.message.contains("`node-1`") && alert.message.contains("17s old"))
-        expectEqual(alert.hint?.hasSuffix("hivemind volume restore data --from latest"), true)
+        expectEqual(alert.hint?.hasSuffix("hivemind volume restore data --from latest --namespace default"), true)
 
         let keys = ObjectKey(name: "keys")
         #expect(try !ground.state.read { try $0.isBackupCredential(keys, on: "n2") })

@@ -222,11 +222,12 @@ struct RegularBackup: ParsableArguments {
         }
         let byData: [DataID?: [VolumeBackupFile]] = Dictionary(grouping: view.files, by: \.dataId)
         let ids: [DataID] = byData.keys.compactMap { $0 }.sorted { $0.raw < $1.raw }
-        let own: DataID? = try await ids.isEmpty ? nil : VolumeName.view(name, client)?.value.dataId
-        for id in ids where id != own {
+        let volume: VolumeView? = try await ids.isEmpty ? nil : VolumeName.view(name, client)?.value
+        // These backups may be all that is left of a lost volume.
+        for id in ids where id != volume?.dataId && volume?.lost == nil {
             output.note(
                 "note: the deleted or replaced data \(id) has \(plural(byData[id]?.count ?? 0, "backup")), and no "
-                    + "expiry; to delete: hivemind volume backup \(name) --delete-data \(id)\(client.namespaceFlag)"
+                    + "expiry; to delete: hivemind volume backup \(name) --delete-data \(id)"
                     + ObjectKey.flag(namespace: view.namespace))
         }
         for fault in view.faults ?? [] {

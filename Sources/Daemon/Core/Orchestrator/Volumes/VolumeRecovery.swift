@@ -34,7 +34,7 @@ public enum VolumeRecovery {
         }
         // A restore would also overwrite the newer copy.
         if let copied: Timestamp = standby?.at, !backups.contains(where: { $0.at > copied }) {
-            return Reason(.volumeElsewhere, "\(fact); its standby has its newest data", advice: failover)
+            return Reason(.volumeElsewhere, "\(fact); its standby has the newest copy", advice: failover)
         }
         // The directories of a node that is up can be read.
         let lostNode: String? = lost.fault == nil ? lost.nodeName : nil
