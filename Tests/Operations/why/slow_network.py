@@ -223,6 +223,7 @@ class Teams(Apps):
     def deploy_all(cls):
         cls.first.cli("cluster", "set", "--down-after", "10s")
         cls.deploy("vault", SERVER, "--constraint", "node.hostname==node3", "--namespace", "bank")
+        cls.first.cli("network", "policy", "default", "allow", "--namespace", "bank")
         for name, host in (("guest", "vault.bank"), ("lost", "cache.shop")):
             flags = ("--env", f"URL=http://{host}", "--constraint", "node.hostname==node2", "--namespace", "team")
             cls.deploy(name, CALLER, *flags)
