@@ -35,7 +35,7 @@ extension BlackBox {
         }
 
         /// An image of BusyBox that has the tree at /data.
-        private static func importImage(into cluster: TestDevCluster) async throws {
+        private static func importImage(into cluster: TestDevCluster, cli: String = Repository.binary) async throws {
             let root = try cluster.directory.subdirectory("root").path
             try await sh(
                 """
@@ -43,7 +43,8 @@ extension BlackBox {
                 for name in sh sleep cat ls grep touch; do ln -s busybox bin/$name; done
                 tar --format=pax --xattrs --xattrs-include='*' -cf ../root.tar .
                 """, in: root)
-            try await cluster.nodes[0].cli("image", "import", cluster.directory.file("root.tar"), image).checked()
+            let archive = cluster.directory.file("root.tar")
+            try await Shell.run([cli, "image", "import", archive, image, "--socket", cluster.nodes[0].socket]).checked()
         }
 
         @Test func `copies keep files whole, and mounts keep what is written`() async throws {
@@ -148,7 +149,7 @@ extension BlackBox {
             let released = try await Released.program("0.2.0")
             try await withDevCluster("oldfiles", nodes: 1, program: released) { cluster in
                 let (node, work) = (cluster.nodes[0], try cluster.directory.subdirectory("shop"))
-                try await Self.importImage(into: cluster)
+                try await Self.importImage(into: cluster, cli: released)
                 try work.write(
                     """
                     services:
