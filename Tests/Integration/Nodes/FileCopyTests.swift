@@ -147,7 +147,8 @@ extension BlackBox {
         @Test(.enabled(if: Released.hasPrograms, "\(Released.needsPrograms)"))
         func `an upgrade from 0.2.0 restarts no service`() async throws {
             let released = try await Released.program("0.2.0")
-            try await withDevCluster("oldfiles", nodes: 1, program: released) { cluster in
+            // A single node would mount the directories directly.
+            try await withDevCluster("oldfiles", nodes: 2, program: released) { cluster in
                 let (node, work) = (cluster.nodes[0], try cluster.directory.subdirectory("shop"))
                 try await Self.importImage(into: cluster, cli: released)
                 try work.write(
@@ -162,8 +163,13 @@ extension BlackBox {
                     """, to: "compose.yaml")
                 try await Self.sh("mkdir media conf; echo 1 | tee media/a >conf/a", in: work.path)
                 try await Shell.run([released, "up", work.path, "--socket", node.socket]).checked()
-                try await cluster.stop(node)
-                try await cluster.start(node)
+                for each in cluster.nodes { try await cluster.stop(each) }
+                try await Shell.run([Repository.binary, "cluster", "recover", "--yes", "--data-dir", node.dataDir])
+                    .checked()
+                for each in cluster.nodes { try await cluster.start(each) }
+                try await eventually("both nodes are back") {
+                    try await cluster.states(seenBy: node, isCurrent: true).values.filter { $0 == "ready" }.count == 2
+                }
                 try await eventually("the level rises") {
                     try await node.ask("/v1/cluster")["feature_level"].int == FeatureLevel.newest.rawValue
                 }
