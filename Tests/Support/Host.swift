@@ -54,7 +54,9 @@ public enum Host {
         guard let stat = try? String(contentsOfFile: "/proc/\(pid)/stat", encoding: .utf8),
             let name = stat.lastIndex(of: ")")
         else { return false }
-        return !stat[name...].dropFirst(2).hasPrefix("Z")
+        // The main thread can be a zombie while another thread still holds the files and their locks.
+        let threads = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task")) ?? []
+        return !stat[name...].dropFirst(2).hasPrefix("Z") || threads.count > 1
     }
 
     /// The whole of a file the kernel makes up as it is read; Foundation stops after the first page of a long one.
