@@ -70,3 +70,11 @@ class OpenTraffic(NodeTest):
         new.cli(*restore_command(new, target, recovery_code(self.real)))
         eventually(lambda: all(self.traffic(new)), "open traffic")
         self.close_all(new)
+
+
+class MixedVersions(NodeTest):
+    def test_a_namespace_cannot_become_private_while_a_node_runs_the_previous_release(self):
+        first, old = self.real_cluster(2, programs=released("0.5.0")).nodes
+        first.programs = PROGRAMS
+        first.restart().settled()
+        self.assertIn(old.name, first.cli("network", "policy", "default", "private", code=7).stderr)
