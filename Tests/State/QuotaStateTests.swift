@@ -31,7 +31,7 @@ import Testing
 
     private func use(_ fixture: F) throws -> NamespaceUse { try fixture.state.read { try $0.use(of: "default") } }
 
-    @Test func `a quota is set, set anew and taken away`() throws {
+    @Test func `a quota is set, replaced and removed`() throws {
         let fixture = try F()
         try fixture.rise()
         try expectEqual(fixture.apply(Self.quota(NamespaceQuota(tasks: 1))).outcome, .done(.created))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What to do about a problem: a text, and the actions whose commands it prints.
+/// Advice for a problem. It has a text, and the actions whose commands appear in that text.
 ///
 /// Write it as a literal: `"restore it: \(FixAction(.volumeRestore, key))"`. Types that are stored or sent keep the two
 /// parts as `hint` and `actions`, and offer them together as `advice`.

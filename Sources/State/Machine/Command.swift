@@ -416,7 +416,7 @@ public struct TaskReport: Hashable, Codable, Sendable {
     public var incident: TaskIncident?
     /// `TaskReload.index`, once its container has those files.
     public var reloaded: UInt64?
-    /// When its last process ended by itself, by the clock of its node; kept for jobs.
+    /// The time at which the task's last process exited, by its node's clock. Only jobs keep it.
     public var exitedAt: Timestamp?
     /// `StandaloneSpec.run` as the node knows it; nil for other tasks.
     public var run: Int?

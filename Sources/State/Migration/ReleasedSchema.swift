@@ -3,7 +3,7 @@
 /// The SQL of the released feature levels. It never changes: a new state runs the same steps as an old one, so that both
 /// have the same tables.
 enum ReleasedSchema {
-    /// What a feature level adds to the one before.
+    /// The schema changes of one feature level.
     struct Step: Sendable {
         let level: Int
         let statements: String

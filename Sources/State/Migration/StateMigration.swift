@@ -43,7 +43,7 @@ public enum StateMigration {
         }
     }
 
-    /// What the file would become, in memory. The file stays as it is.
+    /// Converts a copy of the file in memory, and leaves the file unchanged.
     public static func preview(file: String) throws -> StateMachine {
         let copy: StateMachine = try StateMachine(path: nil)
         _ = try copy.install(file: file)

@@ -38,7 +38,7 @@ extension Row {
 }
 
 extension Reason {
-    /// What every table keeps of a reason at every feature level.
+    /// The fields of a reason that every table stores at every feature level.
     var plain: Reason { Reason(code, message, hint: hint) }
 
     /// Whether a row without the columns of a cause already has this reason.

@@ -136,7 +136,7 @@ import Testing
         #expect(try goals().isEmpty)
     }
 
-    @Test func `what stands in front is believed until somebody says otherwise`() throws {
+    @Test func `the trusted proxies are set and reset`() throws {
         let fixture = try StateFixture()
         let fronts = WebFronts(trustedIps: [try #require(IPSubnet("10.0.0.0/8"))])
         try fixture.rise()

@@ -141,13 +141,13 @@ public struct ClusterView: Hashable, Codable, Sendable {
     public var nodes: Int
     /// A node that says nothing for so long is down, for example `5s`. Nil from a daemon that does not say so.
     @OrNull public var downAfter: String?
-    /// What all nodes know: see `FeatureLevel`.
+    /// The feature level that all nodes support.
     @OrNull public var featureLevel: Int?
     /// Of the programs, by name of the node; absent while all are of one version.
     public var versions: [String: String]?
     /// UDP, at which nodes take what containers of others say.
     @OrNull public var overlayPort: Int?
-    /// Of what containers of different nodes say: `wireguard` or `none`.
+    /// The encryption of container traffic between nodes: `wireguard` or `none`.
     public var encryption: String?
     /// The cluster domain. This and the next fields are absent without one.
     public var domain: String?

@@ -105,7 +105,7 @@ package struct JoinWelcome: Codable, Sendable {
     package var member: MemberID
     package var subnet: IPv4Subnet
     package var ranges: AddressRanges
-    /// Of the overlay; nil is the standard one.
+    /// Nil means the default port.
     package var overlayPort: UInt16?
     /// Nodes encrypt what containers say to those of others. Nil: they do not.
     package var isEncrypted: Bool?

@@ -59,7 +59,7 @@ package struct PreflightAnswer: Codable, Sendable {
 
     package var findings: [JoinFinding]
     package var ranges: AddressRanges
-    /// Of the overlay; nil is the standard one.
+    /// Nil means the default port.
     package var overlayPort: UInt16?
     /// UDP, of what nodes encrypt for one another; nil: they do not.
     var encryptionPort: UInt16?

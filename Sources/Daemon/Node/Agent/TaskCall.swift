@@ -10,7 +10,7 @@ package enum TaskCall: NodeCall {
     case hiddenDevices
     /// A signal for a container of a task there.
     case signal(SignalCall)
-    /// What these tasks use there, measured for a second.
+    /// Measures the resource usage of these tasks for one second.
     case usage(Set<TaskID>)
     case processes(TaskID)
 
