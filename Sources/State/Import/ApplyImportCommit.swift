@@ -25,6 +25,9 @@ extension Applier {
         if let problem = try insertStagedRows(commit, &arrivals) { return problem }
         try keepOwnSecrets(arrivals)
         for app in arrivals.apps { if let problem = try finishImport(of: app) { return problem } }
+        if commit.isUndelete == true {
+            for app in arrivals.apps { if let problem = try missingFile(of: app) { return problem } }
+        }
         if commit.namespace != nil, commit.isUndelete != true {
             for app in arrivals.apps { if let problem = try confine(copy: app) { return problem } }
         }
@@ -193,6 +196,24 @@ extension Applier {
                 [address.description, app.namespace, app.name, service.name])
         }
         try happened(.app, app, "restored", detail: "from a cluster backup")
+        return nil
+    }
+
+    /// A deleted app returns with the secrets and configs that the cluster still had when the import was planned.
+    private func missingFile(of app: ObjectKey) throws -> Problem? {
+        let view: StateView = StateView(db: db)
+        for spec in try serviceRows(app).map(\.spec) {
+            for file in spec.fileKeys {
+                guard let version = spec.version(of: file) else { continue }
+                let key: ObjectKey = ObjectKey(namespace: app.namespace, name: file.name)
+                if file.kind == .secret, try view.secret(key, version: version) != nil { continue }
+                if file.kind == .config, try view.config(key, version: version) != nil { continue }
+                return Problem(
+                    .preconditionFailed,
+                    "\(file.kind.rawValue) `\(file.name)` was deleted during the restore: nothing was restored",
+                    hint: "run the restore again")
+            }
+        }
         return nil
     }
 

@@ -235,6 +235,23 @@ import Testing
         try expectEqual(passwords(of: Self.shop, in: new), ["new second", "new second", "new first"])
     }
 
+    @Test func `a deleted app does not return without a secret that is deleted during the staging`() throws {
+        let new = try cluster(), old = try oldCluster()
+        let scope = ImportDraft.Scope.undelete(apps: ["shop"], secrets: ["password"], namespace: "default")
+        func staged(_ id: String) throws -> Change {
+            let draft = try draft(of: old, scope, for: new)
+            _ = try new.state.read { try draft.yield(to: $0) }
+            return try stage(draft, in: new, id: id)
+        }
+        try done(.putSecret(PutSecret(secret: Self.password, sealedData: "own")), in: new)
+        let commit = try staged("r1")
+        try done(.deleteSecret(SecretChange(secret: Self.password)), in: new)
+        try expectEqual(new.refusal(commit)?.code, .preconditionFailed)
+        try expectEqual(count("apps", in: new), 0)
+        try done(try staged("r1"), in: new)
+        try expectEqual(passwords(of: Self.shop, in: new).first, "new second")
+    }
+
     @Test func `a schedule waits for the release of its namespace, and skips the times that have passed`() throws {
         let new = try cluster()
         try done(try stage(try draft(of: try oldCluster(), for: new), in: new), in: new)

@@ -35,7 +35,7 @@ struct StateImporter: Sendable {
         return try await withScratchDirectory { directory in
             let copy: StateMachine = try await offThread { try backend.state.copy(to: "\(directory)/live.sqlite") }
             defer { try? copy.close() }
-            return try await perform(in: directory, sealingWith: ClusterKey(), records: { _ in [] }) { step in
+            return try await perform(on: copy, in: directory, sealingWith: ClusterKey(), records: { _ in [] }) { step in
                 let change: Change = .importState(ImportState(id: id, step: step))
                 return try await offThread { try copy.rehearse(change, now: Clock.now()) }
             }
@@ -53,10 +53,19 @@ struct StateImporter: Sendable {
         guard let ownKey = try await backend.calls.clusterKey() else {
             throw Problem(.busy, "the leader does not have the cluster key yet", hint: "try again in a moment")
         }
-        return try await withScratchDirectory { directory in
-            try await perform(in: directory, sealingWith: ownKey, records: records) { step in
-                try await backend.writePrerequisite(.importState(ImportState(id: id, step: step)))
+        func attempt() async throws -> ImportReport {
+            try await withScratchDirectory { directory in
+                try await perform(on: backend.state, in: directory, sealingWith: ownKey, records: records) { step in
+                    try await backend.writePrerequisite(.importState(ImportState(id: id, step: step)))
+                }
             }
+        }
+        do {
+            return try await attempt()
+        } catch let problem as Problem where problem.code == .preconditionFailed {
+            // The secrets of a deleted database are removed shortly after its volumes, which may be after the plan.
+            try await backend.readBarrier(.linearizable)
+            return try await attempt()
         }
     }
 
@@ -75,12 +84,12 @@ struct StateImporter: Sendable {
     }
 
     private func perform(
-        in directory: String, sealingWith ownKey: ClusterKey,
+        on live: StateMachine, in directory: String, sealingWith ownKey: ClusterKey,
         records: @Sendable (ImportReport) throws -> [ChangeRecords.Item], write: Write
     ) async throws -> ImportReport {
         let plan: ImportPlan = try await offThread {
             try ImportPlan(
-                old: old.state, live: backend.state, scope: scope, id: id, home: backend.identity.id,
+                old: old.state, live: live, scope: scope, id: id, home: backend.identity.id,
                 path: "\(directory)/draft.sqlite", directories: directories, now: Clock.now())
         }
         defer { try? plan.draft.state.close() }
