@@ -4,6 +4,7 @@ import Expectations
 import FeatureAPI
 import HTTPAPI
 import Model
+import Store
 import Testing
 
 @testable import Builds
@@ -16,6 +17,22 @@ struct BuildTests {
             build, from: .archive("/c.tar"), caller: .root, namespace: "team", cacheKey: "key", deadline: 60_000)
         (request.memoryBytes, request.ceiling) = (memory, Resources(cpuMillis: 2_000, memoryBytes: 2 << 30))
         return request
+    }
+
+    @Test func `a build stays with its cache while that node only misses heartbeats`() throws {
+        func chosen(_ states: NodeRow.Liveness..., cached: NodeID?) throws -> [String] {
+            let nodes = zip(["a", "b", "c"], states).map { name, state in
+                var node = NodeRow(
+                    id: NodeID(name), name: name, member: 1, address: "10.0.0.1",
+                    subnet: AddressRanges.standard.firstSubnet, cpuMillis: 1, memoryBytes: 1, version: "")
+                (node.liveness, node.platform) = (state, .own)
+                return node
+            }
+            return try Builder.candidates(among: nodes, own: NodeID("a"), cached: cached).map(\.name)
+        }
+        try expectEqual(chosen(.ready, .suspect, .suspect, cached: NodeID("b")), ["b", "a"])
+        try expectEqual(chosen(.ready, .down, .ready, cached: NodeID("b")), ["a", "c"])
+        try expectEqual(chosen(.suspect, cached: nil), ["a"])
     }
 
     @Test func `a build takes what the quota has left, unless its memory is set`() throws {

@@ -52,16 +52,22 @@ extension Builder {
         }
     }
 
-    /// The node of the last builder with the same cache, this node, and then others, because a node may be full.
     private static func nodes(for terms: BuildTerms, own: NodeID, _ view: StateView) throws -> [NodeRow] {
-        let usable = try view.nodes().filter { node in
-            let canRun = node.liveness == .ready && node.availability == .active && node.taints.isEmpty
-            return canRun && (node.id == own || node.platform == NodePlatform.own)
-        }
         let jobs = try view.jobs(namespace: terms.namespace, name: BuildJob.name, limit: 100)
         let cached = jobs.lazy.filter { $0.spec.service.labels[BuildCache.label] == terms.cacheKey }
             .compactMap { try? view.tasks(app: $0.key).last?.node }.first
+        return try candidates(among: try view.nodes(), own: own, cached: cached)
+    }
+
+    /// The node of the last builder with the same cache, this node, and then others, because a node may be full.
+    static func candidates(among nodes: [NodeRow], own: NodeID, cached: NodeID?) throws -> [NodeRow] {
         func rank(_ node: NodeRow) -> Int { node.id == cached ? 0 : node.id == own ? 1 : 2 }
+        let usable: [NodeRow] = nodes.filter { node in
+            // The load of a build can delay its node's heartbeats. Any other node would start with an empty cache.
+            let isAlive: Bool = node.liveness == .ready || node.liveness == .suspect && rank(node) < 2
+            let canRun: Bool = isAlive && node.availability == .active && node.taints.isEmpty
+            return canRun && (node.id == own || node.platform == NodePlatform.own)
+        }
         let ranked = usable.sorted { (rank($0), $0.name) < (rank($1), $1.name) }
         guard !ranked.isEmpty else {
             throw Problem(
