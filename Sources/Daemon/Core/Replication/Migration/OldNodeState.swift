@@ -43,7 +43,7 @@ package struct OldNodeState {
     package func isAlone() throws -> Bool {
         let (nodes, meta): ([NodeRow], MetaRow) = try preview.read { (try $0.nodes(), try $0.meta()) }
         var configuration: ConfigurationPoint = meta.configuration
-        if hasLog, let logged = try LogInspector.inspect(try logDirectory()).recovered?.configurations.last,
+        if try hasLog(), let logged = try LogInspector.inspect(try logDirectory()).recovered?.configurations.last,
             logged.index > configuration.index
         {
             configuration = logged
@@ -86,7 +86,7 @@ package struct OldNodeState {
 
     /// Opens the log, which repairs what a crash left. Nil for a node that has none.
     package func openLog() throws -> LogFile? {
-        guard hasLog else { return nil }
+        guard try hasLog() else { return nil }
         return try LogFile(directory: try logDirectory(), minimumIndex: try preview.read { try $0.meta().appliedIndex })
     }
 
@@ -115,9 +115,9 @@ package struct OldNodeState {
         if try StateMigration.inspect(file: file) != nil { try StateMigration.migrateUntilSnapshot(file: file) }
     }
 
-    private var hasLog: Bool {
-        let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: path + "/log")) ?? []
-        return names.contains { $0.hasSuffix(".log") }
+    private func hasLog() throws -> Bool {
+        guard FileManager.default.fileExists(atPath: path + "/log") else { return false }
+        return try FileManager.default.contentsOfDirectory(atPath: path + "/log").contains { $0.hasSuffix(".log") }
     }
 
     private func logDirectory() throws -> POSIXLogDirectory { try POSIXLogDirectory(path: path + "/log") }
