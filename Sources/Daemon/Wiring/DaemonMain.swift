@@ -23,6 +23,7 @@ public enum DaemonMain {
     /// - Throws: `DaemonError` and errors of the rooms, each saying what to do.
     public static func run(_ configuration: DaemonConfiguration) async throws {
         try configuration.validate()
+        if let text = getenv("HIVEMIND_TEST_SPEEDUP") { Period.speedup = min(max(Int64(atoi(text)), 1), 100) }
         let log = makeLogger(configuration)
         raiseFileLimit()
         umask(0o027)

@@ -143,7 +143,7 @@ class Ending(NodeTest):
     def test_an_idle_builder_ends_and_leaves_no_process(self):
         nodes = self.real_cluster(1)
         node = nodes[0]
-        node.env["HIVEMIND_BUILDER_IDLE_SECONDS"] = "2"
+        node.env["HIVEMIND_TEST_SPEEDUP"] = "100"
         node.restart()
         (node.directory / "app").mkdir()
         (node.directory / "app/Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /")

@@ -8,7 +8,7 @@ package import Store
 /// Keeps this node's `NodeAddresses` record current: its addresses, its MTU and the private networks that work.
 package struct AddressRecorder: NodeLoop {
     /// Listing the interfaces is slow on a node with many containers.
-    private static let lookInterval: Duration = .seconds(10)
+    private static let lookInterval: Duration = Period.seconds(10)
     /// After a test that has found no private network.
     private static let searchInterval: Duration = .seconds(300)
     private static let testsPerRoundMax: Int = 8

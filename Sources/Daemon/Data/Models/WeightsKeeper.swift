@@ -19,7 +19,7 @@ package struct WeightsKeeper: NodeLoop {
     private static let tokenPause = Duration.seconds(5)
     /// Of a copy that breaks off, as the other node may start again.
     private static let copiesMax = 5
-    private static let copyPause = Duration.seconds(10)
+    private static let copyPause: Duration = Period.seconds(10)
 
     package let node: NodeID
     package let core: CoreOwner

@@ -31,7 +31,7 @@ package struct AlertWatcher: Controller {
     package typealias Exemption = @Sendable (Alert, StateView) throws -> Bool
 
     package static let name: String = "alerts"
-    package static let interval = Duration.seconds(5)
+    package static let interval: Duration = Period.seconds(5)
 
     package let node: NodeID
     package let core: CoreOwner

@@ -18,7 +18,7 @@ extension ContainerdRuntime: LogTailing {}
 /// Gives a neighbour what the tasks of this node wrote last, a little at a time, and clears away what is kept here for others.
 package struct LogCopying: NodeLoop {
     /// Between two looks: what is written after the last one is lost with the node.
-    package static let interval = Duration.seconds(10)
+    package static let interval: Duration = Period.seconds(10)
     private static let looksBeforeClearing = 6
     private static let tasksMax = 256
     /// For each look.

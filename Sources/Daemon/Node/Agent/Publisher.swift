@@ -10,7 +10,7 @@ internal import Synchronization
 /// Tables that arrive while one is being programmed replace each other: only the newest counts.
 package final class Publisher: Service {
     /// Ports that another program has are tried again so often.
-    static let retryInterval = Duration.seconds(10)
+    static let retryInterval: Duration = Period.seconds(10)
 
     private let networking: any Networking
     private let names: any NameService

@@ -10,7 +10,7 @@ package import Store
 /// The records are often added hours after the domain was set, and by then the pause between two orders is long.
 package struct DomainRecordWatcher: Controller {
     package static let name: String = "domain_records"
-    private static let interval: Duration = .seconds(15)
+    private static let interval: Duration = Period.seconds(15)
     /// Limits the retries of one term, because certificate authorities limit failed orders.
     private static let addressesMax: Int = 64
 

@@ -12,7 +12,7 @@ struct DeclarationStatus: Sendable {
     /// By app and the hash of the step.
     static let failures: RecordType<ObjectPart, Reason> = RecordType(
         "declaration_failure", coding: .snakeCase)
-    private static let retryMilliseconds: Int64 = 60_000
+    private static let retryMilliseconds: Int64 = Period.milliseconds(60_000)
 
     /// An item has no step while it waits for its retry.
     private(set) var items: [AutomationPlan.Item] = []

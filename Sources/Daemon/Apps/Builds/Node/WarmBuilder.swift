@@ -22,9 +22,7 @@ final class WarmBuilder: Sendable {
         var note: String?
     }
 
-    /// Tests shorten it.
-    private static let idleLimit: Duration = .seconds(
-        getenv("HIVEMIND_BUILDER_IDLE_SECONDS").map { Int(atoi($0)) } ?? 300)
+    private static let idleLimit: Duration = Period.seconds(300)
 
     /// The path of its cache.
     let cache: String

@@ -15,7 +15,7 @@ internal import WebRouting
 /// Scales services by their usage. The key is a namespace, because its services share the queries to all nodes.
 package struct Autoscaler: Controller {
     package static let name: String = "autoscaler"
-    static let interval = Duration.seconds(10)
+    static let interval: Duration = Period.seconds(10)
     /// Five minutes.
     private static let looksPerNews = 30
 

@@ -14,7 +14,7 @@ package import Store
 /// Judges canaries by their responses to web requests.
 package struct CanaryWatcher: Controller {
     package static let name: String = "canary"
-    static let interval = Duration.seconds(30)
+    static let interval: Duration = Period.seconds(30)
     /// The latest ones, of both releases together.
     static let requestsMax = 5_000
 

@@ -6,7 +6,7 @@ internal import Store
 /// disk that comes later has them tried again.
 extension Rollout {
     /// Longer after each try, as many as are kept.
-    static let mountRetryMilliseconds: Int64 = 30_000
+    static let mountRetryMilliseconds: Int64 = Period.milliseconds(30_000)
 
     /// Ends those whose turn it is, so that others take their place.
     /// - Returns: when the next one is due; nil for none.

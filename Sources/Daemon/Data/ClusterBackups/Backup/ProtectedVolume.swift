@@ -16,7 +16,7 @@ struct ProtectedVolume: Sendable {
     }
 
     /// A new volume waits this long for its first backup, so that its app has written its first files.
-    static let firstDelayMilliseconds: Int64 = 30_000
+    static let firstDelayMilliseconds: Int64 = Period.milliseconds(30_000)
 
     var key: ObjectKey
     /// Nil for a deleted volume that still has a rule.

@@ -70,7 +70,7 @@ final class StateBackupMaker: Controller {
             return .after(.zero)
         }
         // The first backup of a requested run follows its volumes, unless these take long.
-        if status.backups.isEmpty, let start = status.requestedAt, now - start < StateBackupPlan.retryMilliseconds {
+        if status.backups.isEmpty, let start = status.requestedAt, now - start < 60_000 {
             return .after(.seconds(5))
         }
         let zone: String = try ZoneFile.rule(named: setup.rule.zone).description

@@ -14,8 +14,8 @@ enum StateBackupPlan {
     }
 
     /// The changes of this time share one backup.
-    static let changeDelayMilliseconds: Int64 = 45_000
-    static let retryMilliseconds: Int64 = 60_000
+    static let changeDelayMilliseconds: Int64 = Period.milliseconds(45_000)
+    static let retryMilliseconds: Int64 = Period.milliseconds(60_000)
     private static let patienceMilliseconds: Int64 = 900_000
 
     /// The next step of a cluster with a schedule.

@@ -11,7 +11,7 @@ package import Store
 /// Prunes ended sessions and expired replay records.
 package struct SessionKeeper: Controller {
     package static let name: String = "oidc_sessions"
-    private static let interval: Duration = .seconds(30)
+    private static let interval: Duration = Period.seconds(30)
 
     private let backend: NodeBackend
 

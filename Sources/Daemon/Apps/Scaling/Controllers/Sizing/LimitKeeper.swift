@@ -24,7 +24,7 @@ package struct LimitKeeper: NodeLoop {
         var retryAt: Int64
     }
 
-    private static let retryMilliseconds: Int64 = 10_000
+    private static let retryMilliseconds: Int64 = Period.milliseconds(10_000)
 
     private let backend: NodeBackend
     private let runtime: ContainerdRuntime

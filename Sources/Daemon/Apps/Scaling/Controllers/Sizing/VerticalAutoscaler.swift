@@ -13,7 +13,7 @@ package import Telemetry
 /// Resizes the services that have a rule.
 package struct VerticalAutoscaler: Controller {
     package static let name: String = "vertical_autoscaler"
-    private static let intervalMilliseconds: Int64 = 10_000
+    private static let intervalMilliseconds: Int64 = Period.milliseconds(10_000)
     /// An obstacle that comes and goes is reported at most this often.
     private static let obstacleMilliseconds: Int64 = 60_000
 
