@@ -29,13 +29,17 @@ class EveryFeature(FrontsTest):
     def test_all_front_ends_store_refuse_and_roll_back_the_same(self):
         self.nodes = self.keep(databases.DatabaseCluster())
         self.nodes[0].cli("image", "import", busybox_image(self.nodes[0].directory / "base.tar", "base:1"))
-        self.compare(Up, API, WebUI, Git, FromHub)
+        # `WebUI` sends the requests of `API`, each after its plan.
+        self.compare(Up, WebUI, Git, FromHub)
 
 
 class BadInput(FrontsTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(Cluster(3, "--min-healthy", "2s"))
+
     def setUp(self):
-        self.nodes = self.keep(Cluster(3, "--min-healthy", "2s"))
-        self.one = self.nodes.followers()[0]
+        self.one = self.nodes.settled().followers()[0]
         self.states = {}
         for word in ("second", "first"):
             API(self, self.one).deploy(self.project(word))

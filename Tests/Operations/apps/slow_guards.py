@@ -53,7 +53,9 @@ class Guards(FrontsTest):
         return self.node.api("GET", PATH)["services"][0]["spec"]
 
     def walk(self, front):
-        self.run_cases(front, compose(), PROJECT)
+        # These two upload the project like `API`, so one rejection and one loss show that the results reach them.
+        cases = [PROJECT[0], PROJECT[-1]] if isinstance(front, WebUI | FromHub) else PROJECT
+        self.run_cases(front, compose(), cases)
         self.node.http("DELETE", f"{PATH}/source")
         self.remove_project()
         spec = self.run_cases(front, lone("one"), LONE)

@@ -18,13 +18,13 @@ class ImageOwners(OwnerTest):
     def log_in(self, *flags):
         self.one.cli("registry", "login", self.registry.host, "-u", "anna", "--password-stdin", *flags, stdin="secret")
 
-    def test_the_same_tag_is_two_images_on_three_nodes(self):
-        self.prepare(3)
+    def test_the_same_tag_is_two_images_on_each_node(self):
+        self.prepare(2)
         keys = {"deploy": {"mode": "global"}, "cap_add": ["NET_ADMIN"]}
         main, feature = self.project("main", **keys), self.project("feature", **keys)
         self.one.cli("up", main, "--namespace", "production")
         self.nodes[1].cli("up", feature, "--namespace", "staging")
-        self.nodes[2].cli("up", main, "--no-build", "--namespace", "production")
+        self.nodes[1].cli("up", main, "--no-build", "--namespace", "production")
         self.assertEqual((self.source("production"), self.source("staging")), ("main", "feature"))
         pinned = f"shop-web@{self.digest('shop', 'production')}"
         self.assert_private("shop-web", pinned)

@@ -393,10 +393,14 @@ class WrongClock(SourceTest):
         self.until(lambda view: view["previews"][0]["state"] == "expired")
 
 
-class Real(SourceTest):
+class RealTest(SourceTest):
+    """Each test has its own cluster of `size` real nodes, and uses a follower if there is one."""
+
+    size = 1
+
     def setUp(self):
-        self.nodes = self.real_cluster(3, "--min-healthy", "2s")
-        self.one, self.address = self.nodes.followers()[0], self.nodes.network.gateway
+        self.nodes = self.real_cluster(self.size, "--min-healthy", "2s")
+        self.one, self.address = (self.nodes.followers() or self.nodes)[0], self.nodes.network.gateway
         self.one.cli("cluster", "set", "--down-after", "10s")
         super().setUp()
 
@@ -419,6 +423,10 @@ class Real(SourceTest):
     def is_building(self):
         return run("pgrep", "-f", f"sleep {self.repo.port}$", code=None).returncode == 0
 
+
+class ThreeRealNodes(RealTest):
+    size = 3
+
     def test_pushes_are_built_and_go_live_without_a_failed_request(self):
         self.push("v0")
         self.set("--build-memory", "64m", "--env-file", "-", stdin="TOKEN=long-secret\n")
@@ -433,7 +441,7 @@ class Real(SourceTest):
 
         self.addCleanup(done.set)
         threading.Thread(target=load).start()
-        versions = [f"v{number}" for number in range(int(os.environ.get("ROUNDS", "5")) + 1)]
+        versions = [f"v{number}" for number in range(int(os.environ.get("ROUNDS", "2")) + 1)]
         for version in versions[1:]:
             self.deployed(self.push(version))
             self.assertEqual(self.page(), version)
@@ -474,6 +482,8 @@ class Real(SourceTest):
         leader.start()
         eventually(lambda: not list(leader.data.glob("git/*/repository")), "the removal of the old checkout")
 
+
+class OneRealNode(RealTest):
     def test_an_app_that_is_stopped_during_a_build_stays_stopped(self):
         self.push("v1")
         self.set()

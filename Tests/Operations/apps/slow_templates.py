@@ -6,7 +6,7 @@ import json
 
 from app_templates import WIKI, TemplateTest
 from git_servers import Repository
-from nodes import Node, eventually
+from nodes import Cluster, Node, eventually
 
 STACK = """\
 services:
@@ -159,9 +159,13 @@ class Sources(TemplateTest):
 
 
 class Containers(TemplateTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "0s", real=True))
+        cls.one = cls.nodes[0]
+
     def test_containers_get_the_generated_values_that_no_reply_shows(self):
-        cluster = self.real_cluster(1, "--min-healthy", "0s")
-        self.one, image = cluster[0], cluster.import_image()
+        image = self.nodes.import_image()
         check = '    healthcheck: {test: [CMD-SHELL, "test $SERVICE_PASSWORD_DB = $$PASSWORD"], interval: 1s}\n'
         self.add("team", self.folder("team", {"wiki.yaml": WIKI + check}))
         deploy = ["template", "deploy", "wiki", "--name", "notes", "-e", f"IMAGE={image}"]
@@ -183,8 +187,7 @@ class Containers(TemplateTest):
         self.assertIn(password, shell("web", "echo $DATABASE_URL"))
 
     def test_a_file_follows_the_template_until_the_app_changes_it(self):
-        cluster = self.real_cluster(1, "--min-healthy", "0s")
-        self.one, image = cluster[0], cluster.import_image("sleeper")
+        image = self.nodes.import_image("sleeper")
 
         def deploy(content):
             files = [
@@ -192,7 +195,7 @@ class Containers(TemplateTest):
                 for name, text in {"rows": "", "settings": content, "theme": content}.items()
             ]
             web = {"image": image, "user": "1000", "stop_grace_period": "1s", "volumes": files}
-            self.add("team", self.folder("team", {"files.yaml": json.dumps({"services": {"web": web}})}))
+            self.add("own", self.folder("own", {"files.yaml": json.dumps({"services": {"web": web}})}))
             return self.one.cli("template", "deploy", "files", "--name", "files")
 
         def shell(script):

@@ -6,13 +6,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 from builds import BuildTest
 from git_servers import compose
-from nodes import eventually, run
+from nodes import Cluster, eventually, run
 from uploads import archive, settled, upload
 
 
 class UploadedBuilds(BuildTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(Cluster(2, "--min-healthy", "100ms", real=True))
+
     def setUp(self):
-        self.nodes = self.real_cluster(2, "--min-healthy", "100ms")
         super().setUp()
         self.node, self.tar = self.nodes.followers()[0], self.repo.directory / "shop.tar"
         self.limits = f"role=operator; namespace={self.team}"
