@@ -297,7 +297,7 @@ class Forms(IsolatedPageTest):
 
 class Certificate(NodeTest):
     def test_it_is_issued_when_the_dns_record_appears_and_then_renewed(self):
-        cluster = self.real_cluster(1)
+        cluster = self.real_cluster(1, env={"HIVEMIND_TEST_SPEEDUP": "5"})
         acme = self.enterContext(CertificateServer(cluster, certificateValidityPeriod=75))
         site, node = DomainCluster(cluster, acme), cluster[0]
 

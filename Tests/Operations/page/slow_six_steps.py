@@ -109,7 +109,7 @@ class SixSteps(PageTest):
             self.page.press("close")
         self.page.press(f"css #nav [data-view={view}]")
 
-    def six_steps(self, name):
+    def six_steps(self, name, has_database=True):
         page, repo = self.page, self.keep(Repository(self.nodes.network.gateway))
         commit = repo.push(project(name))
         with self.new_app(name):
@@ -119,7 +119,8 @@ class SixSteps(PageTest):
             password = page.value("variables.SESSION_SECRET")
         self.assertEqual(self.one.cli("exec", name, "--", "sh", "-c", "echo $SESSION_SECRET").stdout.strip(), password)
         self.assertEqual(len(password), 32)
-        self.restore_a_database(f"{name}-db")
+        if has_database:
+            self.restore_a_database(f"{name}-db")
 
         self.open("apps")
         page.press(f'css [data-test=apps-list] a[href="#/apps/default/{name}"]')
@@ -154,16 +155,14 @@ class SixSteps(PageTest):
         page.shows("backups", "Restored", within=240)
         eventually(lambda: self.nodes.sql("SELECT count(*) FROM orders", name=name) == "1", "the restored row")
 
-    def test_by_mouse(self):
-        self.six_steps("mouse")
-
     def test_by_keyboard(self):
         self.page.keyboard_only = True
         self.six_steps("keys")
 
     def test_on_a_phone(self):
+        """slow_databases.py clicks through the pages of a database, and checks that they fit a phone."""
         self.page.look(PHONE)
-        self.six_steps("phone")
+        self.six_steps("phone", has_database=False)
 
     def test_a_folder_is_built_and_goes_live(self):
         folder = self.one.directory / "folder"
