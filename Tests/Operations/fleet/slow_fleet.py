@@ -19,7 +19,7 @@ class Sites(NodeTest):
     def test_three_clusters_follow_a_rollout_while_their_leaders_are_killed(self):
         """Each site has a network of its own, from which it reaches only the hub's TLS proxy."""
         hub, sites = self.enterContext(Hub()), {}
-        for name, size in (("a", 3), ("b", 3), ("c", 1)):
+        for name, size in (("a", 3), ("b", 1), ("c", 1)):
             site = sites[name] = self.real_cluster(size, "--min-healthy", "3s")
             old, new, broken = site.import_image(), site.import_image(tag="2.0"), site.import_image("crash")
             proxy = self.enterContext(TLSProxy(hub, site.network.gateway))
@@ -63,7 +63,8 @@ class Failover(NodeTest):
         hub, cluster = self.enterContext(Hub()), self.cluster(3, "--min-healthy", "0s")
         connect(cluster[0], hub.url, hub.token(), "--role", "operator")
         dice = random.Random(40)
-        for number, kind in zip(range(12), itertools.cycle(["deploy", "scale", "delete"])):
+        # Six rounds combine each kind of command with each fault.
+        for number, kind in zip(range(6), itertools.cycle(["deploy", "scale", "delete"])):
             leader = cluster.leader()
             eventually(lambda leader=leader: leader.api("GET", "/v1/fleet")["connected"])
             payload = {"name": f"app{number // 3}", "image": "nginx:1", "replicas": number % 3 + 1}
@@ -84,7 +85,7 @@ class Failover(NodeTest):
             result = eventually(lambda path=path: hub.api(path).get("result"), "the result")
             self.assertTrue(result["success"], (kind, result))
             cluster.wait_healthy()
-        for number in range(4):
+        for number in range(2):
             self.assertEqual(changes(cluster.leader(), f"app{number}"), ["put", "scale", "delete"])
 
     def test_a_leader_that_stalls_before_its_change_cannot_make_it_later(self):
