@@ -174,6 +174,13 @@ class Images(NodeTest):
         (context / "Dockerfile").write_text("FROM scratch\nCOPY absent /\n")
         self.assertIn("absent", docker(self.one, "build", context, code=1).stderr)
 
+        # This base has no history, and its registry does not exist.
+        bare = "127.0.0.1:5000/bare:1"
+        docker(self.one, "load", "-i", busybox_image(self.one.directory / "bare.tar", bare))
+        (context / "Dockerfile").write_text(f"FROM {bare}\nENV A=1\nCOPY Dockerfile /\nUSER 7\n")
+        docker(self.one, "build", "-t", "made:2", context)
+        self.assertEqual(self.engine.get("/images/made:2/json")["Config"]["User"], "7")
+
         escaping = io.BytesIO()
         with tarfile.open(fileobj=escaping, mode="w") as tar:
             tar.addfile(tarfile.TarInfo("../../escaped"))
@@ -195,14 +202,6 @@ class Images(NodeTest):
         docker(self.one.restart(), "build", "-t", "made:1", home / "context")
         self.assertEqual(self.engine.get("/images/made:1/json")["Config"]["User"], "7")
         self.assertEqual(self.one.api("GET", "/v1/jobs")["items"], [])
-
-    def test_build_on_an_image_without_history(self):
-        context, base = self.one.directory / "context", "127.0.0.1:5000/bare:1"
-        context.mkdir()
-        docker(self.one, "load", "-i", busybox_image(self.one.directory / "bare.tar", base))
-        (context / "Dockerfile").write_text(f"FROM {base}\nENV A=1\nCOPY Dockerfile /\nUSER 7\n")
-        docker(self.one, "build", "-t", "made:1", context)
-        self.assertEqual(self.engine.get("/images/made:1/json")["Config"]["User"], "7")
 
     def test_login_push_and_pull(self):
         home, name = self.one.directory, "127.0.0.1:5000/team/app:1"

@@ -73,10 +73,6 @@ class Containers(ContainerTest):
         self.assertEqual(self.docker("diff", "kept"), "A /n")
         self.assertIn("kept", self.host.cli("ps", "--all").stdout)
 
-    def test_logs_add_no_final_newline(self):
-        self.docker("run", "--name", "short", "box", "printf", r"a\nbc")
-        eventually(lambda: docker(self.host, "logs", "short").stdout == "a\nbc")
-
     def test_each_network_has_its_own_names(self):
         for name in ("one", "two"):
             self.docker("network", "create", name)

@@ -451,7 +451,8 @@ class HooksAndFailures(RealNode):
         second = self.start("upgrade", "shop", self.path, "--set", "slow=true")
         eventually(self.running_jobs, "the hook")
         second.kill()
-        self.helm("rollback", "shop")
+        second.wait()
+        self.assertIn("stopping the unfinished upgrade", self.helm("rollback", "shop").stderr)
         self.assertEqual((self.names("configs"), self.states()[-2:]), (["old.key"], ["failed", "deployed"]))
         self.assertEqual(self.running_jobs(), [])
 

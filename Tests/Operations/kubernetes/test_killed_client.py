@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A Helm operation or an import whose client is killed finishes, or changes nothing."""
 
-import signal
 import subprocess
 import time
 
@@ -157,18 +156,3 @@ class KilledClient(HelmTest):
         text = self.manifests("one") + job("root", "true", "securityContext: {privileged: true}")
         self.first.cli("import", "kube", "-", "-n", self.space, *team, stdin=text, code=5)
         self.assertIsNone(self.word())
-
-    def test_hook_that_hangs(self):
-        """A simulated job never ends."""
-        chart(self.path, {"a.yaml": data("ConfigMap", "old", "x")})
-        self.helm("install", "shop", self.path)
-        chart(self.path, {"a.yaml": data("ConfigMap", "new", "x") + job("slow", "sleep 600", hook="post-upgrade")})
-        process = self.start("helm", "upgrade", "shop", self.path)
-        self.assertTrue(any("runs as job" in line for line in process.stdout))
-        self.assertIn("another operation is in progress", self.helm("upgrade", "shop", self.path, code=7).stderr)
-        process.send_signal(signal.SIGINT)
-        self.assertEqual((process.wait(DEADLINE), self.names("configs")), (130, ["old.key"]))
-
-        self.kill("runs as job", "helm", "upgrade", "shop", self.path)
-        self.assertIn("stopping the unfinished upgrade", self.helm("rollback", "shop").stderr)
-        self.assertEqual((self.settled_states()[-2:], self.names("configs")), (["failed", "deployed"], ["old.key"]))
