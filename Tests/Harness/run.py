@@ -88,7 +88,7 @@ def tests_of(name):
 
 def is_selected(test, arguments):
     owners = (test, getattr(test, test._testMethodName))
-    if os.environ.get("HOPS_TEST_SERVER") and not all(getattr(owner, "through_server", True) for owner in owners):
+    if os.environ.get("HOPS_TEST_SERVER") and not any(getattr(owner, "through_server", False) for owner in owners):
         return False
     return re.search(arguments.filter, test.id()) and not test.id().startswith(tuple(arguments.skip))
 

@@ -61,7 +61,6 @@ class ClusterTest(HopsTest):
     """Each test has its own `namespace` on a shared `cluster`. Its apps and volumes are deleted afterwards."""
 
     nodes = 1
-    through_server = False
 
     def setUp(self):
         super().setUp()

@@ -23,8 +23,6 @@ def files_with(store, value):
 
 
 class KillTest(HopsTest):
-    through_server = False
-
     def create(self):
         features = "--features=id,at:date,v:int"
         self.hops("fg", "create", "g", "--primary-key=id", "--event-time=at", features, "--online")

@@ -4,7 +4,7 @@
 import random
 import time
 
-from support import wait_until
+from support import through_server, wait_until
 
 
 class OnlineContract:
@@ -38,6 +38,7 @@ class OnlineContract:
         self.assertEqual(offline, newest)
         self.assertEqual(self.json("fg", "materialize", "g")["rows"], 0)
 
+    @through_server
     def test_deleted_rows_are_not_served(self):
         self.create()
         self.insert("g", [{"id": key, "at": at, "v": f"{at}"} for key in "abcd" for at in (1, 2)])
@@ -71,6 +72,7 @@ class OnlineContract:
         self.insert("g", [{"id": "new", "at": now - 3600, "v": "a"}, {"id": "old", "at": now - 86401, "v": "b"}])
         self.assertEqual(self.get("new", "old"), ["a", None])
 
+    @through_server
     def test_a_new_ttl_applies_to_the_stored_rows(self):
         self.create("--ttl=1h")
         self.insert("g", [{"id": "a", "at": int(time.time()) - 86400, "v": "a"}])
@@ -96,6 +98,7 @@ class OnlineContract:
         self.insert("g", [{"id": "c", "at": now * 10**6 + n, "v": f"{n}"} for n in range(300)])
         wait_until(lambda: self.get(*"abc") == ["0", "0", "299"], "the rows are valid", pause=0.5)
 
+    @through_server
     def test_a_new_copy_of_a_source_replaces_all_rows(self):
         path = self.offered_folder() / "t.csv"
         path.write_text("id,at,v\na,5,first\nb,5,first\n")

@@ -51,8 +51,6 @@ class Handler(BaseHTTPRequestHandler):
 class ServiceTest(HopsTest):
     """Runs `hops` without a cluster, so it never finds this machine's own daemon."""
 
-    through_server = False
-
     def setUp(self):
         super().setUp()
         self.env["HIVEMIND_SOCKET"] = str(self.directory / "no-daemon.sock")

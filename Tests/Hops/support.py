@@ -31,17 +31,21 @@ def wait_until(condition, what, seconds=60, pause=0.05):
     return result
 
 
-def local_only(test):
-    """Marks a test that limits, kills or configures the process that has the store, or edits its open files."""
-    test.through_server = False
+def through_server(test):
+    """Marks a test of a file test_*.py that runs a second time, with its store behind `hops serve`.
+
+    A server runs the same handlers as a local command. Mark one test for each operation, and the tests that depend on
+    uploads, downloads, or a process that keeps the store open.
+    """
+    test.through_server = True
     return test
 
 
 class HopsTest(unittest.TestCase):
     """Each test has its own `directory`, which is also HOME and the working directory, and its own `store`."""
 
-    # With HOPS_TEST_SERVER=1, tests reach their store through `hops serve`, and those that set this to False do not run.
-    through_server = bool(os.environ.get("HOPS_TEST_SERVER"))
+    # With HOPS_TEST_SERVER=1, only the tests marked `through_server` run.
+    is_remote = bool(os.environ.get("HOPS_TEST_SERVER"))
     # A command that runs `hops`, such as nsenter.
     launcher = ()
 
@@ -55,7 +59,7 @@ class HopsTest(unittest.TestCase):
             # Idle threads of NumPy spin, and take CPU time from other tests.
             "OPENBLAS_NUM_THREADS": "1",
         }
-        if self.through_server:
+        if self.is_remote:
             self.env["HOPS_HOST"] = self.serve(env={"HOPS_FILE_ROOT": str(self.directory / "offered")}).url
             del self.env["HOPS_STORE"]
 

@@ -46,8 +46,6 @@ EVERY_TYPE = pa.table(
 
 
 class ClientTest(HopsTest):
-    through_server = False
-
     def setUp(self):
         super().setUp()
         self.enterContext(mock.patch.dict(os.environ, self.env | {"HOPS_PROGRAM": str(HOPS)}, clear=True))

@@ -26,8 +26,6 @@ assert deployment.predict(inputs=[request])["predictions"] == classifier.predict
 
 
 class InstalledTest(HopsTest):
-    through_server = False
-
     def run_program(self, *command, **environment):
         environment = self.env | {"XDG_CACHE_HOME": str(CACHE.parent)} | environment
         options = {"cwd": self.directory, "env": environment, "timeout": 3000}

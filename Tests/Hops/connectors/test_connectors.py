@@ -4,7 +4,7 @@
 import json
 import socket
 
-from support import HopsTest, local_only
+from support import HopsTest, through_server
 
 SALES = "id,at,zip,amount\n1,2024-01-01T10:00:00Z,007,1.50\n2,2024-01-02 10:00:00,0150,2.25\n3,2024-01-03,9,3\n"
 
@@ -16,7 +16,7 @@ class Files(HopsTest):
         self.write("data/sales.csv", SALES)
         (self.directory / "offered").mkdir()
         (self.directory / "offered/default").symlink_to("../data")
-        path = "." if self.through_server else "data"
+        path = "." if self.is_remote else "data"
         self.hops("conn", "create", "file", "my-data", "--path", path, "--description", "Exports")
 
     def external(self, name, *options):
@@ -25,6 +25,7 @@ class Files(HopsTest):
     def preview(self, *options):
         return self.json("connector", "preview", "my-data", *options)
 
+    @through_server
     def test_files_and_folders_are_tables(self):
         for zip_code in ("007", "9"):
             (self.directory / f"data/parts/zip={zip_code}").mkdir(parents=True)
@@ -85,6 +86,7 @@ class Files(HopsTest):
         self.assertIn("cannot be a feature", self.fails(*create, "--query=SELECT 1 AS id, 1 + 1", code=2))
         self.assertEqual(self.json("fg", "list"), [])
 
+    @through_server
     def test_a_query_reads_only_the_files_of_its_connector(self):
         other = self.write("other.csv", "word\nprivate\n")
         for query in [
@@ -100,8 +102,6 @@ class Files(HopsTest):
 
 
 class FilesOnAServer(HopsTest):
-    through_server = False
-
     def test_a_project_reads_only_its_own_files(self):
         for project in ("one", "one-more"):
             (self.directory / "offered" / project).mkdir(parents=True)
@@ -126,6 +126,7 @@ class FilesOnAServer(HopsTest):
 
 
 class Settings(HopsTest):
+    @through_server
     def test_credentials_are_stored_apart_and_never_shown(self):
         url = "jdbc:postgresql://127.0.0.1:1/shop"
         s3 = ["--bucket=b", "--endpoint=http://127.0.0.1:1", "--access-key=hunter2id"]
@@ -160,7 +161,6 @@ class Settings(HopsTest):
         self.assertIn("BigQuery", self.fails("connector", "create", "bigquery", "b", "--dataset=x", code=2))
         self.assertIn("Snowflake", self.fails("connector", "create", "jdbc", "s", "--url=jdbc:snowflake://x", code=2))
 
-    @local_only
     def test_a_server_that_does_not_answer_is_an_error(self):
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         self.hops("connector", "create", "s3", "s3", "--bucket=b", f"--endpoint=http://127.0.0.1:{port}")

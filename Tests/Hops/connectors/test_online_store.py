@@ -4,7 +4,7 @@
 import socket
 
 import online_contract
-from support import HopsTest, local_only
+from support import HopsTest
 
 
 class SQLite(online_contract.OnlineContract, HopsTest):
@@ -35,7 +35,6 @@ class SQLite(online_contract.OnlineContract, HopsTest):
         self.assertEqual(self.rows("both"), [{"id": 1, "a": 1, "b": 2}])
         self.assertIn("not online", self.fails("fg", "materialize-online", "both", code=2))
 
-    @local_only
     def test_an_insert_survives_an_online_store_that_does_not_answer(self):
         self.create()
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]

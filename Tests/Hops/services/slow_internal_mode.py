@@ -36,7 +36,6 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 class DetectionTest(ServiceTest):
     launcher = ("unshare", "--net", "--mount", sys.executable, "-c", ISOLATED)
-    through_server = False
 
     def test_status_ends_within_three_seconds_when_everything_hangs(self):
         self.write("hosts", "127.0.0.1 localhost opensearch mysqld kafka\n")

@@ -31,8 +31,6 @@ CREATE PROCEDURE twice() BEGIN SELECT 1 AS a; SELECT 2 AS b; END //
 
 
 class MariaDBTest(ServiceTest):
-    through_server = False
-
     @classmethod
     def setUpClass(cls):
         cls.server = cls.enterClassContext(servers.MariaDB())

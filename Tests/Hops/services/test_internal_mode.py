@@ -14,8 +14,6 @@ def result(kind, items):
 
 
 class DiscoveryTest(ServiceTest):
-    through_server = False
-
     def test_status_reports_each_service_while_others_hang(self):
         self.env |= {
             "HOPS_PROMETHEUS_URL": self.stand_in({"/-/ready": "ready"}).url,

@@ -14,8 +14,6 @@ ONE_ERROR = r"\Aerror: .*{}.*\n(hint: .*\n)?\Z"
 
 
 class KafkaTest(ServiceTest):
-    through_server = False
-
     def setUp(self):
         super().setUp()
         self.kafka = brokers.Cluster()

@@ -52,8 +52,6 @@ class OnlineTablesTest(OnlineTables, ServiceTest):
 
 
 class OtherServersTest(ServiceTest):
-    through_server = False
-
     def test_servers_that_are_absent_slow_or_not_mysql(self):
         cases = [
             (self.closed_port(), "1m", 3, "cannot reach MySQL"),

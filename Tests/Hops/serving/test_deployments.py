@@ -33,8 +33,6 @@ class Compare:
 
 
 class DeploymentTest(HopsTest):
-    through_server = False
-
     def deploy(self, *arguments):
         deployment = self.json("deployment", "create", *arguments)
         self.addCleanup(self.run_hops, "deployment", "delete", deployment["name"])

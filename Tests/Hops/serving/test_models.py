@@ -7,7 +7,7 @@ import os
 import random
 import resource
 
-from support import HopsTest, local_only, wait_until
+from support import HopsTest, through_server, wait_until
 
 
 def tree(directory):
@@ -15,6 +15,7 @@ def tree(directory):
 
 
 class ModelTest(HopsTest):
+    @through_server
     def test_a_model_comes_back_with_its_files_and_metadata(self):
         (self.directory / "model/a b").mkdir(parents=True)
         self.write("model/weights.bin", random.Random(1).randbytes(200_000))
@@ -43,6 +44,7 @@ class ModelTest(HopsTest):
         self.hops("model", "download", "Fraud-v_1", "--output", "x/y", "--with-program")
         self.assertEqual(tree(self.directory / "x/y"), files | {"train.py": b"print('train')"})
 
+    @through_server
     def test_the_first_row_of_a_csv_file_is_an_input_example(self):
         example = self.write("example.csv", "zip;price\r\n007;1,5\r\n8;2\r\n")
         model = self.json("model", "register", "m", self.write("m.pkl", "x"), "--input-example", example)
@@ -68,6 +70,7 @@ class ModelTest(HopsTest):
         self.fails("model", "info", "m", "--version", 1, code=6)
         self.assertEqual(len(list((self.store / "models").iterdir())), 3)
 
+    @through_server
     def test_an_alias_names_a_version_and_a_number_is_not_used_again(self):
         register = ("model", "register", "m", self.write("m.pkl", "x"))
         for _ in range(2):
@@ -87,6 +90,7 @@ class ModelTest(HopsTest):
         self.fails(*register, "--version", 2, code=7)
         self.assertEqual(self.json(*register)["version"], 3)
 
+    @through_server
     def test_a_model_always_has_the_statistics_of_one_dataset(self):
         self.hops("fg", "create", "g", "--primary-key=id", "--features=id:int,city")
         self.insert("g", [{"id": 1, "city": "Oslo"}])
@@ -122,6 +126,7 @@ class ModelTest(HopsTest):
                 self.fails("model", "register", *case)
         self.assertEqual(self.json("model", "list"), [])
 
+    @through_server
     def test_a_damaged_file_is_not_delivered(self):
         self.write("m.pkl", "model")
         self.hops("model", "register", "m", "m.pkl")
@@ -129,7 +134,6 @@ class ModelTest(HopsTest):
         self.assertIn("digest", self.fails("model", "download", "m", "--output", "out"))
         self.assertFalse((self.directory / "out").exists())
 
-    @local_only
     def test_a_large_file_is_streamed_and_an_interrupted_copy_leaves_nothing(self):
         with open(self.directory / "large.bin", "wb") as file:
             file.truncate(4 << 30)

@@ -42,8 +42,6 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 
 class SandboxTest(HopsTest):
-    through_server = False
-
     def start_server(self, *flags, **variables):
         """Later commands go to this server, which has a password in a file and in its environment."""
         self.key = self.write("write.key", PASSWORD)

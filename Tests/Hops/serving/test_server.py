@@ -21,8 +21,6 @@ GROUP = {"name": "g", "primaryKey": ["id"], "features": [{"name": "id", "type": 
 
 
 class ServerTest(HopsTest):
-    through_server = False
-
     def use(self, *arguments, **options):
         self.server = self.serve(*arguments, **options)
         self.env.pop("HOPS_STORE", None)

@@ -16,8 +16,6 @@ KEY = "read-key-0123456789"
 
 
 class WebUITests(HopsTest):
-    through_server = False
-
     def fill_store(self):
         generator = random.Random(1)
         features = "id:bigint,city:string,amount:double,fraud:boolean"

@@ -11,7 +11,7 @@ import sqlite3
 import struct
 from pathlib import Path
 
-from support import HopsTest, local_only, wait_until
+from support import HopsTest, wait_until
 
 from store.changes import ChangeTest
 
@@ -80,7 +80,6 @@ class Widening(ChangeTest):
         self.assertEqual(self.json("fv", "get", "w", "--entry=id=1")["impute_mean_n_"], 1)
 
 
-@local_only
 class Formats(HopsTest):
     def format(self, command="PRAGMA user_version"):
         with contextlib.closing(sqlite3.connect(self.store / "catalog.sqlite")) as catalog:
@@ -104,7 +103,6 @@ class Formats(HopsTest):
 
 
 class NewTTL(ChangeTest):
-    @local_only
     def test_a_dataset_keeps_the_ttl_of_its_time(self):
         self.hops("fg", "create", "labels", "--primary-key=id", "--event-time=at", "--features=id:int,at:bigint")
         self.insert("labels", {"id": 1, "at": self.at + 3600})
@@ -164,7 +162,6 @@ class ConcurrentWrites(ChangeTest):
         self.assertEqual([insert.wait() for insert in inserts], [0] * 4)
         self.assertEqual(self.rows("g")[0], self.row(1, **values))
 
-    @local_only
     def test_an_insert_keeps_a_feature_that_is_added_while_it_runs(self):
         self.insert("g", {"id": 1, "at": self.at, "n": 7})
         lock = os.open(next(self.store.rglob("online-only.lock")), os.O_RDONLY)

@@ -3,10 +3,13 @@
 
 import json
 
+from support import through_server
+
 from store.changes import ChangeTest
 
 
 class Changes(ChangeTest):
+    @through_server
     def test_a_type_widens_and_a_new_feature_is_filled(self):
         self.hops("fg", "update", "g", "--widen=n:bigint", "--add-features=city")
         self.insert("g", self.row(3, n=2**40))

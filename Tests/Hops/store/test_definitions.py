@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`hops plan`, `hops apply` and `hops fg update`."""
 
-from support import HopsTest
+from support import HopsTest, through_server
 
 FILE = """\
 groups:
@@ -37,6 +37,7 @@ class Definitions(HopsTest):
         reply = self.json(verb, "-f", self.write("features.yaml", text))
         return {change["name"]: change["action"] for change in reply["changes"] if change["action"] != "unchanged"}
 
+    @through_server
     def test_a_file_is_applied_once_and_a_feature_needs_no_new_version(self):
         created = dict.fromkeys(["users", "orders", "twice", "sales", "people"], "create")
         self.assertEqual((self.run_file("plan", FILE), self.json("fg", "list")), (created, []))
@@ -109,8 +110,6 @@ class Definitions(HopsTest):
 
 
 class Permissions(HopsTest):
-    through_server = False
-
     def test_a_read_key_can_plan_but_cannot_change_anything_or_run_code(self):
         self.hops("fg", "create", "g", "--primary-key=id")
         key = "read-key-0123456789"

@@ -3,13 +3,14 @@
 
 import kills
 from kills import SECRET, files_with
-from support import HopsTest
+from support import HopsTest, through_server
 
 
 class Delete(HopsTest):
     def delete(self, *arguments):
         return self.json("fg", "delete-rows", "g", *arguments, "--yes")
 
+    @through_server
     def test_a_deleted_key_stays_in_the_history_and_can_return(self):
         self.hops("fg", "create", "g", "--primary-key=a,b", "--features=a:int,b,v:int")
         rows = [{"a": a, "b": b, "v": 1} for a in (1, 2) for b in "xy"]
@@ -37,6 +38,7 @@ class Delete(HopsTest):
         self.assertEqual(self.json("fg", "info", "g")["numRows"], 2)
         self.assertEqual(self.json("td", "read", "view", 1), rows)
 
+    @through_server
     def test_an_erasure_leaves_the_key_only_in_the_datasets_that_it_lists(self):
         self.hops("fg", "create", "g", "--primary-key=id", "--features=id,mail,v:int", "--online")
         self.hops("fv", "create", "view", "--feature-group=g")

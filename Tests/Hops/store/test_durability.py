@@ -12,8 +12,6 @@ from support import HopsTest, wait_until
 
 
 class Durability(HopsTest):
-    through_server = False
-
     def create(self, features="id:int,v", *arguments):
         self.hops("fg", "create", "g", "--primary-key", "id", "--features", features, "--online", *arguments)
         self.hops("fv", "create", "view", "--feature-group", "g")

@@ -8,7 +8,7 @@ import resource
 import sqlite3
 from pathlib import Path
 
-from support import CHECKOUT, HopsTest, local_only, wait_until
+from support import CHECKOUT, HopsTest, through_server, wait_until
 
 
 class Groups(HopsTest):
@@ -28,6 +28,7 @@ class Groups(HopsTest):
         ]
         self.assertEqual(self.hops("--version"), f"hops {version}\n")
 
+    @through_server
     def test_options_projects_and_tables(self):
         self.create()
         self.assertEqual(json.loads(self.hops("--json", "fg", "list"))[0]["name"], "g")
@@ -42,6 +43,7 @@ class Groups(HopsTest):
         self.hops("fg", "delete", "g")
         self.assertEqual(list(self.store.glob("groups/*")), [])
 
+    @through_server
     def test_values_stay_exact(self):
         self.create("id:bigint,d:decimal(38,20),f:float,n:double,b:binary,t:timestamp,s:struct<a:array<int>>,v")
         row = {"id": 2**63 - 1, "f": 0.1, "n": "NaN", "b": "a\\x00\\xFF", "s": {"a": [1, None]}, "v": "=1';\n.quit\0"}
@@ -53,7 +55,6 @@ class Groups(HopsTest):
         self.hops("fg", "insert", "g", "--file", self.write("one.csv", "id,v\n1,007\n"))
         self.assertEqual(self.rows("g")[0]["v"], "007")
 
-    @local_only
     def test_the_later_commit_and_the_newest_event_win(self):
         self.create("id:int,t:date,v", "--event-time", "t", "--online")
         for rows in [[(1, 2, "a"), (1, 2, "b"), (2, 1, "c")], [(1, 1, "d"), (2, 1, "e")], [(2, 1, "f")]]:
@@ -66,6 +67,7 @@ class Groups(HopsTest):
         self.assertEqual(self.online(), ["b", "f", "g"])
         self.assertEqual([row["v"] for row in self.rows("g")], ["d", "b", "f"])
 
+    @through_server
     def test_concurrent_writers_generate_new_keys(self):
         self.create("id:string,v:decimal(4,2)", "--embedding", "e:4:cosine")
         for writer in [self.start("fg", "insert", "g", "--generate", 2000) for _ in range(3)]:
@@ -74,7 +76,6 @@ class Groups(HopsTest):
         self.assertEqual(len({row["id"] for row in self.rows("g")}), 6000)
         self.assertEqual(len(self.online()), 6000)
 
-    @local_only
     def test_a_failed_insert_changes_nothing(self):
         self.create("id:int,v", "--embedding", "e:2")
         for row, text in [({"id": 1.5}, "row 2"), ({}, "row 2"), ({"id": 2, "e": [1]}, "row 2"), ({"x": 1}, "`x`")]:
@@ -86,7 +87,6 @@ class Groups(HopsTest):
         self.assertIn("disk", self.fails("fg", "insert", "g", "--generate", 100_000, preexec_fn=small_files))
         self.assertEqual(self.rows("g"), [])
 
-    @local_only
     def test_a_killed_insert_ends_its_engine_and_shows_as_failed(self):
         self.create()
         writer = self.start("fg", "insert", "g", "--generate", 10**9)
@@ -105,7 +105,6 @@ class Groups(HopsTest):
         self.assertEqual(self.rows("g"), [{"id": 1, "v": None}])
         self.assertEqual(list(self.store.glob("scratch/*")), [])
 
-    @local_only
     def test_a_newer_format_and_a_lost_catalog_are_rejected(self):
         self.create()
         self.sql("catalog.sqlite", "PRAGMA user_version = 4")

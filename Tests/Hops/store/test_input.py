@@ -8,7 +8,7 @@ import random
 
 import pyarrow as pa
 import pyarrow.parquet as pq
-from support import HopsTest
+from support import HopsTest, through_server
 
 FEATURES = "id:bigint,zip:string,price:double,day:date,seen:timestamp,paid:boolean"
 CLEAN = """id,zip,price,day,seen,paid
@@ -68,6 +68,7 @@ class Input(HopsTest):
             self.rejects(self.create(FEATURES), text.encode(encoding), "not UTF-8", "--encoding")
             self.assertEqual(self.load(FEATURES, text.encode(encoding), "--encoding", encoding), ROWS)
 
+    @through_server
     def test_options_settle_what_is_ambiguous(self):
         group = self.create("id:int,x:double,d:date,s")
         self.rejects(group, 'id,x\n1,7\n2,"1,234"\n', "row 3, column `x`", "--decimal")
@@ -138,6 +139,7 @@ class Input(HopsTest):
         for rows in [("a,5", "b,5", "Total Recall,7"), ("a,1", "b,1", "Total,2", *shops)]:
             self.assertEqual(len(self.load(features, table(*rows))), len(rows))
 
+    @through_server
     def test_guesses_are_reported(self):
         group = self.create("id:int,x:int,s,other")
         result = self.run_hops("fg", "insert", group, stdin="Title\nid,x,s\n1,NA,NA\n")

@@ -4,7 +4,7 @@
 import datetime
 
 import numpy as np
-from support import HopsTest
+from support import HopsTest, through_server
 
 
 class Statistics(HopsTest):
@@ -62,6 +62,7 @@ class Statistics(HopsTest):
         self.assertNotIn("mean", stats["f"])
         self.assertIn("9999-01-01 00:00:00", self.hops("fg", "stats", "g"))
 
+    @through_server
     def test_the_table_follows_inserts(self):
         self.create("id:int,s")
         self.insert("g", [{"id": 1, "s": "a\x1b"}, {"id": 2}])
@@ -79,6 +80,7 @@ class Statistics(HopsTest):
         self.assertEqual({name: item["count"] for name, item in self.stats("--features", "S").items()}, {"s": 3})
         self.assertIn("`x`", self.fails("fg", "stats", "g", "--features", "x", code=2))
 
+    @through_server
     def test_lineage_and_the_refusal_to_delete_a_source(self):
         self.create("id:int,x:int")
         self.hops("fg", "create", "h", "--primary-key", "id", "--features", "id:int,y:int")
@@ -131,6 +133,7 @@ class Search(HopsTest):
             self.assertIn(text, self.fails("fg", "search", "g", *arguments, code=2))
         self.assertIn("row 2, column `a`", self.fails("fg", "insert", "g", stdin='id,a\n1,"[1,2]"\n', code=2))
 
+    @through_server
     def test_it_finds_the_rows_that_the_online_store_serves(self):
         options = ["--features", "id:int,t:timestamp", "--event-time", "t", "--ttl", "1d", "--embedding", "e:2:cosine"]
         self.hops("fg", "create", "g", "--primary-key", "id", *options)

@@ -9,8 +9,6 @@ from support import BUILD, CHECKOUT, HopsTest
 
 
 class PackageTest(HopsTest):
-    through_server = False
-
     def sh(self, script, *arguments, **environment):
         command = ["sh", "-ec", script, "sh", *arguments]
         options = {"cwd": self.directory, "env": os.environ | environment, "timeout": 900}

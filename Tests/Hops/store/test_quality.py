@@ -8,7 +8,7 @@ import resource
 
 import pyarrow as pa
 import pyarrow.parquet as pq
-from support import HopsTest, local_only
+from support import HopsTest, through_server
 
 
 class Quality(HopsTest):
@@ -109,7 +109,6 @@ class Quality(HopsTest):
             self.fails("connector", "preview", "files", "--table=split.parquet"), "split.parquet.*\nhint: "
         )
 
-    @local_only
     def test_the_time_for_statistics_is_linear_in_the_columns(self):
         seconds = []
         for width in (25, 200):
@@ -120,6 +119,7 @@ class Quality(HopsTest):
             seconds.append(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - start)
         self.assertLess(seconds[1], 12 * seconds[0])
 
+    @through_server
     def test_drift_compares_new_rows_with_the_training_dataset(self):
         generator = random.Random(3)
 

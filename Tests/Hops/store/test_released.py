@@ -5,13 +5,12 @@ import json
 import shlex
 import sys
 
-from support import CHECKOUT, HopsTest, local_only
+from support import CHECKOUT, HopsTest
 
 sys.path.append(str(CHECKOUT / "Tests/Released"))
 from recordings import lacking, unpacked  # noqa: E402
 
 
-@local_only
 class ReleasedStores(HopsTest):
     def test_a_store_answers_as_before_and_takes_new_rows(self):
         for folder in unpacked("hops", self.directory):

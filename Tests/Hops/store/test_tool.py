@@ -10,8 +10,6 @@ from support import HopsTest
 
 
 class Tool(HopsTest):
-    through_server = False
-
     def test_init_asks_before_it_adds_the_permission(self):
         settings = self.directory / ".claude/settings.local.json"
         self.assertEqual(self.json("init")["permissionStatus"], "skipped")

@@ -12,7 +12,6 @@ class ManySeeds(test_consistency.Consistency):
 
 
 class InValkey(test_consistency.Consistency):
-    through_server = False
     seeds = (10, 11)
     steps = 6
 

@@ -95,7 +95,7 @@ class Consistency(HopsTest):
     steps = 2
 
     def test_training_and_serving_agree(self):
-        self.server = self.env.get("HOPS_HOST") or self.serve("--no-python-sandbox").url
+        self.server = self.serve("--no-python-sandbox").url
         for seed in self.seeds:
             with self.subTest(seed=seed):
                 self.env["HOPS_PROJECT"] = f"seed{seed}"

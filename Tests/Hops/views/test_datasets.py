@@ -6,6 +6,7 @@ import shutil
 from pathlib import Path
 
 import pandas as pd
+from support import through_server
 from tables import START, TableTest
 
 COMPUTE, READ = ("td", "compute", "v", 1), ("td", "read", "v", 1)
@@ -26,6 +27,7 @@ class Datasets(TableTest):
     def create_view(self, *options):
         self.hops("fv", "create", "v", "--feature-group", "events", "--labels", "y", *options)
 
+    @through_server
     def test_random_splits_follow_the_seed_and_survive_later_writes(self):
         self.create_view()
         self.load("events", self.events[:10])

@@ -3,7 +3,7 @@
 
 from pathlib import Path
 
-from support import HopsTest, wait_until
+from support import HopsTest, through_server, wait_until
 
 ROWS = [
     {"id": 1, "x": 1.0, "n": 4, "word": "a", "at": "2024-01-31 08:00:00.5", "vector": [0.1, 2]},
@@ -59,8 +59,6 @@ def is_running(pid):
 
 
 class PythonFunctionTest(HopsTest):
-    through_server = False
-
     def create_group(self):
         features = "id:int,x:double,n:int,word,at:timestamp,vector:array<float>"
         self.hops("fg", "create", "g", "--primary-key", "id", "--features", features, "--online")
@@ -113,6 +111,7 @@ class PythonFunctionTest(HopsTest):
             [row["size_id_"] for row in self.json("fv", "get", "size", "--entry=id=1", "--entry=id=2")], [2, 2]
         )
 
+    @through_server
     def test_a_view_keeps_its_version_of_a_function(self):
         self.create_group()
         self.create_view("scaled", "return x * 2")

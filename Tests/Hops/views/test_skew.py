@@ -7,7 +7,7 @@ import re
 import sqlite3
 from contextlib import closing
 
-from support import HopsTest, local_only
+from support import HopsTest, through_server
 
 NOW = datetime.datetime.now(datetime.UTC).replace(tzinfo=None, microsecond=0)
 
@@ -58,7 +58,6 @@ class SkewTest(HopsTest):
         self.assertIn("lacks the request value `amount`", self.fails("fv", "get", "v", "--entry=id=1", code=2))
         self.assertIn("not a valid decimal", self.fails("fv", "get", "v", "--entry=user=7,amount=0.001", code=2))
 
-    @local_only
     def test_windows_lose_erased_keys_and_go_with_their_view(self):
         self.group(
             "pay", "id:int,email,at:timestamp", [(1, "gone@x", ago(hours=1)), (2, "b", ago(hours=1))], "--online"
@@ -70,6 +69,7 @@ class SkewTest(HopsTest):
         with closing(sqlite3.connect(self.store / "online.sqlite")) as online:
             self.assertEqual(online.execute("SELECT count(*) FROM loaded").fetchone(), (1,))
 
+    @through_server
     def test_a_dataset_from_a_table_of_labels_keeps_its_request_values(self):
         self.group("users", "user:int,at:timestamp,score:int", [(1, "2024-01-01", 5), (1, "2024-03-01", 6)], "--online")
         self.hops("fv", "create", "v", "--feature-group=users", "--request=km:double", "--transform=min_max_scaler:km")
@@ -124,7 +124,6 @@ class SkewTest(HopsTest):
         labels = self.write("e.csv", "user,event_timestamp\n1,2024-03-01\n")
         self.assertIn("after its time", self.fails("td", "compute", "now", 1, "--entities", labels, code=2))
 
-    @local_only
     def test_nan_and_moved_partitions_and_the_datasets_of_the_last_release(self):
         self.group("users", "user:int,country", [(1, "NO")], "--partition-key=country", "--online")
         self.insert("users", [{"user": 1, "country": "IT"}])
@@ -141,7 +140,6 @@ class SkewTest(HopsTest):
         self.assertEqual(self.column("id", "td", "read", "v", 1), [7, 7, 8, 8])
         self.assertIn("more than one partition", self.json("td", "create", "users", 1)["warnings"][0])
 
-    @local_only
     def test_a_future_row_counts_only_for_an_entry_that_names_it(self):
         rows = [(1, ago(days=1), 5), (1, ago(days=-1), 6)]
         self.group("prices", "item:int,at:timestamp,price:int", rows, "--online")

@@ -33,8 +33,6 @@ print(json.dumps([rows[["carrier", "flight"]].to_dict("records"), model.predict(
 
 
 class TutorialSteps(HopsTest):
-    through_server = False
-
     def run_program(self, *command):
         environment = self.env | {"XDG_CACHE_HOME": str(CACHE.parent)}
         options = {"cwd": self.directory, "env": environment, "timeout": 3600}

@@ -5,6 +5,7 @@ import os
 
 import numpy as np
 import pandas as pd
+from support import through_server
 from tables import START, TableTest, random_history
 
 SEED = int(os.environ.get("SEED", "1"))
@@ -47,6 +48,7 @@ class Views(TableTest):
                 expected.pop("event_timestamp", None)
                 self.assertEqual(row, expected, kind)
 
+    @through_server
     def test_keys_of_several_columns_and_labels(self):
         self.create("visits", "city,day:date,bought:boolean", "city,day")
         self.create("weather", "city,day:date,rain:double", "city,day", "--online")
