@@ -71,6 +71,8 @@ class ClientTest(HopsTest):
 
 
 class Cases:
+    """A local store is also behind HTTP. These cases cover the differences: compression, the sandbox and transfers."""
+
     def test_every_type_keeps_its_value_offline_and_online(self):
         for name, rows in [("arrow", EVERY_TYPE), ("polars", pl.from_arrow(EVERY_TYPE).lazy())]:
             group = self.group(name, rows)
@@ -85,6 +87,81 @@ class Cases:
             view.get_feature_vectors(keys, return_type="polars").equals(group.read(dataframe_type="polars"))
         )
 
+    def test_training_inputs_are_the_columns_of_an_online_vector(self):
+        users = self.users()
+        rows = [
+            {"order": n, "user": n % 50, "at": START + (n + 50) * DAY, "sum": n * 1.5, "y": n % 2} for n in range(100)
+        ]
+        orders = self.group("orders", rows, primary_key="order", event_time="at")
+        query = orders.select(["sum", "y"]).join(users.select(["city", "age"]), left_on="user", prefix="u_")
+        self.fs.create_transformation_functions("from hopsworks import udf\n@udf(float)\ndef twice(x): return x * 2.0")
+        steps = ["one_hot_encoder:u_city", "twice:u_age", "standard_scaler:sum"]
+        view = self.fs.create_feature_view("v", query, labels="y", request_values="sum", transformation_functions=steps)
+        spine = pl.DataFrame(rows).select("y", "sum", "at", "order", note=pl.lit("x"))
+        for options in [{"test_size": 0.3}, {"test_start": START + 120 * DAY, "spine": spine}]:
+            x_train, x_test, y_train, y_test = view.train_test_split(**options)
+            self.assertEqual([len(x_train), len(x_test), *y_train, len(y_test)], [70, 30, "y", 30])
+            view.init_serving(view.get_last_accessed_training_dataset())
+            vector = view.get_feature_vector({"order": 1}, request_parameters={"sum": 3}, return_type="pandas")
+            self.assertEqual(list(vector.dtypes.items()), list(x_train.dtypes.items()))
+        self.assertEqual(x_train.u_age.tolist(), list(range(50, 120)))
+        self.assertTrue(view.verify()["ok"])
+        self.assertTrue(view.drift(features=["u_age"], start_time=START + 120 * DAY)["drifted"])
+
+        model = self.registry.python.create_model("m", feature_view=view).save({})
+        self.assertEqual(model.get_feature_view().get_feature_vectors([{"order": 1, "sum": 3}]), vector.values.tolist())
+
+    def test_models_keep_their_files_and_aliases(self):
+        (self.directory / "m/a b").mkdir(parents=True)
+        self.write("m/a b/ü&.bin", b"\0" * 3_000_000)
+        self.write("m/empty", "")
+        first = self.registry.python.create_model("m", metrics={"auc": np.float32(0.5)}).save(self.directory / "m")
+        self.registry.sklearn.create_model("m").save({"weights": [1]}).set_alias("production")
+        self.assertEqual(self.registry.get_model("m@production").load(), {"weights": [1]})
+        first.set_alias("production")
+        model = self.registry.get_model("m@production")
+        copy = Path(model.download(self.directory / "copy"))
+        self.assertEqual((model.training_metrics, (copy / "a b/ü&.bin").stat().st_size), ({"auc": 0.5}, 3_000_000))
+        self.raises("conflict", "not an empty directory", model.download, copy)
+        self.raises("conflict", "production", model.delete)
+        next(self.store.rglob("empty")).write_text("changed")
+        self.raises("failed", "digest", model.download, self.directory / "bad")
+        self.assertFalse((self.directory / "bad").exists())
+        model.delete_alias("production")
+        model.delete()
+        (self.directory / "m/link").symlink_to(self.write("outside", "x"))
+        self.raises("invalid", "link", self.registry.python.create_model("m").save, self.directory / "m")
+        self.assertEqual([model.version for model in self.registry.get_models("m")], [2])
+
+    def test_definitions_and_other_writers_are_visible(self):
+        text = "groups: [{name: g, primary_key: id, online: true, features: {id: int, x: int}}]\n"
+        file = self.write("f.yaml", text + "views: [{name: v, feature_group: g}]")
+        self.assertEqual([change["action"] for change in self.fs.plan(file)["changes"]], ["create"] * 2)
+        self.fs.apply(file)
+        view = self.fs.get_feature_view("v")
+        for x in (1, 2):
+            self.insert("g", [{"id": 1, "x": x}])
+            self.assertEqual(view.get_feature_vector({"id": 1}), [1, x])
+        self.raises("invalid", "colour", self.fs.apply, self.write("bad.yaml", "colour: red"))
+
+    def test_threads_forks_and_large_batches_get_their_own_vectors(self):
+        view = self.fs.create_feature_view("v", self.group("g", {"id": range(12000), "x": range(12000)}).select("x"))
+        self.assertEqual(view.get_feature_vectors({"id": range(12000)}), [[n] for n in range(12000)])
+
+        def read(start):
+            for n in range(start, start + 100):
+                self.assertEqual(view.get_feature_vector({"id": n}), [n])
+
+        child = multiprocessing.get_context("fork").Process(target=lambda: (read(5000), self.project.close()))
+        child.start()
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(read, range(0, 400, 100)))
+        child.join(120)
+        self.assertEqual(child.exitcode, 0)
+        read(0)
+
+
+class LocalTest(Cases, ClientTest):
     def test_keys_and_request_values_can_have_any_scalar_type(self):
         keys = ["small", "flag", "text", "data", "day", "moment", "price"]
         rows = EVERY_TYPE.slice(1)
@@ -221,30 +298,6 @@ class Cases:
         self.assertEqual(len(users.read(commit=users.commit_details()[0]["id"]).query("id == 3")), 0)
         self.assertEqual(users.get_statistics()["rowCount"], 189)
 
-    def test_training_inputs_are_the_columns_of_an_online_vector(self):
-        users = self.users()
-        rows = [
-            {"order": n, "user": n % 50, "at": START + (n + 50) * DAY, "sum": n * 1.5, "y": n % 2} for n in range(100)
-        ]
-        orders = self.group("orders", rows, primary_key="order", event_time="at")
-        query = orders.select(["sum", "y"]).join(users.select(["city", "age"]), left_on="user", prefix="u_")
-        self.fs.create_transformation_functions("from hopsworks import udf\n@udf(float)\ndef twice(x): return x * 2.0")
-        steps = ["one_hot_encoder:u_city", "twice:u_age", "standard_scaler:sum"]
-        view = self.fs.create_feature_view("v", query, labels="y", request_values="sum", transformation_functions=steps)
-        spine = pl.DataFrame(rows).select("y", "sum", "at", "order", note=pl.lit("x"))
-        for options in [{"test_size": 0.3}, {"test_start": START + 120 * DAY, "spine": spine}]:
-            x_train, x_test, y_train, y_test = view.train_test_split(**options)
-            self.assertEqual([len(x_train), len(x_test), *y_train, len(y_test)], [70, 30, "y", 30])
-            view.init_serving(view.get_last_accessed_training_dataset())
-            vector = view.get_feature_vector({"order": 1}, request_parameters={"sum": 3}, return_type="pandas")
-            self.assertEqual(list(vector.dtypes.items()), list(x_train.dtypes.items()))
-        self.assertEqual(x_train.u_age.tolist(), list(range(50, 120)))
-        self.assertTrue(view.verify()["ok"])
-        self.assertTrue(view.drift(features=["u_age"], start_time=START + 120 * DAY)["drifted"])
-
-        model = self.registry.python.create_model("m", feature_view=view).save({})
-        self.assertEqual(model.get_feature_view().get_feature_vectors([{"order": 1, "sum": 3}]), vector.values.tolist())
-
     def homes(self, steps, labels):
         rows = [{"id": n, "rooms": n + 1, "price": 100.0 * (n + 1), "kind": "ab"[n % 2]} for n in range(8)]
         query = self.group("homes", rows).select(["rooms", "price", "kind"])
@@ -326,57 +379,6 @@ class Cases:
             self.assertEqual(([*x], len(x)), (expected, 4))
             self.assertEqual([*view.get_feature_vector({"id": 1}, return_type="dict")], expected)
 
-    def test_models_keep_their_files_and_aliases(self):
-        (self.directory / "m/a b").mkdir(parents=True)
-        self.write("m/a b/ü&.bin", b"\0" * 3_000_000)
-        self.write("m/empty", "")
-        first = self.registry.python.create_model("m", metrics={"auc": np.float32(0.5)}).save(self.directory / "m")
-        self.registry.sklearn.create_model("m").save({"weights": [1]}).set_alias("production")
-        self.assertEqual(self.registry.get_model("m@production").load(), {"weights": [1]})
-        first.set_alias("production")
-        model = self.registry.get_model("m@production")
-        copy = Path(model.download(self.directory / "copy"))
-        self.assertEqual((model.training_metrics, (copy / "a b/ü&.bin").stat().st_size), ({"auc": 0.5}, 3_000_000))
-        self.raises("conflict", "not an empty directory", model.download, copy)
-        self.raises("conflict", "production", model.delete)
-        next(self.store.rglob("empty")).write_text("changed")
-        self.raises("failed", "digest", model.download, self.directory / "bad")
-        self.assertFalse((self.directory / "bad").exists())
-        model.delete_alias("production")
-        model.delete()
-        (self.directory / "m/link").symlink_to(self.write("outside", "x"))
-        self.raises("invalid", "link", self.registry.python.create_model("m").save, self.directory / "m")
-        self.assertEqual([model.version for model in self.registry.get_models("m")], [2])
-
-    def test_definitions_and_other_writers_are_visible(self):
-        text = "groups: [{name: g, primary_key: id, online: true, features: {id: int, x: int}}]\n"
-        file = self.write("f.yaml", text + "views: [{name: v, feature_group: g}]")
-        self.assertEqual([change["action"] for change in self.fs.plan(file)["changes"]], ["create"] * 2)
-        self.fs.apply(file)
-        view = self.fs.get_feature_view("v")
-        for x in (1, 2):
-            self.insert("g", [{"id": 1, "x": x}])
-            self.assertEqual(view.get_feature_vector({"id": 1}), [1, x])
-        self.raises("invalid", "colour", self.fs.apply, self.write("bad.yaml", "colour: red"))
-
-    def test_threads_forks_and_large_batches_get_their_own_vectors(self):
-        view = self.fs.create_feature_view("v", self.group("g", {"id": range(12000), "x": range(12000)}).select("x"))
-        self.assertEqual(view.get_feature_vectors({"id": range(12000)}), [[n] for n in range(12000)])
-
-        def read(start):
-            for n in range(start, start + 100):
-                self.assertEqual(view.get_feature_vector({"id": n}), [n])
-
-        child = multiprocessing.get_context("fork").Process(target=lambda: (read(5000), self.project.close()))
-        child.start()
-        with ThreadPoolExecutor(4) as pool:
-            list(pool.map(read, range(0, 400, 100)))
-        child.join(120)
-        self.assertEqual(child.exitcode, 0)
-        read(0)
-
-
-class LocalTest(Cases, ClientTest):
     def test_the_session_needs_its_key_and_ends_with_a_killed_client(self):
         script = "import hivemind_hops as h; p = h.login(); print(p._connection._url.geturl(), flush=True); input()"
         options = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "cwd": CHECKOUT / "Sources/Python"}
