@@ -71,6 +71,7 @@ class OnlineContract:
         now = int(time.time())
         self.insert("g", [{"id": "new", "at": now - 3600, "v": "a"}, {"id": "old", "at": now - 86401, "v": "b"}])
         self.assertEqual(self.get("new", "old"), ["a", None])
+        self.assertEqual([row["v"] for row in self.rows("g")], ["a", "b"])
 
     @through_server
     def test_a_new_ttl_applies_to_the_stored_rows(self):

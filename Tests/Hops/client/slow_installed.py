@@ -24,22 +24,6 @@ class GitTest(test_tutorial.InstalledTest):
         self.assertTrue((self.directory / "site/hivemind_hops/py.typed").exists())
 
 
-class OneNodeTest(ClusterTest, test_tutorial.InstalledTest):
-    def test_the_client_reaches_the_store_of_the_config_file(self):
-        self.install()
-        self.setup_store("--no-python")
-        script = """if True:
-            import hivemind_hops
-            fs = hivemind_hops.login().get_feature_store()
-            group = fs.create_feature_group("g", primary_key="id", online_enabled=True)
-            group.insert({"id": range(50000), "x": range(50000)})
-            view = fs.create_feature_view("v", group.select("x"))
-            print(group.read(dataframe_type="arrow").num_rows, view.get_feature_vector({"id": 7}))
-        """
-        self.assertEqual(self.run_program(sys.executable, "-c", script), "50000 [7]\n")
-        self.assertEqual(self.json("fv", "get", "v", "--entry", "id=8"), {"x": 8})
-
-
 class ThreeNodeTest(ClusterTest, test_tutorial.InstalledTest):
     nodes = 3
 

@@ -35,6 +35,7 @@ class Delete(HopsTest):
             self.assertEqual(self.rows("g", "--commit", deletion["commit"]), rows[1:])
             self.assertEqual(self.rows("g", "--commit", first), rows)
             self.hops("fg", "compact", "g")
+        self.assertIn("fg commits", self.fails("fg", "preview", "g", "--commit", 99, code=6))
         self.assertEqual(self.json("fg", "info", "g")["numRows"], 2)
         self.assertEqual(self.json("td", "read", "view", 1), rows)
 

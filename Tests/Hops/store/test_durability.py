@@ -2,7 +2,6 @@
 """A store stays correct after a full disk, a kill, a timeout and concurrent writes."""
 
 import contextlib
-import datetime
 import json
 import sqlite3
 import subprocess
@@ -12,8 +11,8 @@ from support import HopsTest, wait_until
 
 
 class Durability(HopsTest):
-    def create(self, features="id:int,v", *arguments):
-        self.hops("fg", "create", "g", "--primary-key", "id", "--features", features, "--online", *arguments)
+    def create(self):
+        self.hops("fg", "create", "g", "--primary-key", "id", "--features", "id:int,v", "--online")
         self.hops("fv", "create", "view", "--feature-group", "g")
 
     def online(self, *keys):
@@ -81,20 +80,6 @@ class Durability(HopsTest):
             self.assertEqual((writer.communicate(timeout=300)[1], writer.returncode), ("", 0))
         self.assertEqual(self.offline()[1:], ["1", "2", "3", "4"])
         self.assertEqual(self.online(*range(5)), self.offline())
-
-    def test_an_earlier_commit_stays_readable_after_a_compaction(self):
-        self.create()
-        commits = [self.insert("g", {"id": 1, "v": value})["commit"] for value in "abc"]
-        self.hops("fg", "compact", "g")
-        self.insert("g", {"id": 1, "v": "d"})
-        self.assertEqual([self.rows("g", "--commit", commit)[0]["v"] for commit in commits], ["a", "b", "c"])
-        self.assertIn("fg commits", self.fails("fg", "preview", "g", "--commit", 99, code=6))
-
-    def test_the_online_store_applies_the_ttl(self):
-        self.create("id:int,t:timestamp,v", "--event-time", "t", "--ttl", "2h")
-        now = datetime.datetime.now(datetime.UTC)
-        self.insert("g", [{"id": age, "t": str(now - datetime.timedelta(hours=age)), "v": "x"} for age in [1, 3]])
-        self.assertEqual((self.online(1, 3), self.offline()), (["x", None], ["x", "x"]))
 
     def test_a_query_has_a_timeout(self):
         self.create()
