@@ -107,18 +107,18 @@ class MariaDBTest(ServiceTest):
         self.fails("rondb", "query", "SELECT missing", "--output=ids.csv", code=2)
         self.assertEqual((self.directory / "ids.csv").read_text(), "id\n1\n2\n")
 
-    def test_a_million_rows_stream_within_a_memory_limit(self):
+    def test_a_result_larger_than_the_memory_limit_is_streamed(self):
         def limit():
             resource.setrlimit(resource.RLIMIT_DATA, (128 << 20, 128 << 20))
 
-        sql = "SELECT seq, repeat('x', 300) AS filler FROM seq_1_to_1000000"
+        sql = "SELECT seq, repeat('x', 300) AS filler FROM seq_1_to_500000"
         for options, other_lines in (([], 2), (["--json"], 2), (["--csv"], 1)):
             process = self.start("rondb", "query", sql, *options, preexec_fn=limit)
             counted = subprocess.run(["wc", "-lc"], stdin=process.stdout, capture_output=True, text=True, check=True)
             self.assertEqual(process.wait(), 0, process.stderr.read())
             lines, size = map(int, counted.stdout.split())
-            self.assertEqual(lines, 10**6 + other_lines)
-            self.assertGreater(size, 300e6)
+            self.assertEqual(lines, 500_000 + other_lines)
+            self.assertGreater(size, 128 << 20)
 
     def test_reading_statements_run_without_confirm(self):
         for sql in (

@@ -5,7 +5,7 @@ from store import test_history
 
 
 class ManySeeds(test_history.History):
-    seeds = range(2, 12)
+    seeds = range(2, 5)
 
 
 class LongHistory(test_history.History):

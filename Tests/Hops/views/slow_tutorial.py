@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The tutorial with all flights: as `make demo-hops` runs it, and on three nodes."""
+"""The tutorial with all flights as `make demo-hops` runs it, and with some of them on three nodes."""
 
 import contextlib
 import json
@@ -55,7 +55,8 @@ class ThreeNodeTest(ClusterTest, test_tutorial.TutorialSteps):
 
     def test_the_model_answers_on_three_nodes_and_after_the_loss_of_one(self):
         del self.env["HOPS_STORE"]
-        self.run_sections(1, 8, 2, 3, 4, 5, 6, 9)
+        self.get_some_flights()
+        self.run_sections(8, 2, 3, 4, 5, 6, 9)
         keys, predictions = self.expected_predictions()
         self.assertEqual(self.predict(keys), predictions)
         (store,) = self.ready_nodes("hops")

@@ -23,7 +23,7 @@ rows = rows.merge(weather.drop_duplicates("origin", keep="last"), on="origin")
 features = pd.DataFrame({
     "w_precip": rows.precip, "w_visib": rows.visib,
     **{f"one_hot_encoder_carrier_{n}": rows.carrier == name for n, name in enumerate(sorted(set(train.carrier)))},
-    "standard_scaler_hour_": (rows.hour - train.hour.mean()) / train.hour.std(),
+    "standard_scaler_hour_": (rows.hour - train.hour.mean()) / train.hour.std(ddof=0),
     "impute_mean_w_temp_": rows.temp.fillna(train.temp.mean()),
     "impute_mean_w_wind_speed_": rows.wind_speed.fillna(train.wind_speed.mean()),
 })
@@ -43,6 +43,12 @@ class TutorialSteps(HopsTest):
     def run_sections(self, *numbers):
         return self.run_program(sys.executable, CHECKOUT / "scripts/demo-hops", *map(str, numbers))
 
+    def get_some_flights(self):
+        """Runs section 1, and keeps the header and the flight numbers that end in 45. The demo uses all flights."""
+        self.run_sections(1)
+        lines = (self.directory / "flights.csv").read_text().splitlines(keepends=True)
+        self.write("flights.csv", "".join(line for line in lines if line.split(",")[2].endswith(("flight", "45"))))
+
     def expected_predictions(self):
         keys, predictions = json.loads(self.run_program(sys.executable, "-c", EXPECTED))
         self.assertEqual(set(predictions), {True, False})
@@ -55,11 +61,8 @@ class TutorialSteps(HopsTest):
 class TutorialTest(TutorialSteps):
     def test_the_served_model_predicts_as_pandas_and_scikit_learn_do(self):
         self.addCleanup(self.run_hops, "deployment", "delete", "delays")
-        self.run_sections(1)
-        # slow_tutorial.py uses all flights. This test keeps the header and the flight numbers that end in 45.
-        lines = (self.directory / "flights.csv").read_text().splitlines(keepends=True)
-        self.write("flights.csv", "".join(line for line in lines if line.split(",")[2].endswith(("flight", "45"))))
-        # It also leaves section 6, which trains and serves a second model, to slow_tutorial.py.
+        self.get_some_flights()
+        # slow_tutorial.py has section 6, which trains and serves a second model.
         self.assertIn('"predictions"', self.run_sections(2, 3, 4, 5))
         keys, predictions = self.expected_predictions()
         self.assertEqual(self.predict(keys), predictions)
