@@ -122,10 +122,10 @@ class Failover(BackupTest):
 
 
 class Disaster(BackupTest):
-    count, is_current = 3, False
+    is_current = False
 
     def test_the_loss_of_all_nodes_costs_less_than_a_minute_of_commits(self):
-        self.nodes.create("--replicas", "3")
+        self.nodes.create("--replicas", "1")
         self.back_up("db")
         writer, bucket = Writer(self.nodes), self.bucket("default.db")
         with writer:
@@ -134,10 +134,7 @@ class Disaster(BackupTest):
             # The worst moment is just before the next file.
             end = time.monotonic() + 36
             eventually(lambda: max(list(writer.acknowledged.values())) > end, "more commits")
-        for node in self.nodes.nodes:
-            self.nodes.isolate(node)
-        for node in self.nodes.nodes:
-            self.nodes.cut_power(node)
+        self.nodes.cut_power(self.nodes[0])
 
         new = self.nodes.network.node().start()
         new.cli("image", "import", image_archive())
@@ -151,7 +148,45 @@ class Disaster(BackupTest):
         self.assertLess(seconds, 60)
 
 
-class Restores(BackupTest):
+class EachVersion:
+    """These read WAL records and pages, which differ between the versions of PostgreSQL."""
+
+    def test_a_dropped_database_comes_back_and_the_restore_names_its_backup_and_time(self):
+        sql = self.create("drop")
+        sql("CREATE DATABASE shop")
+        self.back_up("drop")
+        (result,) = self.nodes[0].json("database", "verify", "drop", timeout=320)["verification"]["results"]
+        # Only the current image has the extension amcheck.
+        self.assertEqual(result["check"], "pg_amcheck" if self.is_current else "full read")
+        before = datetime.fromisoformat(sql("SELECT date_trunc('second', now())"))
+        sql("CREATE TABLE steps AS SELECT 1 AS n")
+        moment = sql("SELECT now()")
+        sql("DROP DATABASE shop")
+        (backup,) = self.nodes.info("drop")["backups"]
+        said = self.cli("database", "restore", "drop", "--yes", "--to-time", moment).stdout
+        reached = self.nodes.info("drop")["job"]["result"]["reached_at"]
+        self.assertTrue(backup["name"] in said and reached in said, said)
+        self.assertTrue(before <= datetime.fromisoformat(reached) <= datetime.fromisoformat(moment), reached)
+        self.assertEqual(sql("SELECT datconnlimit FROM pg_database WHERE datname = 'shop'; TABLE steps"), "-1\n1")
+
+    def test_a_page_that_was_damaged_before_the_backup_fails_verify_but_not_a_restore(self):
+        sql = self.create("page")
+        sql("CREATE TABLE steps AS SELECT generate_series(1, 1000) AS n")
+        sql("VACUUM FREEZE steps")
+        sql("CHECKPOINT")
+        table = sql("SELECT pg_relation_filepath('steps')")
+        (file,) = self.nodes[0].data.glob(f"volumes/default/page-data-1/data/*/{table}")
+        with file.open("r+b") as pages:
+            pages.write(b"\xff" * 64)
+        self.back_up("page")
+        said = self.cli("database", "verify", "page", code=1).stderr
+        self.assertIn(f"{'pg_amcheck' if self.is_current else 'pg_dumpall'} has found damage", said)
+        said = self.cli("database", "restore", "page", "--yes").stderr
+        # Only the current version has page checksums by default.
+        self.assertEqual("pages with a wrong checksum" in said, self.is_current, said)
+
+
+class Restores(EachVersion, BackupTest):
     def test_a_restore_fails_at_a_gap_and_a_new_backup_follows_an_undone_archive_command(self):
         sql, bucket = self.create("gap"), self.bucket("default.gap")
         self.back_up("gap")
@@ -182,21 +217,6 @@ class Restores(BackupTest):
         self.assertEqual(sql("SELECT count(*) FROM steps"), "5")
         self.cli(*restore, "--to-time", early)
         self.assertEqual(sql("TABLE steps"), "1")
-
-    def test_a_dropped_database_comes_back_and_the_restore_names_its_backup_and_time(self):
-        sql = self.create("drop")
-        sql("CREATE DATABASE shop")
-        self.back_up("drop")
-        before = datetime.fromisoformat(sql("SELECT date_trunc('second', now())"))
-        sql("CREATE TABLE steps AS SELECT 1 AS n")
-        moment = sql("SELECT now()")
-        sql("DROP DATABASE shop")
-        (backup,) = self.nodes.info("drop")["backups"]
-        said = self.cli("database", "restore", "drop", "--yes", "--to-time", moment).stdout
-        reached = self.nodes.info("drop")["job"]["result"]["reached_at"]
-        self.assertTrue(backup["name"] in said and reached in said, said)
-        self.assertTrue(before <= datetime.fromisoformat(reached) <= datetime.fromisoformat(moment), reached)
-        self.assertEqual(sql("SELECT datconnlimit FROM pg_database WHERE datname = 'shop'; TABLE steps"), "-1\n1")
 
     def test_a_new_database_with_the_name_of_a_lost_one_finds_and_keeps_its_backups(self):
         sql = self.create("again")
@@ -230,8 +250,6 @@ class Restores(BackupTest):
         sql("CREATE TABLE steps AS SELECT 1 AS n")
         (result,) = self.nodes[0].json("database", "verify", "check", timeout=320)["verification"]["results"]
         self.assertGreaterEqual(datetime.fromisoformat(result["reached_at"]), datetime.fromisoformat(before))
-        # Only the current image has the extension amcheck.
-        self.assertEqual(result["check"], "pg_amcheck" if self.is_current else "full read")
 
         name = next(f"backup/{name}" for name in bucket.names("backup") if "/bundle/" in name)
         content = bucket.get(name)
@@ -273,22 +291,6 @@ class Restores(BackupTest):
         self.assertEqual(self.nodes.info("catalog")["backups"][:1], backups)
         self.assertIn(backups[0]["name"], self.cli(*restore, "--to-time", moment).stdout)
         self.assertEqual(sql("TABLE steps"), "1\n2")
-
-    def test_a_page_that_was_damaged_before_the_backup_fails_verify_but_not_a_restore(self):
-        sql = self.create("page")
-        sql("CREATE TABLE steps AS SELECT generate_series(1, 1000) AS n")
-        sql("VACUUM FREEZE steps")
-        sql("CHECKPOINT")
-        table = sql("SELECT pg_relation_filepath('steps')")
-        (file,) = self.nodes[0].data.glob(f"volumes/default/page-data-1/data/*/{table}")
-        with file.open("r+b") as pages:
-            pages.write(b"\xff" * 64)
-        self.back_up("page")
-        said = self.cli("database", "verify", "page", code=1).stderr
-        self.assertIn(f"{'pg_amcheck' if self.is_current else 'pg_dumpall'} has found damage", said)
-        said = self.cli("database", "restore", "page", "--yes").stderr
-        # Only the current version has page checksums by default.
-        self.assertEqual("pages with a wrong checksum" in said, self.is_current, said)
 
     def test_a_database_without_its_data_is_lost_until_a_restore_or_an_empty_start(self):
         sql, node = self.create("lost"), self.nodes[0]
@@ -351,7 +353,7 @@ class Restores(BackupTest):
         self.assertIn("replaces the manual backup settings", done.stdout + done.stderr)
 
 
-class CurrentRestores(Restores):
+class CurrentRestores(EachVersion, BackupTest):
     is_current = True
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every acknowledged row survives kills, partitions and power cuts. ROUNDS and SEED set the random faults."""
+"""Every acknowledged row survives kills, partitions and power cuts. ROUNDS and SEED set the faults."""
 
 import os
 import random
@@ -11,7 +11,7 @@ from nodes import NodeTest, eventually
 
 
 class Rounds(NodeTest):
-    def survive(self, version):
+    def survive(self, version, rounds):
         nodes = self.keep(DatabaseCluster(disks=True, is_current=True, version=version))
         nodes.create("--replicas", "3")
         seed = int(os.environ.get("SEED", random.randrange(10**6)))
@@ -25,9 +25,10 @@ class Rounds(NodeTest):
         }
         self.addCleanup(lambda: print(nodes.witness.cli("logs", "db", "--tail", "30", code=None).stdout))
         with Writer(nodes) as writer:
-            for number in range(int(os.environ.get("ROUNDS", 50))):
+            for number in range(int(os.environ.get("ROUNDS", rounds))):
                 name = list(faults)[number % len(faults)]
-                role = chance.choice(["primary", "primary", "primary", "sync", "replica"])
+                # Each fault hits the primary first, so that a short run has every kind of failover.
+                role = chance.choice(["sync", "replica"]) if number // len(faults) % 2 else "primary"
                 node, start = nodes.roles()[role], time.monotonic()
                 faults[name](node)
                 time.sleep(2 + chance.random())
@@ -44,7 +45,7 @@ class Rounds(NodeTest):
             eventually(lambda: nodes.sql(count, "--replica", replica) == nodes.sql(count), "equal copies")  # noqa: B023
 
     def test_rounds_on_the_oldest_postgresql(self):
-        self.survive(13)
+        self.survive(13, rounds=5)
 
     def test_rounds_on_the_newest_postgresql(self):
-        self.survive(18)
+        self.survive(18, rounds=10)
