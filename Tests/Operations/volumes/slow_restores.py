@@ -2,6 +2,8 @@
 """`cluster restore` onto a standalone node: each kind of target, an earlier time, and a second disaster."""
 
 import contextlib
+import itertools
+import json
 import os
 import subprocess
 import time
@@ -22,7 +24,7 @@ from disasters import (
     stop_machines,
     volume_path,
 )
-from nodes import NodeTest, eventually, run
+from nodes import Network, NodeTest, eventually, run
 from projects import RARELY, Project
 
 LONG = 300
@@ -42,7 +44,7 @@ def back_up(node, *flags):
 
 class RestoreTest(NodeTest):
     def machine(self, name):
-        return self.net.node("--min-healthy", "0s", name=name).start()
+        return self.keep(self.net.node("--min-healthy", "0s", name=name)).start()
 
     def first_machine(self, has_database):
         node = self.machine("first")
@@ -163,13 +165,20 @@ class Directory(RestoreTest):
 
 
 class Bucket(RestoreTest):
+    """The tests share the S3 server, and each has its own folder in the bucket."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.net, cls.numbers = cls.enterClassContext(Network()), itertools.count()
+        cls.server = cls.enterClassContext(bucket_server(cls.net))
+        cls.access = ["--credentials", "keys", "--endpoint", endpoint(cls.server)]
+
     def setUp(self):
-        self.net = self.network()
-        self.server = self.enterContext(bucket_server(self.net))
-        self.access = ["--credentials", "keys", "--endpoint", endpoint(self.server)]
+        self.folder = f"prod{next(self.numbers)}"
+        self.target = f"s3://backups/{self.folder}"
 
     def test_an_earlier_time_is_kept_and_a_database_falls_back_to_its_own_bucket(self):
-        first, target = self.first_machine(has_database=True), "s3://backups/prod"
+        first, target = self.first_machine(has_database=True), self.target
         first.cli("database", "backup", "db", "--to", "s3://backups/own", *self.access, timeout=LONG)
         code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]
         # The database has no commit after this time.
@@ -190,7 +199,7 @@ class Bucket(RestoreTest):
 
         eventually(is_protected, "backups of the restored data", within=LONG)
         third = self.replace([second], "third")
-        Objects(self.server).spoil("prod/databases/", delete=True)
+        Objects(self.server).spoil(f"{self.folder}/databases/", delete=True)
         report = self.restore(third, target, code, server=self.server)
         self.assertIn("its own bucket", items(report)["database", "db"]["reason"]["message"])
         self.assertEqual((note(third).read_text(), sql(third, "TABLE steps")), ("first", "1\n2"))
@@ -198,7 +207,7 @@ class Bucket(RestoreTest):
     def test_the_database_of_a_copy_reaches_the_bucket_only_for_its_restore(self):
         node = self.first_machine(has_database=True)
         node.cli("deploy", "web", "--image", FILES_IMAGE, "--secret", "db.url", "--yes")
-        back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
+        back_up(node, "--to", self.target, *self.access, "--schedule", RARELY, "--now")
         node.cli("cluster", "restore", "--app", "web", "--into-namespace", "drill", "--yes", timeout=LONG)
         query = ["database", "shell", "db", "--namespace", "drill", "--", "-Atqc", "TABLE steps"]
         self.assertEqual(node.cli(*query).stdout, "1\n")
@@ -209,10 +218,18 @@ class Bucket(RestoreTest):
     def test_a_deleted_app_returns_with_its_database_at_one_moment(self):
         node = self.first_machine(has_database=True)
         node.cli("deploy", "web", "--image", FILES_IMAGE, "--volume", "data:/data", "--secret", "db.url", "--yes")
-        back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
-        # The advised time is a whole second, and the gap must be long enough to count.
-        time.sleep(4)
-        sql(node, "INSERT INTO steps VALUES (2); SELECT pg_switch_wal()")
+        back_up(node, "--to", self.target, *self.access, "--schedule", RARELY, "--now")
+        # A dry run expects the database to reach the cluster's last sign of life, which is written every 10 seconds.
+        # It advises a time only if that sign is some seconds newer than the whole backup.
+        objects, later = Objects(self.server), time.time() + 4
+
+        def sign_of_life():
+            return seconds(json.loads(objects.request(f"/{self.folder}/alive.json").stdout)["at"])
+
+        eventually(lambda: sign_of_life() > later, "a later sign of life")
+        sql(node, "INSERT INTO steps VALUES (2)")
+        file = sql(node, "SELECT pg_walfile_name(pg_switch_wal())")
+        eventually(lambda: any(f"{self.folder}/" in name and file in name for name in objects.list()), "the WAL file")
 
         def delete(*, volumes):
             node.cli("app", "rm", "web", "db", "--yes", timeout=LONG)
@@ -243,7 +260,7 @@ class Bucket(RestoreTest):
         node = self.first_machine(has_database=False)
         deploy = ["--image", FILES_IMAGE, "--volume", "data:/data", "--port", "18080:8080", "--domain", "shop.test"]
         node.cli("deploy", "web", *deploy)
-        back_up(node, "--to", "s3://backups/prod", *self.access, "--schedule", RARELY, "--now")
+        back_up(node, "--to", self.target, *self.access, "--schedule", RARELY, "--now")
         node.cli("app", "rm", "web", "--yes")
         node.cli("deploy", "other", "--image", FILES_IMAGE)
         node.cli("route", "create", "shop.test", "--app", "other", "--port", "8080", "--https", "off")
@@ -253,7 +270,7 @@ class Bucket(RestoreTest):
         self.assertEqual([route["app"] for route in node.json("route", "ls")["items"]], ["web"])
 
     def test_the_keys_of_the_restore_replace_those_of_the_old_cluster(self):
-        first, target = self.first_machine(has_database=False), "s3://backups/prod"
+        first, target = self.first_machine(has_database=False), self.target
         code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]
         second, change = self.replace([first], "second"), "backups now use the credentials in the secret"
         (second.directory / "spare").write_text("spare\nsesame\n")
@@ -264,7 +281,7 @@ class Bucket(RestoreTest):
         eventually(lambda: change in second.log, "the keys that were set after the restore")
 
     def test_a_single_backup_waits_for_room_in_the_bucket(self):
-        first, target = self.first_machine(has_database=True), "s3://backups/prod"
+        first, target = self.first_machine(has_database=True), self.target
         with self.full_bucket():
             done = first.cli("cluster", "backup", "--to", target, *self.access, code=None, timeout=LONG)
             self.assertRegex(done.stderr, "(?s)error: .*s3://backups.*hint: ")
@@ -284,11 +301,14 @@ class Bucket(RestoreTest):
         shell += [CACHE / "backup-tools/bin/weed", "shell", f"-master={self.server.address}:9333"]
         command = "fs.configure -locationPrefix=/buckets/backups/ -apply"
         self.server.run(*shell, stdin=f"{command} -readOnly\n")
-        yield
-        self.server.run(*shell, stdin=f"{command} -delete\n")
+        try:
+            yield
+        finally:
+            self.server.run(*shell, stdin=f"{command} -delete\n")
 
     def test_restic_reaches_the_target(self):
-        first, target = self.first_machine(has_database=False), f"restic:s3:{endpoint(self.server)}/backups/prod"
+        first = self.first_machine(has_database=False)
+        target = f"restic:s3:{endpoint(self.server)}/backups/{self.folder}"
         code = back_up(first, "--to", target, "--credentials", "keys", "--schedule", RARELY, "--now")["recovery_code"]
         second = self.replace([first], "second")
         self.restore(second, target, code, "--credentials-file", "keys")
@@ -302,7 +322,7 @@ class Bucket(RestoreTest):
             eventually(lambda: node.run("curl", "-s", "--noproxy", "*", local[1]), "the forwarder")
             return node
 
-        target, local = "s3://backups/prod", ["--endpoint", "http://127.0.0.1:8333"]
+        target, local = self.target, ["--endpoint", "http://127.0.0.1:8333"]
         first = forward(self.first_machine(has_database=True))
         code = back_up(first, "--to", target, "--credentials", "keys", *local, "--schedule", RARELY, "--now")
         second = forward(self.replace([first], "second"))
