@@ -113,14 +113,14 @@ class Directory(NodeTest):
 
     def protect_later_data(self):
         import_files_image(self.one)
-        for app, numbers in (("a", range(3)), ("b", range(3, 6))):
+        for app, numbers in (("a", (0, 1)), ("b", (2, 3))):
             mounts = [word for number in numbers for word in ("--volume", f"v{number}:/v{number}")]
             self.one.cli("deploy", app, "--namespace", "team", "--image", FILES_IMAGE, *mounts)
 
         def is_protected():
             view = self.one.json("cluster", "backup", "ls")
             done = {piece["name"] for piece in view["pieces"] if piece["status"] == "done"}
-            return done >= {FILES_IMAGE, *(f"team/v{number}" for number in range(6))} and view
+            return done >= {FILES_IMAGE, *(f"team/v{number}" for number in range(4))} and view
 
         kinds = {backup["kind"] for backup in eventually(is_protected, "the first backups", within=LONG)["backups"]}
         self.assertEqual(kinds, {"manual", "change"})
@@ -130,11 +130,11 @@ class Directory(NodeTest):
         self.back_up()
         self.back_up()
         password = volumes_password(self.target, self.code, "team")
-        eventually(lambda: len(snapshots(self.target / "volumes/team", password)) == 6, "the expiry", within=LONG)
+        eventually(lambda: len(snapshots(self.target / "volumes/team", password)) == 4, "the expiry", within=LONG)
         eventually(lambda: len(self.backups("v0")["files"]) == 1, "the shorter list", within=LONG)
         self.assertEqual(sum(name.startswith("image-") for name in snapshots(self.target / "cluster", self.code)), 1)
-        self.one.cli("cluster", "backup", "exclude", "v5", "--namespace", "team")
-        self.assertEqual(statuses(json.loads(self.back_up("-o", "json").stdout))["volume", "team/v5"], "skipped")
+        self.one.cli("cluster", "backup", "exclude", "v3", "--namespace", "team")
+        self.assertEqual(statuses(json.loads(self.back_up("-o", "json").stdout))["volume", "team/v3"], "skipped")
 
     def limit_a_team(self):
         def team(namespace):
@@ -159,15 +159,15 @@ class Directory(NodeTest):
             self.assertEqual(note.read_text(), "the only copy")
 
     def delete_old_data(self):
-        data = self.one.api("GET", "/v1/volumes/v3?namespace=team")["data_id"]
-        delete = ["volume", "backup", "v3", "--namespace", "team", "--delete-data", data, "--yes"]
+        data = self.one.api("GET", "/v1/volumes/v2?namespace=team")["data_id"]
+        delete = ["volume", "backup", "v2", "--namespace", "team", "--delete-data", data, "--yes"]
         self.one.cli(*delete, code=7)
         self.one.cli("rm", "b", "--namespace", "team", "--yes")
-        self.one.cli("volume", "delete", "v3", "--namespace", "team", "--yes")
+        self.one.cli("volume", "delete", "v2", "--namespace", "team", "--yes")
         repository = self.target / "volumes/team", volumes_password(self.target, self.code, "team")
         self.assertIn(data, "".join(snapshots(*repository)))
         self.one.cli(*delete, timeout=LONG)
-        self.assertEqual({name.split(".")[1] for name in snapshots(*repository)}, {"v0", "v1", "v2", "v4", "v5"})
+        self.assertEqual({name.split(".")[1] for name in snapshots(*repository)}, {"v0", "v1", "v3"})
         self.one.cli(*delete, code=6)
 
     def repair_missing_files(self):

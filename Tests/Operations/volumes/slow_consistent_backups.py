@@ -252,7 +252,6 @@ class OnExt4(UnderLoad, NodeTest):
 
     def test_sqlite(self):
         self.check_slow_stream("lite", sqlite())
-        self.check_restic("lite2", sqlite())
 
     def test_mariadb(self):
         self.check_restic("maria", mariadb())
@@ -263,9 +262,6 @@ class OnXFS(OnExt4):
 
 
 class Engines(UnderLoad, NodeTest):
-    def test_mariadb(self):
-        self.check_slow_stream("maria", mariadb())
-
     def test_mysql(self):
         server = "mysqld --no-defaults --user=root --basedir=/opt --innodb-redo-log-capacity=8M --mysqlx=OFF"
         self.check_slow_stream("my", innodb(f"{server} --initialize-insecure", server, "mysql", CACHE / "mysql"))

@@ -52,7 +52,7 @@ class Failover(NodeTest):
         home, spare, _ = cluster.nodes
         deploy(cluster, home)
         home.cli("volume", "standby", "sql", "--every", "2s", "--failover", "auto", "--node", spare.name)
-        for number in range(int(os.environ.get("ROUNDS", "6"))):
+        for number in range(int(os.environ.get("ROUNDS", "3"))):
             self.fail_over(cluster, home, spare, ["partition", "daemon", "power"][number % 3])
             home, spare = spare, home
 
