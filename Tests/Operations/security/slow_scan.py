@@ -59,7 +59,7 @@ class ClusterScans(NodeTest):
         image = f"{private}/app:1"
         self.set("--database", f"{mirror}/trivy-db:2", "--env", "TRIVY_INSECURE=true")
         self.two.cli("image", "scan", image, code=5)
-        self.one.cli("image", "login", private, "-u", "ada", "--password-stdin", stdin="secret")
+        self.one.cli("registry", "login", private, "--cluster-wide", "-u", "ada", "--password-stdin", stdin="secret")
         self.assertIn("DB", self.two.cli("image", "scan", image, code=1).stderr)
 
         kind = "application/vnd.aquasec.trivy.db.layer.v1.tar+gzip"
