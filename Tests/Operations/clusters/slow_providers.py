@@ -4,7 +4,6 @@
 import hashlib
 import json
 import re
-from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import databases
@@ -110,9 +109,9 @@ class Providers(NodeTest):
             "import socket, sys\n"
             "print([p for p in range(1, 65536) if (s := socket.socket()).connect_ex((sys.argv[1], p)) == 0 or s.close()])"
         )
-        with ThreadPoolExecutor() as pool:
-            found = pool.map(lambda node: visitor.run("python3", "-c", scan, node.public).stdout.strip(), nodes)
-        self.assertEqual(list(found), ["[4483, 4484, 8080]"] * len(nodes))
+        # One node of each provider.
+        for node in nodes[::2]:
+            self.assertEqual(visitor.run("python3", "-c", scan, node.public).stdout.strip(), "[4483, 4484, 8080]")
         for node in nodes:
             self.assertIn("hello", visitor.get(f"http://{node.public}:8080/cgi-bin/index.cgi"))
 

@@ -125,7 +125,7 @@ class Rejected(NodeTest):
             f'exec {shutil.which("runc")} "$@"\n'
         )
         (tools / "runc").chmod(0o755)
-        cluster = self.real_cluster(1, env={"PATH": f"{tools}:{os.environ['PATH']}"})
+        cluster = self.real_cluster(1, env={"PATH": f"{tools}:{os.environ['PATH']}", "HIVEMIND_TEST_SPEEDUP": "5"})
         node = cluster[0]
         node.cli("deploy", "web", "--image", cluster.import_image(), "--cpu", "1", "--memory", "32m")
         pid = task_of(node, "web")["pid"]
@@ -178,7 +178,7 @@ class Simulated(NodeTest):
         eventually(lambda: resources(node, "shop")["reserved_memory_bytes"] == 50 * MIB, "the lowest request")
 
     def test_a_rollout_moves_tasks_only_when_their_node_is_too_full(self):
-        cluster = self.cluster(2)
+        cluster = self.cluster(2, env={"HIVEMIND_TEST_SPEEDUP": "5"})
         node = cluster[0]
         tenth = node.api("GET", "/v1/nodes")["items"][0]["capacity"]["memory_bytes"] // 10 // MIB
 

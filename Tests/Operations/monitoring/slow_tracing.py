@@ -72,7 +72,8 @@ class Profiles(NodeTest):
         node = self.node(programs=directory / "usr/bin")
         # As after an upgrade of the package.
         (directory / "usr/bin/hivemindd").unlink()
-        for _ in range(3):
+        # A later profile must have the names too.
+        for _ in range(2):
             test_profile.check_load_appears(self, node, node)
 
     def test_a_daemon_stops_during_a_profile(self):

@@ -55,7 +55,7 @@ class SingleSignOn(NodeTest):
         self.assertIn(expected, [header for *_, header in self.issuer.requests])
 
     def test_sessions_are_limited_and_pruned(self):
-        node = self.node(tls=True)
+        node = self.node(tls=True, env={"HIVEMIND_TEST_SPEEDUP": "10"})
         set_provider(node, self.issuer)
         tokens = [poll(node, self.issuer, self.issuer.token(groups="shop"))[1]["session"]["token"] for _ in range(21)]
         self.assertEqual([https(node, "GET", "/v1/apps", token=token)[0] for token in tokens], [401] + [200] * 20)

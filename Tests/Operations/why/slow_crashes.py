@@ -88,6 +88,9 @@ class Crashes(containers.Faults):
             with self.subTest(name):
                 self.assertNotIn("--health-start-period", self.check(name, code)["text"])
                 self.fix(name, code, phrase)
+                if QUICK[0] in self.apps[name]:
+                    # Its health check would otherwise run every second until the class ends.
+                    self.one.cli("stop", name)
 
     def test_faults_of_the_image(self):
         for name, code, phrase in [
@@ -118,6 +121,8 @@ class Crashes(containers.Faults):
     def test_an_empty_variable(self):
         self.assertNotIn("THEME", self.check("empty", "empty_variable", "`DB_PASS` is empty", ".env")["text"])
         self.check("vague", "task_failing", "`THEME` is empty")
+        for name in ("empty", "vague"):
+            self.one.cli("stop", name)
 
     def test_a_well_known_error(self):
         self.check("twice", "logged_error", "port is taken", "Address already in use")

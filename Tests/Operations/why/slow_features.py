@@ -87,9 +87,10 @@ class Features(Apps):
     def test_a_secret_that_cannot_be_refreshed(self):
         store = self.enterContext(SecretStore(host=self.real.network.gateway))
         store.replies["/key"] = b"sesame"
-        self.first.cli("secret", "link", "key", "--url", f"{store.url}/key", "--every", "1m")
+        self.first.cli("secret", "link", "key", "--url", f"{store.url}/key", "--every", "5s")
+        self.addCleanup(self.first.discard, "secret", "rm", "key", "--yes")
         store.status = 503
-        self.assertIn("503", explain(self.first, "secret", "key", code="secret_stale", within=400)["text"])
+        self.assertIn("503", explain(self.first, "secret", "key", code="secret_stale")["text"])
         store.status = None
         self.first.cli("secret", "refresh", "key")
         wait_healthy(self.first, "secret", "key", within=120)
