@@ -54,9 +54,10 @@ integration: ## Run the tests against real containerd, registry and namespaces (
 	@scripts/test --all effects integration clusters
 
 soak: ## Run the soak tests, which take hours: SEEDS=10000 simulated clusters, ROUNDS=50 faults in real clusters, JOBS=200 in each, SCHEDULES=1000
-	@scripts/setup test
+	@scripts/setup test connectors database
 	@scripts/simulate soak
-	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test --all integration clusters
+	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test --all integration clusters \
+		operations/postgres/rounds operations/volumes operations/apps
 	@scripts/fuzz-api
 
 fuzz: ## Fuzz each parser for FUZZ_SECONDS=600, which takes hours (PARSERS="yaml tar", JOBS=n at a time)
@@ -89,8 +90,8 @@ site: ## Build the manual with navigation and search into out/site
 	@scripts/setup site
 	@scripts/site
 
-coverage: ## Run the unit tests in an instrumented build; print coverage by module and write out/coverage.lcov
-	@scripts/setup build
+coverage: ## Run the tests of make test in an instrumented build; print coverage by module and write out/coverage.lcov (as root)
+	@scripts/setup test
 	@scripts/coverage
 
 protos: ## Generate the messages and methods of containerd from its .proto files

@@ -337,14 +337,19 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
     }
     return .executableTarget(
         name: name, dependencies: base.dependencies, path: base.path, swiftSettings: settings(traits),
-        linkerSettings: [.unsafeFlags(["-use-ld=lld"]), .unsafeFlags(runtime, .when(configuration: .release))])
+        linkerSettings: [.unsafeFlags(linkerFlags()), .unsafeFlags(runtime, .when(configuration: .release))])
 }
 
 func tests(_ name: String, _ folder: String, _ traits: [Trait] = [], data: String? = nil, uses: String) -> Target {
     let base = module(name, "../Tests/" + folder, traits, data: data, uses: uses + " Expectations")
     return .testTarget(
         name: name, dependencies: base.dependencies, path: base.path, exclude: base.exclude,
-        swiftSettings: settings(traits), linkerSettings: [.unsafeFlags(["-use-ld=lld"])])
+        swiftSettings: settings(traits), linkerSettings: [.unsafeFlags(linkerFlags())])
+}
+
+/// scripts/coverage gives an object file that names the folder for the counts.
+func linkerFlags() -> [String] {
+    ["-use-ld=lld"] + (Context.environment["HIVEMIND_COVERAGE"].map { ["-profile-generate", $0] } ?? [])
 }
 
 func c(_ name: String, _ folder: String, data: String? = nil, links: [String] = []) -> Target {
@@ -360,6 +365,11 @@ func settings(_ traits: [Trait]) -> [SwiftSetting] {
     var release = ["-enable-testing", "-Xfrontend", "-function-sections"]
     // A separate job for the module's interface would read every file and expand every macro a second time.
     if !traits.contains(.optimized) { release += ["-Onone", "-no-emit-module-separately-wmo"] }
+    if Context.environment["HIVEMIND_COVERAGE"] != nil {
+        // The counters live in a mapped file, so a killed daemon keeps its counts. All processes of a program share it.
+        release += ["-profile-generate", "-profile-coverage-mapping"]
+        release += ["-Xllvm", "-runtime-counter-relocation", "-Xllvm", "-instrprof-atomic-counter-update-all"]
+    }
     // Defects that the simulation must find, in a build of their own: `make planted-bugs`.
     let planted: [SwiftSetting] = Context.environment["HIVEMIND_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
     return features.map { .enableUpcomingFeature($0) } + planted

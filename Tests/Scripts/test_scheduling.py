@@ -33,6 +33,10 @@ class Scheduling(unittest.TestCase):
         recorded = {"a": Cost(10, 1, 1), "b": Cost(100, 90, 1), "c": Cost(300, 60, 1), "d": Cost(50, 40, 1)}
         self.assertEqual(started(map(job, "abcd"), **recorded), "cbd")
 
+    def test_idle_cpus_start_a_job_although_the_records_say_that_they_are_busy(self):
+        state = {"a": Cost(10, 20, 1)}, Machine(cpus=2, megabytes=16000), [job("b")], [job("a")]
+        self.assertEqual([costs.next_job(*state, is_idle=is_idle) for is_idle in (False, True)], [None, job("b")])
+
     def test_a_job_waits_for_memory_unless_nothing_runs(self):
         recorded = {"a": Cost(30, 1, 8000), "b": Cost(20, 1, 20000), "c": Cost(10, 1, 1000)}
         self.assertEqual(started(map(job, "abc"), **recorded), "ac")

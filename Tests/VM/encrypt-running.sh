@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A cluster under load turns on encryption. A blocked port changes nothing, and a crash in the middle fails no request.
-# shellcheck source=lib/common.sh
-. /root/vm/common.sh
+# shellcheck source=lib/dev-cluster.sh
+. /root/vm/dev-cluster.sh
 
 # Sends 20 kB each way, over one connection that stays open and over new ones, until the file `stop` exists.
 cat >load.py <<'END'
@@ -34,14 +34,6 @@ while not os.path.exists("stop"):
 print(f"{target}: {count} requests, none failed, the slowest pair took {slowest:.2f} s")
 END
 
-tar -xzf hivemind.tar.gz
-program=$(realpath hivemind-*/)/bin/hivemind
-on() { # NODE ARGUMENTS...
-    "$program" "${@:2}" --socket "/var/lib/hivemind-dev/$1.sock"
-}
-field() { # APP NAME
-    on 1 ps "$1" -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["items"][0][sys.argv[1]])' "$2"
-}
 inside() { # PID COMMAND...
     nsenter --target "$1" --net -- "${@:2}"
 }
@@ -74,13 +66,15 @@ for node in 1 2; do eventually 120 'the tunnel is removed' has_no_tunnel $node; 
 inside "$near" ip link show eth0 | has 'mtu 1450'
 ip netns exec hivedev-2 nft delete table ip cloud
 
-# The leader dies as soon as a node sends through the tunnel.
-is_switching() { ip -n hivedev-1 link show hm.vx | has 'mtu 1390' || ip -n hivedev-2 link show hm.vx | has 'mtu 1390'; }
+# The leader dies as soon as it sends through the tunnel. The switch is so brief that only a real-time process sees it.
 daemon=$(pgrep -f -- "daemon --data-dir /var/lib/hivemind-dev/1 ")
 mapfile -d '' command <"/proc/$daemon/cmdline"
-on 1 cluster set --encrypt --no-wait
-eventually 600 'the switch starts' is_switching
-kill -KILL "$daemon"
+# shellcheck disable=SC2016
+timeout 600 chrt -f 9 bash -c 'grep -qm1 "hm.vx.*mtu 1390" <(ip -n hivedev-1 monitor link) && kill -KILL "$0"' "$daemon" &
+killer=$!
+# The leader may die before it answers.
+on 1 cluster set --encrypt --no-wait || true
+wait $killer || fail "the switch did not start"
 says 'switching the nodes' on 2 cluster status
 setsid nsenter --net=/run/netns/hivedev-1 -- "${command[@]}" &>>/var/lib/hivemind-dev/node1.log &
 eventually 600 'encryption is on' says 'is encrypted' on 1 cluster set --encrypt

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Two nodes encrypt what their containers say: a request crosses, and whoever listens between them reads nothing of it. Who sends to the
 # overlay in the clear is not heard. The link that encrypts is put back when somebody removes it, and goes when its node leaves.
-. /root/vm/common.sh
+# shellcheck source=lib/dev-cluster.sh
+. /root/vm/dev-cluster.sh
 
 # Runs a command while it listens on a link, and says how it ended, how many frames had the words in them, and how many went to the ports
 # of what is encrypted and of the overlay.
@@ -44,14 +45,6 @@ for _ in range(5):
     socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(header + frame, (sys.argv[1], 4789))
 END
 
-tar -xzf hivemind.tar.gz
-program=$(realpath hivemind-*/)/bin/hivemind
-on() { # NODE ARGUMENTS...
-    "$program" "${@:2}" --socket "/var/lib/hivemind-dev/$1.sock"
-}
-field() { # APP NAME
-    on 1 ps "$1" -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["items"][0][sys.argv[1]])' "$2"
-}
 expect() { # PATTERN WHAT COMMAND...
     local seen
     seen=$("${@:3}")
@@ -84,6 +77,8 @@ eventually 120 'the node tells of its keys' says 'last handshake' on 1 node info
 "$program" dev cluster up --nodes 1 --dir /var/lib/hivemind-plain --prefix plain --network 10.208.0
 eventually 120 'the overlay of the other node' says ',UP' ip -n plain-1 link show hm.vx
 forge() { # NAMESPACE ADDRESS
+    # Every node drops the frames of strangers, so the sender passes for a member.
+    ip netns exec "$1" nft add element inet hivemind overlay_nodes "{ ${2%.*}.254 }"
     ip netns exec "$1" python3 wire.py hm.vx forged-words nsenter --target 1 --net -- python3 forge.py "$2"
 }
 expect 'status=0 read=[1-9][0-9]* .*' 'forged, without encryption' forge plain-1 10.208.0.1

@@ -144,14 +144,6 @@ END
 
 nodes_are_ready() { eventually 600 "two nodes are ready" equals 2 sh -c 'hivemind node ls | grep -cw ready'; }
 
-# Through the database's name, with the URL for apps.
-sql() {
-    # shellcheck disable=SC2016
-    hivemind exec notes/client -- sh -c 'read -r url </run/secrets/url; psql "$url" -Atq -v ON_ERROR_STOP=1 -c "$0"' "$1"
-}
-
-database_status() { hivemind database info notes-db -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["status"])'; }
-
 deploy_notes() { # TEXT
     TEXT=$1 hivemind up ./notes --build --timeout 20m
     eventually 300 "the route has the new build" equals "$1" domain notes.test

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A node of 0.3.0 with a running app upgrades to the release, with the installer. Its `cluster upgrade` is rejected.
+# A node of the previous release with a running app upgrades, once with the installer and once with its own `cluster upgrade`.
 # The containers keep running, and the app keeps its volume, secret, port and domain.
 # shellcheck source=lib/steps.sh
 . /root/vm/steps.sh
 
 install_old() {
-    apt-get install -qy --no-install-recommends ./hivemind-0.3.0.deb haproxy </dev/null
+    apt-get install -qy --no-install-recommends ./previous.deb haproxy </dev/null
     hash -r
-    hivemind --version | has -F 0.3.0
+    hivemind --version | has -F "$(dpkg-deb -f previous.deb Version)"
     hivemind image import hello-1.0.tar
     hivemind image import hello-1.1.tar
     printf sesame | hivemind secret set key
@@ -65,13 +65,11 @@ remove_node() {
     [[ ! -e /var/lib/hivemind ]]
 }
 
-# A rolling upgrade could not roll back the conversion of the state.
 upgrade_with_old_cli() {
     local package
     package=$(echo /srv/www/release/hivemind_*_amd64.deb)
     hivemind cluster init --advertise 10.0.2.15 >/dev/null
-    rejects 8 'on this single node by hand' hivemind cluster upgrade "$package" --timeout 5m
-    without_downtime run_installer "$RELEASE" "$RELEASE"
+    without_downtime hivemind cluster upgrade "$package" --timeout 20m
     is_upgraded
 }
 

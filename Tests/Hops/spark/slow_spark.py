@@ -54,8 +54,6 @@ WINDOWS = [
 
 
 class SparkTables(HopsTest):
-    through_server = False
-
     def create_tables(self):
         """Seeded tables with upserts, ties, null keys, and rows that are exactly as old as the TTL."""
         generator = random.Random(38)
@@ -270,8 +268,6 @@ def completed_report(test, application):
 
 
 class ChangedGroups(HopsTest):
-    through_server = False
-
     def test_spark_knows_deleted_rows_added_features_and_time_units(self):
         self.env |= {"HOPS_PYTHON": PYTHON, "JAVA_TOOL_OPTIONS": QUICK_JVM}
         for name, unit in [("sales", "days"), ("prices", "yyyymmdd")]:

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # SPDX-License-Identifier: Apache-2.0
-# For the cases that start on a bare system and install from the release folder. They consist of named steps.
+# For the cases that consist of named steps.
 # shellcheck source=common.sh
 . /root/vm/common.sh
 set -E
@@ -58,14 +58,31 @@ run_installer() { # SCRIPT_FOLDER ARGUMENT...
 remember_files() { touch /root/vm/stamp; }
 files_are_unchanged() { equals '' find /etc /usr /var/lib/dpkg -cnewer /root/vm/stamp; }
 
-bare_system() {
-    local program
+add_admin() {
+    useradd --create-home --password '*' admin
+    echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
+}
+
+# Through the database's name, with the URL for apps.
+sql() {
+    # shellcheck disable=SC2016
+    hivemind exec notes/client -- sh -c 'read -r url </run/secrets/url; psql "$url" -Atq -v ON_ERROR_STOP=1 -c "$0"' "$1"
+}
+
+database_status() { hivemind database info notes-db -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["status"])'; }
+
+modern_system() {
     grep PRETTY_NAME /etc/os-release
     uname -r
     equals systemd cat /proc/1/comm
     equals cgroup2fs stat -fc %T /sys/fs/cgroup
     equals Y cat /sys/module/apparmor/parameters/enabled
     systemctl is-active apparmor
+}
+
+bare_system() {
+    local program
+    modern_system
     for program in swift swiftc hivemind containerd runc; do
         if command -v $program; then fail "$program is installed"; fi
     done
@@ -75,20 +92,16 @@ bare_system() {
 }
 
 serve_release() {
-    mkdir -p /srv/www/release
-    echo '/dev/vdc /srv/www/release ext4 ro 0 0' >>/etc/fstab
-    cp -r foreign /srv/www/
+    mkdir -p /srv/www
+    mv release foreign /srv/www/
     cat >/etc/systemd/system/release-server.service <<'END'
-[Unit]
-RequiresMountsFor=/srv/www/release
 [Service]
 ExecStart=/bin/busybox httpd -f -p 127.0.0.1:8000 -h /srv/www
 [Install]
 WantedBy=multi-user.target
 END
     systemctl enable --now release-server
-    useradd --create-home admin
-    echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
+    add_admin
     eventually 60 "the release is served" curl -fsS -o /dev/null $RELEASE/SHA256SUMS
     curl -fsS -o /dev/null $FOREIGN/SHA256SUMS
 }

@@ -4,6 +4,7 @@
 import math
 import os
 import re
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -19,6 +20,9 @@ CPU_SHARE = 0.75
 MEMORY_SHARE = 0.75
 # Tests that mostly wait still compute in bursts, which must not add up to a missed deadline.
 JOBS_PER_CPU = 4
+# One more job starts if the CPUs were idle for this share of these seconds, whatever the records say.
+IDLE_SHARE = 0.15
+IDLE_SECONDS = 2
 
 
 @dataclass(frozen=True)
@@ -37,6 +41,28 @@ class Machine:
 def this_machine() -> Machine:
     (kilobytes,) = re.findall(r"MemAvailable: +(\d+)", Path("/proc/meminfo").read_text(encoding="ascii"))
     return Machine(len(os.sched_getaffinity(0)), int(kilobytes) >> 10)
+
+
+class IdleMeter:
+    """A job may wait for a long time and then compute, so its average use says little about this moment."""
+
+    def __init__(self) -> None:
+        self.read_at: float = time.monotonic()
+        self.ticks: int = self.idle_ticks()
+
+    @staticmethod
+    def idle_ticks() -> int:
+        own = {f"cpu{number}" for number in os.sched_getaffinity(0)}
+        rows = [line.split() for line in Path("/proc/stat").read_text(encoding="ascii").splitlines()]
+        return sum(int(row[4]) for row in rows if row[0] in own)
+
+    def has_room(self, machine: Machine) -> bool:
+        """True at most once in IDLE_SECONDS, so that the next measurement includes the new job."""
+        seconds = time.monotonic() - self.read_at
+        if seconds < IDLE_SECONDS:
+            return False
+        before, self.ticks, self.read_at = self.ticks, self.idle_ticks(), time.monotonic()
+        return (self.ticks - before) / os.sysconf("SC_CLK_TCK") > IDLE_SHARE * seconds * machine.cpus
 
 
 def parse(text: str) -> dict[str, Cost]:
@@ -67,11 +93,13 @@ def class_limit_seconds(cost: Cost | None) -> float:
     return 1200 + 4 * cost.seconds if cost else 3600
 
 
-def next_job(costs: dict[str, Cost], machine: Machine, pending: list[Part], running: list[Part]) -> Part | None:
+def next_job(
+    costs: dict[str, Cost], machine: Machine, pending: list[Part], running: list[Part], is_idle: bool = False
+) -> Part | None:
     """The longest job that fits beside the running ones. Those that need an idle machine run last."""
     used = [cost_of(job, costs) for job in running]
     load = sum(cost.cpu_seconds / max(cost.seconds, 1) for cost in used)
-    is_full = load > CPU_SHARE * machine.cpus or len(running) >= JOBS_PER_CPU * machine.cpus
+    is_full = (load > CPU_SHARE * machine.cpus and not is_idle) or len(running) >= JOBS_PER_CPU * machine.cpus
     if is_full or any(job.load is Load.ALONE for job in running):
         return None
     order = sorted(pending, key=lambda job: (job.load is Load.ALONE, -cost_of(job, costs).seconds))
