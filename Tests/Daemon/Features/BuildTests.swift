@@ -25,7 +25,7 @@ struct BuildTests {
                 var node = NodeRow(
                     id: NodeID(name), name: name, member: 1, address: "10.0.0.1",
                     subnet: AddressRanges.standard.firstSubnet, cpuMillis: 1, memoryBytes: 1, version: "")
-                (node.liveness, node.platform) = (state, .own)
+                (node.liveness, node.platform) = (state, NodePlatform.own)
                 return node
             }
             return try Builder.candidates(among: nodes, own: NodeID("a"), cached: cached).map(\.name)
