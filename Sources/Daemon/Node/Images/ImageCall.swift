@@ -48,7 +48,9 @@ extension ImageCall {
         var answer = Answer(image: try await runtime.held(image: reference))
         // A pull that has received bytes has also got the manifest, so its owner has more than just the image's digest.
         answer.isArrivalReadable = answer.image?.arrival.map { $0.receivedBytes > 0 }
-        if answer.image == nil, let bytes = runtime.cachedManifest(reference), bytes.count <= manifestBytesMax {
+        // Also during a pull: the other node may have started its own earlier, and then does not wait for this one.
+        let isStored: Bool = answer.image != nil && answer.image?.arrival == nil
+        if !isStored, let bytes = runtime.cachedManifest(reference), bytes.count <= manifestBytesMax {
             answer.manifest = Data(bytes)
         }
         return answer
