@@ -10,6 +10,7 @@ import re
 import signal
 import sys
 import time
+import traceback
 import unittest
 
 
@@ -47,8 +48,10 @@ class Report(unittest.TestResult):
         return names
 
     def addError(self, test, err):
+        # unittest would cut the traceback at its own first frame, which comes before the test's in a `NodeTest`.
+        entries = [entry for entry in traceback.format_exception(*err) if "/unittest/" not in entry.partition("\n")[0]]
+        lines = "".join(entries).splitlines()
         super().addError(test, err)
-        lines = self.errors[-1][1].splitlines()
         print(f'✘ Test "{test.id()}" recorded an issue: {err[0].__name__}: {err[1]}', *lines, sep="\n", flush=True)
         if err[0] is SystemExit:
             self.stop()

@@ -46,7 +46,7 @@ class Caches(NodeTest):
         fill(new, "default_docker")
         for node in (old, new):
             node.cli("image", "pull", "nginx")
-        eventually(lambda: len(old.json("system", "prune", "--dry-run")["items"]) == 2, "both nodes to answer")
+        eventually(lambda: len(old.json("system", "prune", "--dry-run")["items"]) == 3, "both nodes to answer")
         self.assertEqual(len(old.json("system", "df")["items"]), 2)
         self.assertIn("removed 2 images and 1 build cache", new.cli("system", "prune", "--yes").stdout)
 

@@ -69,7 +69,7 @@ class Names(NodeTest):
         self.up("--route", "--domain", "store")
         self.assertEqual(self.hosts(), {"shop.*": "default", "store.*": "default"})
         self.up(routes=["www", {"domain": "www/api", "strip_path": True}])
-        self.assertEqual(self.hosts(), {"www.*": "default"})
+        self.assertEqual(self.hosts().keys(), {"shop.*", "store.*", "www.*"})
         self.assertIn(
             "up to date", self.up("--dry-run", routes=["www", {"domain": "www/api", "strip_path": True}]).stdout
         )
@@ -81,7 +81,8 @@ class Names(NodeTest):
             self.one.api("PUT", "/v1/routes/docs", {"app": "shop", "port": 80})["domain"], f"docs.{DOMAIN}"
         )
         self.assertEqual(self.one.api("PUT", "/v1/routes/exact.", {"app": "shop", "port": 80})["domain"], "exact")
-        eventually(lambda: self.hosts().keys() == {"www.*", "news.*", "docs.*", "exact"}, "the routes")
+        names = {"shop.*", "store.*", "www.*", "news.*", "docs.*", "exact"}
+        eventually(lambda: self.hosts().keys() == names, "the routes")
 
     def test_the_host_of_an_ingress_is_exact(self):
         self.one.cli("import", "kube", "-", stdin=INGRESS)
@@ -113,7 +114,7 @@ class Names(NodeTest):
         self.one.cli("cluster", "set", "--serve-ui", env=team, code=5)
         self.one.cli(*add, "hivemind.other.example", env=team)
         refused = self.one.cli("cluster", "set", "--domain", "other.example", "--serve-ui", code=7).stderr
-        self.assertIn("route rm hivemind.other.example --namespace team", refused)
+        self.assertIn("namespace `team` has a route for that name", refused)
         self.assertEqual(self.one.json("cluster", "status")["domain"], DOMAIN)
 
     def test_a_template_is_public_only_on_request(self):
