@@ -9,6 +9,7 @@ as_admin() { runuser -u admin -- env -C /home/admin HOME=/home/admin "$@"; }
 
 create_cluster() {
     add_admin
+    as_admin mkdir -m 700 .ssh
     as_admin ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
     as_admin cp .ssh/id_ed25519.pub .ssh/authorized_keys
     echo "localhost $(</etc/ssh/ssh_host_ed25519_key.pub)" >/etc/ssh/ssh_known_hosts
