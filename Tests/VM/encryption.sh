@@ -35,14 +35,17 @@ thread.join()
 print(f"status={status} read={sum(words in f for f in frames)} encrypted={count(4486)} overlay={count(4789)}")
 END
 
-# A frame of the cluster's network in the clear, as a machine between the nodes could send it.
+# A frame of the cluster's network in the clear, as a machine between the nodes could send it, with a member's address.
 cat >forge.py <<'END'
 import socket, sys
 
 header = bytes([8, 0, 0, 0, 0, 0x10, 0, 0])
 frame = b"\xff" * 6 + b"\x02\x00\x00\x00\x00\x01" + b"\x08\x00" + b"forged-words" * 8
+sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+sender.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
+sender.bind((f"{sys.argv[1]}.2", 0))
 for _ in range(5):
-    socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(header + frame, (sys.argv[1], 4789))
+    sender.sendto(header + frame, (f"{sys.argv[1]}.1", 4789))
 END
 
 expect() { # PATTERN WHAT COMMAND...
@@ -76,13 +79,13 @@ eventually 120 'the node tells of its keys' says 'last handshake' on 1 node info
 # A node that does not encrypt hears such a frame, one that does is deaf to it.
 "$program" dev cluster up --nodes 1 --dir /var/lib/hivemind-plain --prefix plain --network 10.208.0
 eventually 120 'the overlay of the other node' says ',UP' ip -n plain-1 link show hm.vx
-forge() { # NAMESPACE ADDRESS
-    # Every node drops the frames of strangers, so the sender passes for a member.
-    ip netns exec "$1" nft add element inet hivemind overlay_nodes "{ ${2%.*}.254 }"
+# Every node drops the frames of strangers. This one is alone, so it is told of a second member.
+ip netns exec plain-1 nft add element inet hivemind overlay_nodes '{ 10.208.0.2 }'
+forge() { # NAMESPACE NETWORK
     ip netns exec "$1" python3 wire.py hm.vx forged-words nsenter --target 1 --net -- python3 forge.py "$2"
 }
-expect 'status=0 read=[1-9][0-9]* .*' 'forged, without encryption' forge plain-1 10.208.0.1
-expect 'status=0 read=0 .*' 'forged, with encryption' forge hivedev-1 10.209.0.1
+expect 'status=0 read=[1-9][0-9]* .*' 'forged, without encryption' forge plain-1 10.208.0
+expect 'status=0 read=0 .*' 'forged, with encryption' forge hivedev-1 10.209.0
 "$program" dev cluster down --dir /var/lib/hivemind-plain
 
 ip -n hivedev-1 link delete hm.wg

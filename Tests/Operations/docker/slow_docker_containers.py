@@ -119,9 +119,10 @@ class Clients(ContainerTest):
         self.host.cli("up", "-f", "site.yaml")
         self.addCleanup(self.host.discard, "app", "delete", "site", "--yes")
         self.assertIn("hivemind up", self.failure("compose", "-f", "site.yaml", "up", "-d"))
-        first = self.docker("run", "--rm", "--network", "site_default", "box", "wget", "-qO-", "web")
+        # Without a health check, `up` may return before the server listens.
+        first = eventually(lambda: self.docker("run", "--rm", "--network", "site_default", "box", "wget", "-qO-", "web"))
         self.docker("restart", "-t", "0", "portal")
-        self.assertNotEqual(self.docker("exec", "portal", "hostname"), first)
+        self.assertEqual(self.docker("exec", "portal", "hostname"), first)
         self.docker("stop", "-t", "0", "portal")
         self.docker("start", "portal")
         self.assertIn("hivemind app rm", self.failure("rm", "-f", "portal"))
