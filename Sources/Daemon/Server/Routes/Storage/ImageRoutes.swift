@@ -111,7 +111,7 @@ package enum ImageRoutes {
                 let name = wanted.target ?? wanted.image
                 try Problem.at("target", Validation.image(name))
                 let source = try await scope.source(wanted.image)
-                let target = scope.audited(try await scope.transferred(name))
+                let target = scope.audited(try await scope.destination(name))
                 try await backend.imageNameCheck(for: request.caller)(target)
                 if request.caller.namespace != nil { try await requireOwnLogin(toPush: ScopedName(target), scope) }
                 var pushed = try await request.caller.storingImages {

@@ -55,6 +55,17 @@ struct ImageScope: Sendable {
         try await hasLogin(for: RegistryName.of(image: image)) ? stored(image, of: owner) : await found(image)
     }
 
+    /// The stored name of the destination of a push. A login belongs to a namespace by default, so an image of the
+    /// cluster uses that of the request's namespace if the cluster has none.
+    func destination(_ image: String) async throws -> String {
+        guard owner == nil else { return try await transferred(image) }
+        let (registry, namespace): (String, String) = (RegistryName.of(image: image), try request.namespace())
+        let owners: [String?] = try await Registries(backend).registryLogins().items
+            .filter { $0.registry == registry }.map(\.namespace)
+        let borrows: Bool = owners.contains(namespace) && !owners.contains(nil)
+        return try stored(image, of: borrows ? namespace : nil)
+    }
+
     func hasLogin(for registry: String) async throws -> Bool {
         guard let owner else { return false }
         return try await Registries(backend).registryLogins(of: owner).items.contains { $0.registry == registry }
