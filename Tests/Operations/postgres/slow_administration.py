@@ -68,10 +68,11 @@ class AdministrationTest(NodeTest):
         project["secrets"]["root"] = {"external": True, "name": f"{name}-pg.url"}
         (self.nodes.witness.directory / "compose.yaml").write_text(json.dumps(project))
 
-    def connect(self, secret, text, code=0):
-        """Runs SQL in a container that has only the secret."""
+    def connect(self, secret, text, code=0, project=None):
+        """Runs SQL in a container that has only the secret. The database of a project accepts only its own network."""
         script = f'read -r url </run/secrets/{secret}; psql "$url" -Atq -v ON_ERROR_STOP=1 -c "$0"'
-        done = self.cli("run", "--rm", "--secret", secret, IMAGE, "--", "sh", "-c", script, text, code=code)
+        flags = ["--secret", secret, *(["--network", f"{project}_default"] if project else [])]
+        done = self.cli("run", "--rm", *flags, IMAGE, "--", "sh", "-c", script, text, code=code)
         return (done.stderr if code else done.stdout).strip()
 
     def await_rollout(self, app):
@@ -179,7 +180,7 @@ class OneNode(AdministrationTest):
         nodes.wait(name="shop-pg")
 
         self.assertIn(f"set `image: {NEW}`", self.cli("database", "upgrade", "shop/pg", "--image", NEW).stderr)
-        self.connect("shop-pg.app-url", "ALTER TABLE t ADD s text; INSERT INTO t VALUES (2)")
+        self.connect("shop-pg.app-url", "ALTER TABLE t ADD s text; INSERT INTO t VALUES (2)", project="shop")
         eventually(lambda: len(nodes.info("shop-pg")["backups"]) > len(before), "a backup of the new version")
         self.cli("database", "verify", "shop-pg")
         up(NEW)
@@ -285,7 +286,8 @@ class OneNode(AdministrationTest):
         self.addCleanup(self.nodes.witness.discard, "database", "rm", "init-pg", "--volumes", "--yes")
         self.project("init", **service, environment={"PGDATA": "/var/lib/postgresql/data"})
         self.cli("up")
-        eventually(lambda: self.connect("init-pg.app-url", "TABLE t; SHOW work_mem").split() == ["seed|7MB", "7MB"])
+        query = "TABLE t; SHOW work_mem"
+        eventually(lambda: self.connect("init-pg.app-url", query, project="init").split() == ["seed|7MB", "7MB"])
 
 
 class NewAuthority(NodeTest):
