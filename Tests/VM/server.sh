@@ -31,6 +31,7 @@ limits_hold() {
     pid=$(pids notes/web)
     group=/sys/fs/cgroup$(sed 's/^0:://' "/proc/$pid/cgroup")
     equals $'50000 100000\n67108864\n0\n50' cat "$group"/{cpu.max,memory.max,memory.swap.max,pids.max}
+    # shellcheck disable=SC2016
     hivemind exec notes/web -- sh -c 'timeout 1 sh -c "while :; do :; done"; for _ in $(seq 60); do sleep 1 & done' || true
     has '^nr_throttled [1-9]' "$group/cpu.stat"
     has '^max [1-9]' "$group/pids.events"

@@ -59,16 +59,21 @@ class Kills(kills.KillTest):
     def test_an_erasure_beside_readers_and_writers(self):
         self.create()
         others = [["fg", "compact", "g"], ["fv", "read", "view"], ["fg", "materialize", "g"], ["fg", "stats", "g"]]
+        flags = []
         for turn in range(6):
-            self.insert("g", {"id": kills.SECRET, "at": "2024-02-01"})
+            if turn == 3:
+                # A group rejects online-only rows while a view has windows over it.
+                self.hops("fv", "delete", "view", "--version=1")
+                self.hops("fv", "create", "view", "--feature-group=g")
+                flags = ["--online-only"]
+            self.insert("g", {"id": kills.SECRET, "at": "2024-02-01", "v": 1})
             commands = [
                 ["fg", "insert", "g", "--file", self.write(f"{name}.csv", f"id,at,v\n{name},2024-01-01,1\n"), *options]
-                for name, options in [(f"a{turn}", []), (f"b{turn}", ["--online-only"])]
+                for name, options in [(f"a{turn}", []), (f"b{turn}", flags)]
             ] + others
             commands.insert(turn, ["fg", "delete-rows", "g", f"--entry=id={kills.SECRET}", "--erase", "--yes"])
             for process in [self.start(*command) for command in commands]:
-                lines = process.communicate(timeout=120)[1].splitlines()
-                errors = [line for line in lines if "count online-only rows only after" not in line]
+                errors = process.communicate(timeout=120)[1].splitlines()
                 self.assertEqual((errors, process.returncode), ([], 0), process.args)
             self.assertEqual(kills.files_with(self.store, kills.SECRET), [])
         self.hops("fg", "materialize", "g")

@@ -120,7 +120,9 @@ class Clients(ContainerTest):
         self.addCleanup(self.host.discard, "app", "delete", "site", "--yes")
         self.assertIn("hivemind up", self.failure("compose", "-f", "site.yaml", "up", "-d"))
         # Without a health check, `up` may return before the server listens.
-        first = eventually(lambda: self.docker("run", "--rm", "--network", "site_default", "box", "wget", "-qO-", "web"))
+        first = eventually(
+            lambda: self.docker("run", "--rm", "--network", "site_default", "box", "wget", "-qO-", "web")
+        )
         self.docker("restart", "-t", "0", "portal")
         self.assertEqual(self.docker("exec", "portal", "hostname"), first)
         self.docker("stop", "-t", "0", "portal")

@@ -5,10 +5,10 @@ import glob
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-import schema_cases
 from models.test_model_views import MARKUP, Page
 from nodes import NodeTest, eventually
 
+from kubernetes import schema_cases
 from kubernetes.test_resources import EXAMPLE, watching, website
 
 

@@ -12,8 +12,9 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import schema_cases
 from nodes import CHECKOUT, DEADLINE, Cluster, NodeTest, eventually
+
+from kubernetes import schema_cases
 
 EXAMPLE = CHECKOUT / "examples/website-operator"
 SIZED = {"type": "object", "properties": {"size": {"type": "integer", "minimum": 1, "default": 3}}}
