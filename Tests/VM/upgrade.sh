@@ -65,11 +65,12 @@ remove_node() {
     [[ ! -e /var/lib/hivemind ]]
 }
 
+start_cluster() { hivemind cluster init --advertise 10.0.2.15 >/dev/null; }
+
 upgrade_with_old_cli() {
     local package
     package=$(echo /srv/www/release/hivemind_*_amd64.deb)
-    hivemind cluster init --advertise 10.0.2.15 >/dev/null
-    without_downtime hivemind cluster upgrade "$package" --timeout 20m
+    without_downtime hivemind cluster upgrade "$package" --timeout 10m
     is_upgraded
 }
 
@@ -86,8 +87,8 @@ roll_back_after_reboot() {
 
 case $1 in
 1)
-    steps bare_system serve_release install_old upgrade_with_installer remove_node install_old upgrade_with_old_cli update_app \
-        restart_machine
+    steps bare_system serve_release install_old upgrade_with_installer remove_node install_old start_cluster upgrade_with_old_cli \
+        update_app restart_machine
     ;;
 2) steps roll_back_after_reboot ;;
 *) steps "$@" ;;
