@@ -27,6 +27,7 @@ struct Checker {
     private(set) var committed: [Committed] = []
     private(set) var leaders: [UInt64: MemberID] = [:]
     private var entries: [LogPosition: Known] = [:]
+    private var membershipEntries: Set<LogPosition> = []
     private var votes: [UInt64: [MemberID: MemberID]] = [:]
     /// States by index, from 1 on.
     private(set) var states: [Canonical] = []
@@ -68,7 +69,8 @@ struct Checker {
     }
 
     /// A leader makes a new membership: everything before must be settled.
-    private func membershipAppended(_ entry: Entry, by member: Member) throws {
+    private mutating func membershipAppended(_ entry: Entry, by member: Member) throws {
+        membershipEntries.insert(entry.position)
         guard let membership = Membership(decoding: entry.payload) else { return }
         // Committed in this very step, it is not in the book yet.
         let commit = max(member.commitSeen, member.raft?.commitIndex ?? 0)
@@ -82,6 +84,7 @@ struct Checker {
     mutating func stepped(_ member: Member, _ raft: RaftNode) throws {
         if raft.isLeader { try leads(member, raft) }
         try checkDurableIndex(member, raft)
+        try checkMembership(member, raft)
         guard raft.commitIndex > member.commitSeen else { return }
         for index in member.commitSeen + 1...raft.commitIndex { try commits(index, member, raft) }
         member.commitSeen = raft.commitIndex
@@ -92,6 +95,15 @@ struct Checker {
         let index = raft.durableIndex
         guard member.durable.term(at: index) != member.written.term(at: index) else { return }
         throw Violation(.entriesKept, "\(member.id) takes entry \(index) for durable, but its disk does not hold it")
+    }
+
+    /// The next change or restart corrects a stale membership, so its effects would rarely show.
+    private func checkMembership(_ member: Member, _ raft: RaftNode) throws {
+        let index = raft.membership.index
+        guard index > raft.commitIndex else { return }
+        let position = member.written.term(at: index).map { LogPosition(index: index, term: $0) }
+        if let position, membershipEntries.contains(position) { return }
+        throw Violation(.membershipInLog, "\(member.id) uses the membership of entry \(index), which it has dropped")
     }
 
     private mutating func leads(_ member: Member, _ raft: RaftNode) throws {

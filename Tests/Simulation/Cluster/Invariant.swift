@@ -14,6 +14,7 @@ enum Invariant: String, CaseIterable {
     case statesEqual = "states are equal at equal index"
     case statesAgree = "the state does what its model does"
     case membershipsOverlap = "memberships overlap"
+    case membershipInLog = "a member uses a membership of its own log"
     case removedStayOut = "removed members stay out"
     case exactlyOnce = "a request takes effect once"
     case writesKept = "acknowledged writes are kept"
