@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
+package import Programs
 
 /// The network of this node, in the kernel: routed veth pairs, rules in the table `inet hivemind`, both of which
 /// outlive the daemon and are taken over by the next one.
@@ -22,15 +23,17 @@ public final class KernelNetworking: Networking {
     /// - Parameters:
     ///   - dataDirectory: absolute; handles of namespaces are kept in its folder `netns`.
     ///   - proxyUntold: hears of virtual addresses whose replicas changed while the web proxy did not answer.
+    ///   - shelter: moves a process that outlives the daemon out of the daemon's service.
     /// - Throws: when no thread can be started.
     public convenience init(
         dataDirectory: String, webPorts: WebPorts = WebPorts(),
-        proxyUntold: @escaping @Sendable ([IPv4Address]) -> Void = { _ in }
+        proxyUntold: @escaping @Sendable ([IPv4Address]) -> Void = { _ in },
+        shelter: @escaping @Sendable (Int32) -> Void = { _ in }
     ) throws {
         try self.init(
             dataDirectory: dataDirectory, namespacePath: nil,
             hostFirewall: HostFirewall(worker: try WorkerThread(namespacePath: nil)), webPorts: webPorts,
-            proxyUntold: proxyUntold)
+            proxyUntold: proxyUntold, shelter: shelter)
     }
 
     /// - Parameter namespacePath: the namespace to work in instead of the process's own.
@@ -42,17 +45,21 @@ public final class KernelNetworking: Networking {
 
     init(
         dataDirectory: String, namespacePath: String?, hostFirewall: HostFirewall, webPorts: WebPorts = WebPorts(),
-        proxyUntold: @escaping @Sendable ([IPv4Address]) -> Void = { _ in }
+        proxyUntold: @escaping @Sendable ([IPv4Address]) -> Void = { _ in },
+        shelter: @escaping @Sendable (Int32) -> Void = { _ in }
     ) throws {
         engine = NetworkEngine(worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory)
         self.hostFirewall = hostFirewall
         webProxy = WebProxy(
-            worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory, ports: webPorts)
+            worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory, ports: webPorts,
+            shelter: shelter)
         proxyRest = ProxyRest(dataDirectory: dataDirectory, warn: proxyUntold)
         proxyRequests = ProxyRequests(
             worker: try WorkerThread(namespacePath: namespacePath),
             path: "\(dataDirectory)/web/\(ProxyConfiguration.requestPipe)")
     }
+
+    package var supervisedProxy: any SupervisedProgram { SupervisedProxy(proxy: webProxy) }
 
     /// Takes over what an earlier run left, without a gap for open or new connections.
     ///

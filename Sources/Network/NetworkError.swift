@@ -23,7 +23,9 @@ public struct NetworkError: ReasonError, Hashable {
         self.errno = errno
     }
 
-    public var reason: Reason { Reason(.networkFailed, message, hint: hint) }
+    public var reason: Reason {
+        Reason([ENOSPC, EDQUOT].contains(errno) ? .noSpace : .networkFailed, message, hint: hint)
+    }
 }
 
 extension NetworkError {
@@ -58,7 +60,8 @@ extension NetworkError {
         case EOPNOTSUPP, EAFNOSUPPORT, EPROTONOSUPPORT:
             (.unsupported, "use a kernel that supports veth, nf_tables and conntrack")
         case EINVAL, ERANGE: (.invalid, nil)
-        case ENOMEM, ENOBUFS, ENFILE, EMFILE, ENOSPC:
+        case ENOSPC, EDQUOT: (.exhausted, "free up disk space on the node; `hivemind system df` shows what uses it")
+        case ENOMEM, ENOBUFS, ENFILE, EMFILE:
             (.exhausted, "free up memory or raise the open file limit, then try again")
         case EAGAIN, ETIMEDOUT: (.timedOut, "the kernel did not respond in time; the daemon retries automatically")
         default: (.kernel, nil)

@@ -82,6 +82,10 @@ struct NodeSetup {
         try Sysctl.set("ipv4/conf/all/send_redirects", "0")
         // Published ports on 127.0.0.1; the table drops what comes from outside for that range.
         try Sysctl.set("ipv4/conf/all/route_localnet", "1")
+        // By default, each client that stops reading holds megabytes of unsent data in the kernel.
+        if (try? Sysctl.read("ipv4/tcp_notsent_lowat")) == "\(UInt32.max)" {
+            try Sysctl.set("ipv4/tcp_notsent_lowat", "262144")
+        }
 
         try socket.setUp(NetlinkSocket.loopback)
         try lead(socket, wantedRoutes, from: routes, names)

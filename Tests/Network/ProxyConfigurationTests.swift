@@ -174,6 +174,15 @@ import Testing
         #expect(ProxyWorkers.surplus(in: "\(list)# programs\n\n").isEmpty)
         list += "7 worker 39 0d01h00m00s 2.6.12\n8 worker [was: 1] 40 1d01h00m00s 2.4.0\n"
         expectEqual(ProxyWorkers.surplus(in: "\(list)# programs\n\n"), [8, 7])
+        // By their size, at least the newest stays.
+        expectEqual(ProxyWorkers.surplus(in: list, bytesMax: 100) { _ in 33 }.count, ProxyWorkers.formerMax - 1)
+        expectEqual(ProxyWorkers.surplus(in: list, bytesMax: 100) { _ in 500 }.count, ProxyWorkers.formerMax + 1)
+    }
+
+    @Test func `the proxy's connections follow the node's memory, and fit its limit of open files`() {
+        expectEqual(ProxyCapacity(memoryBytes: 960 << 20, openFiles: 1_048_576).connections, 4_096)
+        expectEqual(ProxyCapacity(memoryBytes: 16 << 30, openFiles: 1_048_576).connections, 65_536)
+        expectEqual(ProxyCapacity(memoryBytes: 16 << 30, openFiles: 20_000).connections, 9_500)
     }
 
     /// The sections that requests for a place may go to, in the order in which they are tried, with their conditions.

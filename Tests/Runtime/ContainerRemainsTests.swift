@@ -3,6 +3,7 @@ import Expectations
 import FoundationEssentials
 import Glibc
 import Model
+import Programs
 import Testing
 
 @testable import ContainerRuntime

@@ -5,6 +5,7 @@ import FoundationEssentials
 import GRPCCore
 import Glibc
 import Model
+import Programs
 import SwiftProtobuf
 import Synchronization
 import TestSupport

@@ -53,6 +53,20 @@ struct OCISpecTests {
         expectEqual(made.process.oomScoreAdj, -500)
     }
 
+    @Test(arguments: [-500, 0])
+    func `the kernel kills background work first, then apps by what they use beyond their reservation`(own: Int) throws
+    {
+        var host = Self.host
+        (host.oomScoreAdjustment, host.memoryBytes) = (own, 1_000 << 20)
+        func score(_ change: (inout ServiceSpec) -> Void) throws -> Int {
+            try document(host: host, change).process.oomScoreAdj
+        }
+        let plain = try score { _ in }
+        expectEqual(try score { $0.isBackground = true }, 1000)
+        expectEqual(try score { $0.resources.reservedMemoryBytes = 300 << 20 }, plain - 300)
+        #expect(try score { $0.resources.reservedMemoryBytes = 900 << 20 } >= own)
+    }
+
     @Test
     func `a path is on the last of the deepest mounts above it`() {
         let table = MountTable(

@@ -186,6 +186,11 @@ public struct TestDevCluster: Sendable {
         try await Shell.run(["sh", "-c", command]).checked()
     }
 
+    /// Makes a stopped node take the system clock of its next start for true, as if that much time had passed.
+    public func forgetTime(of node: Node) async throws {
+        try await Shell.run(["rm", "\(node.dataDir)/clock.json"]).checked()
+    }
+
     /// Cuts a node off from the others, or lets it back.
     public func unplug(_ node: Node, _ isUnplugged: Bool) async throws {
         try await Shell.run(["ip", "-n", node.netns, "link", "set", "eth0", isUnplugged ? "down" : "up"]).checked()

@@ -20,6 +20,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/timex.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -38,6 +39,17 @@ int hm_exchange_names(int directory, const char *one, const char *other) {
 }
 
 void hm_trim_memory(void) { malloc_trim(0); }
+
+int hm_peer_pid(int socket) {
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+    return getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) ? 0 : peer.pid;
+}
+
+int hm_clock_is_synchronized(void) {
+    struct timex state = {0};
+    return adjtimex(&state) >= 0 && !(state.status & STA_UNSYNC);
+}
 
 static int release_pages_of(struct dl_phdr_info *object, size_t size, void *bytes) {
     (void)size;

@@ -16,6 +16,7 @@ final class Exchange {
     private var source: UploadSource?
     private var lastProgress = ContinuousClock.now
     private var headerList: UnsafeMutablePointer<curl_slist>?
+    private var addressList: UnsafeMutablePointer<curl_slist>?
     private var errorText = [CChar](repeating: 0, count: Int(CURL_ERROR_SIZE) + 1)
     private var easy: UnsafeMutableRawPointer?
     /// Of a libcurl that reads authorities from a file only.
@@ -54,7 +55,8 @@ final class Exchange {
         defer {
             hm_easy_reset(easy)
             hm_slist_free(headerList)
-            headerList = nil
+            hm_slist_free(addressList)
+            (headerList, addressList) = (nil, nil)
             if authorityFile >= 0 { close(authorityFile) }
             authorityFile = -1
         }
@@ -174,6 +176,10 @@ final class Exchange {
         } else {
             // Else libcurl would look for one itself.
             set(CURLOPT_PROXY, "")
+        }
+        if let address = request.address {
+            addressList = hm_slist_append(nil, "::\(address):")
+            _ = hm_easy_set_list(easy, CURLOPT_CONNECT_TO, addressList)
         }
         try setHeaders(easy)
         try setBody(easy)

@@ -35,6 +35,8 @@ public struct HTTPRequest: Sendable {
     public var trust: Trust
     /// Uses HTTP/2 even without TLS. The response arrives when it is complete, and its headers include the trailers.
     public var isGRPC: Bool = false
+    /// An IP address to connect to instead of those of the URL's host; IPv6 in brackets.
+    public var address: String?
 
     public init(
         method: String = "GET",

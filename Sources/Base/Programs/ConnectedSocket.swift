@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import CLinux
 internal import Glibc
 
 /// A stream socket for async code without an event loop. It waits on a thread of its own, and is closed with its last
@@ -11,7 +12,28 @@ package final class ConnectedSocket: Sendable {
     package init(descriptor: Int32) { self.descriptor = descriptor }
 
     package static func connect(to path: String) throws(ProgramFault) -> ConnectedSocket {
-        try open(path) { Glibc.connect($0, $1, $2) }
+        try open(path) { socket, address, length in
+            // The queue of a hung server fills up, and a blocking call would then wait forever.
+            var limit = timeval(tv_sec: 2, tv_usec: 0)
+            setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
+            guard Glibc.connect(socket, address, length) == 0 else { return -1 }
+            limit = timeval()
+            return setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
+        }
+    }
+
+    /// The process that listens at the other end, as the kernel reports it.
+    package var server: ProcessIdentity? { ProcessIdentity(pid: hm_peer_pid(descriptor)) }
+
+    /// Sends a request, and returns whether a reply begins within two seconds. The socket is then shut down.
+    package func answers(_ request: String) async -> Bool {
+        let timer = Task {
+            try? await Timeout.sleep(for: .seconds(2))
+            shutDown()
+        }
+        defer { timer.cancel() }
+        guard (try? await write(Array(request.utf8))) != nil else { return false }
+        return await read(bytesMax: 16 << 10) != nil
     }
 
     /// Creates a Unix socket, whose connections `accept` returns.

@@ -42,6 +42,8 @@ public struct ProgramStart: Sendable {
     public var company: Company
     /// Nil for the directory of this process.
     public var directory: String?
+    /// For work that can be repeated. If the node runs out of memory, the kernel kills it before any app.
+    public var isExpendable: Bool = false
     /// Passes on ignored signals and descriptors without close-on-exec, so that `nohup` and `<(…)` work for the program too.
     private var inheritsFromCaller = false
 
@@ -130,6 +132,7 @@ public struct ProgramStart: Sendable {
             )
         }
         guard status == 0 else { throw ProgramFault(number: status) }
+        if isExpendable { writeText("1000", to: "/proc/\(pid)/oom_score_adj") }
         return pid
     }
 }

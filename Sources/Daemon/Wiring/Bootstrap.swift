@@ -4,6 +4,7 @@ internal import Glibc
 internal import Logging
 internal import Model
 internal import NodeUpgrade
+internal import Programs
 internal import Raft
 internal import Replication
 internal import ServiceLifecycle
@@ -94,7 +95,7 @@ extension NodeRow {
             peerAddress: cluster.map { "\($0.own.address)" } ?? "",
             apiAddress: cluster?.api.map { "\($0)" } ?? "", subnet: subnet,
             cpuMillis: max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) * 1000,
-            memoryBytes: Int64(sysconf(Int32(_SC_PHYS_PAGES))) * Int64(sysconf(Int32(_SC_PAGESIZE))),
+            memoryBytes: NodeMemory.read().totalBytes,
             version: BuildInfo.version)
     }
 }

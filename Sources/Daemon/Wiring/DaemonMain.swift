@@ -13,6 +13,7 @@ internal import Raft
 internal import RaftLog
 internal import Replication
 internal import Store
+internal import Workers
 
 /// The daemon's process: it holds the data directory, and runs the node in it.
 public enum DaemonMain {
@@ -27,10 +28,16 @@ public enum DaemonMain {
         let log = makeLogger(configuration)
         raiseFileLimit()
         umask(0o027)
+        // It lasts as long as the process, which may spend minutes in `UpgradeProcess.begin`.
+        Task { await Watchdog.run() }
         if UpgradeProcess.isTest { try DirectUpgrade.refuse(dataDirectory: configuration.dataDirectory) }
         try await UpgradeProcess.begin(dataDirectory: configuration.dataDirectory, log: log)
         let lock = try DirectoryLock(configuration.dataDirectory)
         if let path = configuration.dockerSocketPath { try SocketFile.requireFree(path) }
+        Watchdog.markRunning(true, in: configuration.dataDirectory)
+        TrustedClock.start(dataDirectory: configuration.dataDirectory, log: log)
+        let clock = Task { await Pace.tick(.seconds(3)).run { await tickClock(log) } }
+        defer { clock.cancel() }
         let effects = EffectsLoader()
         do {
             while try await runNode(configuration, lock, effects, log), !UpgradeProcess.isLeaving {
@@ -42,9 +49,15 @@ public enum DaemonMain {
             throw error
         }
         if !UpgradeProcess.isLeaving { SystemdNotice.send("STOPPING=1") }
+        Watchdog.markRunning(false, in: configuration.dataDirectory)
         await effects.shutdown()
         if UpgradeProcess.isLeaving { UpgradeProcess.leave(log: log) }
         log.info("daemon stopped; containers keep running")
+    }
+
+    private static func tickClock(_ log: Logger) async -> Wake {
+        await Blocking.run { TrustedClock.tick(log: log) }
+        return .onTimer
     }
 
     /// From the files of the data directory to the end of the node's services.
@@ -72,6 +85,7 @@ public enum DaemonMain {
         let (state, core) = try await openCore(configuration, identity, cluster, log)
         var restarts: Bool = false
         defer {
+            Watchdog.probe(nil)
             core.stop()
             if restarts { close(state, log) }
         }

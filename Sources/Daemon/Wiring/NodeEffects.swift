@@ -68,7 +68,7 @@ struct NodeEffects: Sendable {
                         runtime: runtime,
                         networking: try KernelNetworking(
                             dataDirectory: configuration.dataDirectory, webPorts: configuration.webPorts,
-                            proxyUntold: untold),
+                            proxyUntold: untold, shelter: runtime.shelter),
                         volumes: FairVolumes(volumes),
                         names: names),
                     images: images,

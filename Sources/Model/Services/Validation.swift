@@ -78,10 +78,11 @@ public enum Validation {
         if !(1...servicesMax).contains(spec.services.count) {
             faults.add(
                 "services", "has \(plural(spec.services.count, "entry", "entries")), but must have 1 to \(servicesMax)")
+            try faults.throwIfAny(of: "app \(shown(spec.key.description))")
         }
         var names: Set<String> = []
         var hostPorts: [String: [(service: String, port: PortSpec)]] = [:]
-        for service in spec.services.prefix(servicesMax) {
+        for service in spec.services {
             if !names.insert(service.name).inserted {
                 faults.add("services", "two services are named \(shown(service.name))")
             }
@@ -99,8 +100,7 @@ public enum Validation {
             }
         }
         var services: [ServiceSpec] = []
-        // More than the limit is refused already; the rest need not be read.
-        for service in spec.services.prefix(servicesMax) {
+        for service in spec.services {
             // Each fault repeats the name, which may be invalid and long.
             let name = String(decoding: service.name.utf8.prefix(200), as: UTF8.self)
             services.append(normalised(service, "services.\(name)", &faults))
@@ -110,7 +110,7 @@ public enum Validation {
         }
         checkDependencies(of: services, &faults)
         checkRoutes(of: &services, app: spec.key.name, &faults)
-        checkNodeVolumes(of: Array(spec.services.prefix(servicesMax)), &faults)
+        checkNodeVolumes(of: spec.services, &faults)
         for (name, fault) in automationFaults(of: services) { faults.add("services.\(name).automation", fault) }
         // A standalone container names the task of another app.
         checkSharedNetworks(of: services.filter { $0.standalone == nil }, &faults)

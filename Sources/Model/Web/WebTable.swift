@@ -12,6 +12,11 @@ public struct WebTable: Hashable, Sendable {
     public var fronts: WebFronts
     /// A name that no wildcard route may answer for.
     public var reservedHost: String?
+    /// The proxy answers this path itself on every domain, which shows that a request has reached this cluster.
+    public var checkPath: String?
+
+    /// Only that answer has this header.
+    public static let checkHeader: String = "Hivemind-Check"
 
     public init(
         targets: [WebTarget] = [], certificates: [String: SecretBytes] = [:], accountThumbprint: String? = nil,

@@ -41,6 +41,7 @@ struct ProxyConfiguration: Hashable, Sendable {
     /// The machine has IPv6 as well.
     let hasIPv6: Bool
     var busyRate = ProxyKeeping.busyRate
+    var capacity: ProxyCapacity = ProxyCapacity(memoryBytes: 1 << 30, openFiles: 20_000)
 
     /// Tells one configuration from another, also after the daemon has started anew. Who has which of `ProxySeats` is no part of it.
     var identity: String { String(StableHash.of(body(hasEmptySeats: true).utf8, salt: certificatesHash), radix: 16) }
@@ -140,7 +141,8 @@ struct ProxyConfiguration: Hashable, Sendable {
         let root: String? = ProxyDaemon.root(table, directory: directory)
         return
             ([
-                (ProxyScripts.lines(directory: directory) + [Self.logLine]).map { "\($0)\n" }.joined(),
+                (ProxyScripts.lines(directory: directory) + [Self.logLine] + capacity.globalLines).map { "\($0)\n" }
+                    .joined(),
                 root.map { "    chroot \($0)\n" } ?? "",
                 """
                     stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
@@ -150,6 +152,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                     expose-experimental-directives
                     tune.h2.initial-window-size 1048576
                     tune.http.maxhdr 2000
+                    tune.rcvbuf.server 524288
                     tune.bufsize \(Self.headerBytesMax * 3 / 2)
                     ssl-load-extra-files none
                     ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
@@ -218,6 +221,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             // Who connects and says nothing has asked nothing.
             "    option dontlognull",
         ]
+        lines += capacity.frontendLines(table.fronts)
         lines += ProxyFronts(table.fronts).lines
         lines += ProxyRequestSyntax.lines
         lines += [
@@ -225,6 +229,11 @@ struct ProxyConfiguration: Hashable, Sendable {
             "    http-request set-var(txn.asked) path",
             #"    http-request set-var(txn.host) 'req.hdr(host),regsub("[.]?(:[0-9]*)?$",),lower'"#,
         ]
+        if let path = table.checkPath {
+            lines.append(
+                "    http-request return status 200 content-type text/plain string ok hdr \(WebTable.checkHeader) ok "
+                    + "hdr Cache-Control no-store if { path \(path) }")
+        }
         if let thumbprint = table.accountThumbprint {
             lines.append(
                 "    http-request return status 200 content-type text/plain lf-string "

@@ -5,8 +5,7 @@
 /// They take no new connections, but hold requests until those are answered, and take more on connections that were open before.
 enum ProxyWorkers {
     static let question = "show proc"
-    /// Each ends with its last connection, and within a day: WebSockets and long downloads outlive a change. So many may stay,
-    /// with some 16 MB each.
+    /// Each ends with its last connection, and within a day: WebSockets and long downloads outlive a change. So many may stay.
     static let formerMax = 32
 
     private struct Former {
@@ -22,12 +21,17 @@ enum ProxyWorkers {
         return commands.isEmpty ? nil : commands.prefix(formerMax * 2).joined(separator: "; ")
     }
 
-    /// The oldest of those that are too many.
-    static func surplus(in list: String) -> [Int32] {
-        let all = former(list)
-        guard all.count > formerMax else { return [] }
-        let oldest = all.sorted { ($0.changes, $1.pid) > ($1.changes, $0.pid) }
-        return oldest.prefix(all.count - formerMax).map(\.pid)
+    /// The oldest of those that are too many or too large together. The newest always stays to finish its requests.
+    /// - Parameter size: the private memory of a process.
+    static func surplus(in list: String, bytesMax: Int64 = .max, size: (Int32) -> Int64 = { _ in 0 }) -> [Int32] {
+        let oldest: [Int32] = former(list).sorted { ($0.changes, $1.pid) > ($1.changes, $0.pid) }.map(\.pid)
+        var (kept, bytes): (Int, Int64) = (0, 0)
+        for pid in oldest.reversed() {
+            bytes += size(pid)
+            guard kept == 0 || kept < formerMax && bytes <= bytesMax else { break }
+            kept += 1
+        }
+        return oldest.dropLast(kept)
     }
 
     private static func former(_ list: String) -> [Former] {

@@ -3,6 +3,7 @@ internal import CNetlink
 internal import Glibc
 internal import Model
 internal import Programs
+internal import Synchronization
 
 /// The web proxy of this node: an HAProxy that goes on when the daemon ends and is taken over by the next one.
 ///
@@ -21,14 +22,27 @@ actor WebProxy {
     /// The process that counts now is asked about its servers, too.
     private var countsServers = false
     private var busyRate = ProxyKeeping.busyRate
+    private let capacity: ProxyCapacity
+    private let shelter: @Sendable (Int32) -> Void
+    private let hasRoutes: Atomic<Bool> = Atomic(false)
+    nonisolated let processes: ProxyProcess
+
+    /// Without routes, the proxy only finishes its requests and takes no commands.
+    nonisolated var isNeeded: Bool { hasRoutes.load(ordering: .relaxed) }
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { worker.asUnownedSerialExecutor() }
 
     /// - Parameter dataDirectory: absolute; files are in its folder `web`.
-    init(worker: WorkerThread, dataDirectory: String, ports: WebPorts) {
+    /// - Parameter shelter: moves a process out of the daemon's service.
+    init(worker: WorkerThread, dataDirectory: String, ports: WebPorts, shelter: @escaping @Sendable (Int32) -> Void) {
         self.worker = worker
         directory = dataDirectory + "/web"
+        processes = ProxyProcess(directory: directory)
         self.ports = ports
+        self.shelter = shelter
+        var files = rlimit()
+        getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &files)
+        capacity = ProxyCapacity(memoryBytes: NodeMemory.read().totalBytes, openFiles: Int64(clamping: files.rlim_max))
     }
 
     /// Requests in a second from which on connections are kept, with the next table that differs.
@@ -38,12 +52,14 @@ actor WebProxy {
     var published: [UInt16] { last.map { $0.table.isEmpty ? [] : [ports.http, ports.https] } ?? [] }
 
     /// Leads to what `table` says; costs next to nothing when that is in force.
+    /// - Parameter isForced: reloads the proxy even if its configuration stays the same.
     /// - Returns: what is in the way of some of it.
     /// - Throws: when nothing of it can be served.
-    func serve(_ table: WebTable) throws(NetworkError) -> [WebObstacle] {
+    func serve(_ table: WebTable, isForced: Bool = false) throws(NetworkError) -> [WebObstacle] {
         if let refusal = worker.refusal { throw refusal }
+        hasRoutes.store(!table.isEmpty, ordering: .relaxed)
         let master = master
-        if let last, last.table == table, table.isEmpty || master != nil {
+        if let last, last.table == table, !isForced, table.isEmpty || master != nil {
             // A port that another program had may be free by now.
             guard !last.obstacles.isEmpty, lastTry.map({ ContinuousClock.now - $0 > .seconds(10) }) ?? true else {
                 return last.obstacles
@@ -53,8 +69,9 @@ actor WebProxy {
         // A proxy that another daemon has left goes on counting: what it has counted so far is not this one's.
         if last == nil, master != nil {
             countsServers = ProxyConfiguration.needsServerCounts(
-                Self.read("\(directory)/\(ProxyConfiguration.file)") ?? "")
+                readText("\(directory)/\(ProxyConfiguration.file)") ?? "")
             count()
+            for process in processes.all { shelter(process.pid) }
         }
         guard !table.isEmpty else {
             if let master { kill(master, SIGUSR1) }
@@ -67,6 +84,8 @@ actor WebProxy {
                 hint: "run `apt-get install haproxy`, or stop this node from serving routes: hivemind node label "
                     + "NAME routes=no")
         }
+        // A hung worker outlives its master, and keeps the ports.
+        if master == nil, hasOrphans { processes.killAll() }
         let held = master == nil ? [] : heldPorts()
         var obstacles: [Reason] = []
         func usable(_ port: UInt16) -> UInt16? {
@@ -84,12 +103,12 @@ actor WebProxy {
         var configuration = ProxyConfiguration(
             table: table, directory: directory, httpPort: usable(ports.http),
             httpsPort: table.certificates.isEmpty ? nil : usable(ports.https), hasIPv6: Self.hasIPv6,
-            busyRate: busyRate)
+            busyRate: busyRate, capacity: capacity)
         guard configuration.httpPort != nil || configuration.httpsPort != nil else {
             throw NetworkError(.busy, obstacles.map(\.message).joined(separator: "; "), hint: obstacles.first?.hint)
         }
         var found = obstacles.map { WebObstacle(reason: $0) }
-        while master == nil || description() != configuration.identity {
+        while master == nil || isForced || info("description") != configuration.identity {
             let file = "\(directory)/\(ProxyConfiguration.file)"
             // Thousands of them take seconds to read, and those that are in use are good.
             let hasCertificates = master != nil && last?.table.certificates == table.certificates
@@ -103,6 +122,7 @@ actor WebProxy {
             }
             if hasCertificates { try Self.write(Array(configuration.text.utf8), to: "\(file).new") }
             guard rename("\(file).new", file) == 0 else { throw .system("cannot write `\(file)`", errno: errno) }
+            let replaced: String? = isForced ? info("pid") : nil
             if let master {
                 lead(to: configuration.table)
                 count()
@@ -113,11 +133,12 @@ actor WebProxy {
                 unlink(masterSocket)
                 try ProxyRequests.makePipe("\(directory)/\(ProxyConfiguration.requestPipe)")
                 try program.checked(
-                    ["-W", "-D", "-S", "\(masterSocket),mode,600", "-p", pidFile, "-f", file],
+                    ["-W", "-D", "-S", "\(masterSocket),mode,600", "-p", processes.pidFile, "-f", file],
                     with: HostProgram.OpenFile(
                         path: "\(directory)/\(ProxyConfiguration.requestPipe)", descriptor: ProxyRequests.descriptor))
             }
-            try wait(for: configuration.identity)
+            try wait(for: configuration.identity, after: replaced)
+            if master == nil { for process in processes.all { shelter(process.pid) } }
             counters.beginAnew()
             countsServers = configuration.table.targets.contains { !$0.shares.isEmpty || $0.spec.sticky == true }
             endSurplus()
@@ -126,6 +147,11 @@ actor WebProxy {
         try seat(configuration.table)
         last = (table, found)
         return found
+    }
+
+    /// Makes the master execute its program again, which loads updated files. No connection is lost.
+    func reload() throws(NetworkError) {
+        if let last { _ = try serve(last.table, isForced: true) }
     }
 
     /// Replicas come and go in the process that runs. Its file stays as it is: it is written anew before it is read again.
@@ -201,7 +227,10 @@ actor WebProxy {
 
     private func endSurplus() {
         guard let list = ask(ProxyWorkers.question, at: ProxyConfiguration.masterSocket) else { return }
-        for pid in ProxyWorkers.surplus(in: list) { kill(pid, SIGTERM) }
+        let surplus: [Int32] = ProxyWorkers.surplus(in: list, bytesMax: capacity.formerWorkerBytes) { pid in
+            (number(after: "RssAnon:", in: readText("/proc/\(pid)/status")) ?? 0) << 10
+        }
+        for pid in surplus { kill(pid, SIGTERM) }
     }
 
     private func count() {
@@ -236,47 +265,42 @@ actor WebProxy {
 
     /// Ends it at once.
     func stop() {
+        hasRoutes.store(false, ordering: .relaxed)
         if let master { kill(master, SIGTERM) }
         last = nil
     }
 
     // MARK: - The process
 
-    private var pidFile: String { "\(directory)/haproxy.pid" }
+    private var master: pid_t? { processes.master?.pid }
 
-    /// The process that was started last and leads the others; nil when there is none.
-    private var master: pid_t? {
-        guard let text = Self.read(pidFile), let pid = pid_t(text.prefix { $0.isNumber }),
-            let line = Self.read("/proc/\(pid)/cmdline"), line.contains("\(directory)/\(ProxyConfiguration.file)")
-        else { return nil }
-        return pid
+    /// Saves the search of all processes in the usual case.
+    private var hasOrphans: Bool {
+        (try? ConnectedSocket.connect(to: "\(directory)/\(ProxyConfiguration.socket)")) != nil
     }
 
-    private func wait(for identity: String) throws(NetworkError) {
+    /// - Parameter replaced: the PID of a worker that has this configuration already.
+    private func wait(for identity: String, after replaced: String?) throws(NetworkError) {
         let end = ContinuousClock.now + Self.patience
         var next = ContinuousClock.now + .seconds(1)
         while ContinuousClock.now < end {
-            if description() == identity { return }
+            if info("description") == identity, replaced == nil || info("pid") ?? replaced != replaced { return }
             usleep(10_000)
+            guard ContinuousClock.now >= next else { continue }
+            guard let master else { throw NetworkError(.kernel, "the web proxy has exited", hint: "it is restarted") }
             // A program that is just taking up the change before does not hear of this one.
-            if ContinuousClock.now >= next, let master {
-                kill(master, SIGUSR2)
-                next = .now + .seconds(2)
-            }
+            kill(master, SIGUSR2)
+            next = .now + .seconds(2)
         }
         throw NetworkError(
             .timedOut, "the web proxy did not apply a configuration change within \(Self.patience)",
-            hint: "check whether another program uses one of the proxy's ports; the previous configuration stays "
-                + "active")
+            hint: "check the load on this node; the previous configuration stays active, and the daemon retries")
     }
 
-    /// What the running proxy says it serves.
-    private func description() -> String? {
-        ask("show info").flatMap { answer in
-            answer.split(separator: "\n").first { $0.lowercased().hasPrefix("description: ") }.map { line in
-                String(line.dropFirst("description: ".count))
-            }
-        }
+    /// A field of the current worker's `show info`.
+    private func info(_ name: String) -> String? {
+        let line: Substring? = ask("show info")?.split(separator: "\n").first { $0.lowercased().hasPrefix("\(name): ") }
+        return line.map { String($0.dropFirst(name.count + 2)) }
     }
 
     /// - Parameter name: of the socket: that of the process that takes connections, or that of the master of all.
@@ -320,7 +344,7 @@ actor WebProxy {
         guard writeAll(content, to: descriptor.raw) else { throw .system("cannot write `\(path)`", errno: errno) }
     }
 
-    private static func names(in folder: String) -> [String] {
+    static func names(in folder: String) -> [String] {
         guard let handle = opendir(folder) else { return [] }
         defer { closedir(handle) }
         var names: [String] = []
@@ -331,11 +355,6 @@ actor WebProxy {
             if name != ".", name != ".." { names.append(name) }
         }
         return names
-    }
-
-    private static func read(_ path: String) -> String? {
-        guard let file = try? Descriptor(opening: path, O_RDONLY) else { return nil }
-        return readAll(file.raw)
     }
 
     static func readAll(_ descriptor: Int32) -> String? {
@@ -351,7 +370,7 @@ actor WebProxy {
 
     /// Ports that the running proxy has already, by its own configuration.
     private func heldPorts() -> Set<UInt16> {
-        let lines = (Self.read("\(directory)/\(ProxyConfiguration.file)") ?? "").split(separator: "\n")
+        let lines = (readText("\(directory)/\(ProxyConfiguration.file)") ?? "").split(separator: "\n")
         return Set(
             lines.compactMap { line in
                 let words = line.split(separator: " ")
@@ -377,6 +396,6 @@ actor WebProxy {
 
     /// A machine may have it built in and turned off.
     private static var hasIPv6: Bool {
-        read("/proc/thread-self/net/if_inet6").map { !$0.isEmpty } ?? false
+        readText("/proc/thread-self/net/if_inet6").map { !$0.isEmpty } ?? false
     }
 }

@@ -24,6 +24,8 @@ CREATING: dict[str, threading.Lock] = defaultdict(threading.Lock)
 BACKING_UP: set[str] = set()
 # The directories of a stanza. Each has a catalog, PART.info, and a copy of it.
 PARTS = ("archive", "backup")
+# Starts a program that the kernel kills before the server if the memory runs out.
+EXPENDABLE = ["sh", "-c", 'echo 1000 >/proc/self/oom_score_adj; exec "$@"', "sh"]
 
 
 def processes(most: int) -> str:
@@ -85,7 +87,8 @@ class PgBackRest:
 
     def execute(self, *words: str, seconds_max: int | None = 900) -> str:
         try:
-            return execute(TOOLS / "bin/pgbackrest", f"--config={self.file}", *words, timeout=seconds_max)
+            prefix = EXPENDABLE if "backup" in words else []
+            return execute(*prefix, TOOLS / "bin/pgbackrest", f"--config={self.file}", *words, timeout=seconds_max)
         except Fault as fault:
             raise Fault(plain_cause(str(fault))) from fault
         except subprocess.TimeoutExpired as error:

@@ -12,7 +12,7 @@ from pathlib import Path
 from . import migration
 from .archiver import Queue
 from .bucket import Bucket
-from .link import Json, Link
+from .link import Json, Link, Unreachable, call
 from .pgbackrest import PgBackRest, data_id, epoch
 from .server import control_number
 from .settings import DATA, Fault, now
@@ -25,6 +25,13 @@ log = logging.getLogger(__name__)
 
 def timestamp(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def check_clock() -> None:
+    """A backup with a label in the future would count as the newest, and pgBackRest would reject each later one."""
+    with contextlib.suppress(Unreachable):
+        if call("/replica/clock")["skew_ms"]:
+            raise Fault("backups wait, because the system clock of the node has jumped")
 
 
 def other_data(backups: list[Json], known: str, name: str) -> list[str]:
@@ -196,6 +203,7 @@ class Target:
         return send(repository.history(first, archive, size).missing_in(DATA / "pg_wal"))
 
     def back_up(self, kind: str) -> None:
+        check_clock()
         repository, before = self.open(), self.own or []
         keep, thinned = retention(self.entry["rule"], before, time.time())
         repository.bucket.check()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
+internal import Programs
 internal import Workers
 
 /// Ends the containers of a data directory without its daemon and without containerd: when the machine goes down, both have

@@ -6,6 +6,7 @@ internal import GRPCCore
 internal import Glibc
 internal import Logging
 public import Model
+internal import Programs
 internal import SwiftProtobuf
 internal import Synchronization
 internal import Workers
@@ -56,6 +57,8 @@ extension ContainerdRuntime {
 
     /// Four calls to containerd: snapshot and record side by side, then the task, then its start.
     private func startProcess(_ container: ContainerSpec) async throws -> StartedContainer {
+        try await supervised?.waitUntilCurrent()
+        await reserve.lend(for: .start)
         // A shim that was killed leaves them, and containerd then refuses the name.
         if remains.exist(container.id.raw), try await running(container.id) == nil { try await remove(container.id) }
         do {
@@ -92,7 +95,7 @@ extension ContainerdRuntime {
         try files.write(whole)
         defer { SubPathMount.detachAll(in: files.directory(given.id)) }
         try await deliver(FileDelivery.alone(of: whole), of: whole.app, for: nil)
-        let container = try await withPodMounts(whole, image: image.config)
+        let container = Self.limitingBackgroundWork(try await withPodMounts(whole, image: image.config))
         var readiness = Readiness.of(container.service, image.config)
         // The main container of a pod waits for the published ports, whichever container listens on them.
         if container.task.memberIndex != nil, case .listening = readiness { readiness = .running }
@@ -127,6 +130,7 @@ extension ContainerdRuntime {
             }
             let pid = try await uninterrupted { [client, create] in try await client.call(TasksRPC.create, create).pid }
             nfs.hold(exports, for: container.id)
+            if container.service.resources.reservedMemoryBytes != nil { groups.protectReservations() }
             if container.service.options?.postStartHooks != nil { try files.setNextHook(0, of: container.id) }
             var start = Containerd_Services_Tasks_V1_StartRequest()
             start.containerID = container.id.raw
@@ -154,6 +158,14 @@ extension ContainerdRuntime {
             }.value
             throw error
         }
+    }
+
+    private static func limitingBackgroundWork(_ given: ContainerSpec) -> ContainerSpec {
+        guard given.service.isBackground else { return given }
+        var container: ContainerSpec = given
+        let spare: Int64 = NodeMemory.read().spareBytes()
+        container.service.resources.memoryBytes = min(given.service.resources.memoryBytes ?? .max, spare)
+        return container
     }
 
     /// Makes snapshot and container record. The first container of an image has to look into it for its users, and so
@@ -368,6 +380,7 @@ extension ContainerdRuntime {
 
     /// False when there is no process any more.
     private func send(_ signal: UInt32, to id: ContainerID) async throws -> Bool {
+        await reserve.release(id)
         var request = Containerd_Services_Tasks_V1_KillRequest()
         request.containerID = id.raw
         request.signal = signal
@@ -421,6 +434,7 @@ extension ContainerdRuntime {
     public func remove(_ id: ContainerID) async throws {
         try await explaining("remove container `\(id)`") {
             try await deleteTask(id)
+            await reserve.lend(for: .recovery)
             try await remains.clear(id.raw)
             async let record = Result.of { [self] in try await deleteRecord(id) }
             // A container of a pod has one of its own.
@@ -437,6 +451,7 @@ extension ContainerdRuntime {
     }
 
     public func removeFiles(task: TaskID) async throws {
+        await reserve.lend(for: .recovery)
         try await explaining("remove the files of task `\(task)`") { try await deleteSnapshot(task.raw) }
         try await Blocking.runLong { [self] in Result { try emptyDirectories.remove(of: task) } }.get()
     }
@@ -498,6 +513,8 @@ extension ContainerdRuntime {
             async let listed = client.call(ContainersRPC.list, .init())
             async let tasks = client.call(TasksRPC.list, .init())
             let processes = try await Dictionary(tasks.tasks.map { ($0.id, $0) }) { first, _ in first }
+            // The reconciler would resume them.
+            let lent: Set<ContainerID> = await reserve.paused
             return try await listed.containers.compactMap { record -> ObservedContainer? in
                 guard let task = record.labels[ContainerLabel.task],
                     let attempt = record.labels[ContainerLabel.attempt].flatMap(Int.init)
@@ -506,7 +523,7 @@ extension ContainerdRuntime {
                 var container = ObservedContainer(
                     id: id, task: TaskID(task), attempt: attempt, state: state(of: id, processes[record.id]),
                     startedAt: Timestamp(protobuf: record.createdAt), readiness: files.readiness(of: id))
-                container.isPaused = [.paused, .pausing].contains(processes[record.id]?.status)
+                container.isPaused = [.paused, .pausing].contains(processes[record.id]?.status) && !lent.contains(id)
                 container.isOfEarlierBoot = record.labels[ContainerLabel.boot].map { $0 != configuration.boot } ?? false
                 container.networkOf = record.labels[ContainerLabel.networkOf].map { TaskID($0) }
                 return container
@@ -552,11 +569,7 @@ extension ContainerdRuntime {
         }
     }
 
-    static func now() -> Timestamp {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Timestamp(milliseconds: Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000)
-    }
+    static func now() -> Timestamp { Timestamp(milliseconds: WallClock.now) }
 }
 
 extension Result where Success: Sendable, Failure == any Error {

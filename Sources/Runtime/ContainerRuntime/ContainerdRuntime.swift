@@ -6,6 +6,7 @@ internal import Glibc
 internal import HTTPClient
 public import Logging
 public import Model
+package import Programs
 internal import SwiftProtobuf
 internal import Synchronization
 public import TaskLogs
@@ -30,7 +31,7 @@ public struct ContainerdRuntimeConfiguration: Sendable {
     /// Finds other sources that have an image.
     public var elsewhere: ImageSearch
     /// The kernel's name for the time since the machine was started; nil where it says none.
-    var boot = HostFacts.text("/proc/sys/kernel/random/boot_id")?.filter { !$0.isWhitespace }
+    var boot: String? = ProcessIdentity.boot.isEmpty ? nil : ProcessIdentity.boot
 
     public init(
         dataDirectory: String,
@@ -91,6 +92,7 @@ public final class ContainerdRuntime: Runtime {
     let consoles = Consoles()
     public let startDelays: StartDelays = StartDelays()
     let copies = TreeCopies()
+    package let reserve: DiskReserve
     private let process: ContainerdProcess?
     private let follower = Mutex<Task<Void, Never>?>(nil)
 
@@ -165,7 +167,14 @@ public final class ContainerdRuntime: Runtime {
         nfs = NFSMounts(dataDirectory: configuration.dataDirectory)
         remains = ContainerRemains(dataDirectory: configuration.dataDirectory, files: process?.files)
         inventory = DeviceInventory(configuration.deviceDirectories)
+        reserve = DiskReserve(dataDirectory: configuration.dataDirectory, groups: groups, log: logger) { id, paused in
+            try await client.setPaused(id, paused)
+        }
     }
+
+    /// Nil if containerd is not ours.
+    package var supervisedProgram: (any SupervisedProgram)? { supervised }
+    var supervised: SupervisedContainerd? { process.map { SupervisedContainerd(containerd: $0, client: client) } }
 
     private func begin() async throws {
         try await explaining("reach containerd at \(client.address)") {
@@ -184,6 +193,7 @@ public final class ContainerdRuntime: Runtime {
     /// Ends the conversation, the event streams and the private containerd. Containers go on.
     /// - Parameter endingContainerd: false leaves it running, as a killed daemon does; the next one adopts it.
     public func shutdown(endingContainerd: Bool = true) async {
+        await reserve.endLoan()
         let task = follower.withLock { $0 }
         task?.cancel()
         await task?.value

@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// Reads the files of one task forward, over rotations and attempts. Blocking; owned by one thread at a time.
 final class TaskLogReader {
@@ -10,8 +11,9 @@ final class TaskLogReader {
     private let directory: TaskLogDirectory
     private let query: TaskLogQuery
     /// A reader that does not follow ends at the first line written after it began: it must not race a busy writer.
-    private let until: Timestamp?
     private let begun: Timestamp
+    /// Set if it ends after the last lines that it has found instead. They may be newer than `begun`.
+    private var linesLeft: Int?
     private var descriptor: Int32 = -1
     private var file = TaskLogFile(attempt: 0, age: 0)
     private var inode: UInt64 = 0
@@ -35,7 +37,6 @@ final class TaskLogReader {
         self.directory = directory
         self.query = query
         begun = now
-        until = query.follow || query.isEnding ? query.until : min(now, query.until ?? now)
     }
 
     deinit { closeFile() }
@@ -91,6 +92,7 @@ final class TaskLogReader {
         if let tail = query.tail, query.pattern == nil, query.scope == nil, query.until == nil {
             let start = try TaskLogTail(directory: directory, files: files).start(ofLast: tail)
             (skip, isCut) = (start.skip, isCut && start.isShort)
+            if !query.follow, !query.isEnding { linesLeft = tail }
             hasStarted = try open(start.file, inode: start.inode, at: start.offset)
         } else {
             if let tail = query.tail {
@@ -162,12 +164,17 @@ final class TaskLogReader {
             if let record = TaskLogRecord(carry[start..<end]) {
                 if isCut, query.since.map({ record.at > $0 }) ?? true { keptSince = record.at }
                 isCut = false
-                if let until, record.at > until {
+                if isAfterEnd(record.at) {
                     lines += finishAttempt()
                     isAtEnd = true
                     return true
                 }
-                if let line = joiner.take(record) { append(line, to: &lines) }
+                if let line = joiner.take(record) {
+                    isAtEnd = linesLeft == 0
+                    if isAtEnd { return true }
+                    if skip == 0 { linesLeft? -= 1 }
+                    append(line, to: &lines)
+                }
             }
             start = end + 1
         }
@@ -175,6 +182,13 @@ final class TaskLogReader {
         // No record of ours is that long: not a log file.
         if carry.count > TaskLogJoiner.lineBytesMax { carry = [] }
         return true
+    }
+
+    private func isAfterEnd(_ time: Timestamp) -> Bool {
+        if let until = query.until, time > until { return true }
+        guard linesLeft == nil, !query.follow, !query.isEnding, time > begun else { return false }
+        // A line from the far future was written while the system clock was wrong, and newer lines follow it.
+        return time.milliseconds <= max(WallClock.system, begun.milliseconds) + WallClock.toleranceMilliseconds
     }
 
     private func finishAttempt() -> [TaskLogLine] {

@@ -25,10 +25,10 @@ final class WorkerProcess: Sendable {
     var hasExceededMemory: Bool { isVictim.load(ordering: .sequentiallyConsistent) }
 
     init(_ program: ProgramStart, share: String?) throws {
+        var program: ProgramStart = program
+        program.isExpendable = true
         let pid = try program.begin()
         (self.pid, self.share) = (pid, share ?? "/\(pid)")
-        // If the node runs out of memory, the kernel kills workers before containers.
-        set("oom_score_adj", to: "1000")
         try Self.table.withLock { table in
             table.processes.append(self)
             Self.setPriorities(of: table.processes.filter { $0.share == self.share })

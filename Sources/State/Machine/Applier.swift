@@ -132,6 +132,8 @@ final class Applier {
         case .putWebCertificate(let change): try putWebCertificate(change)
         case .setACME(let change): try setACME(change)
         case .setDomain(let change): try setDomain(change)
+        case .recordNodeEvent(let event): try recordNodeEvent(event)
+        case .correctTime: try correctTime()
         case .setWebFronts(let change): try setWebFronts(change)
         case .putAutoscaler(let change): try putAutoscaler(change)
         case .recordScalingFault(let change): try recordScalingFault(change)

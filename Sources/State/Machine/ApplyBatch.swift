@@ -158,7 +158,7 @@ private struct ApplyBatch {
     }
 
     private mutating func apply(_ command: Command, _ touched: inout Touched) throws -> Applied {
-        logTime = max(logTime, command.at)
+        if case .correctTime = command.change { logTime = command.at } else { logTime = max(logTime, command.at) }
         if let request = command.request, let (index, outcome) = try Requests.repeated(db, request: request) {
             return Applied(index: applied, version: index, outcome: outcome)
         }

@@ -223,7 +223,7 @@ extension Change {
         // The leader and the nodes carry out, or report on, what was already admitted.
         case .assignTasks, .stopTasks, .recordTasks, .removeTasks, .reloadTasks, .removeApp, .endRollout,
             .passReleaseCommand, .switchTraffic, .removeVolume, .recordVolumeBackup, .recordOldCopy,
-            .recordVolumeData, .recordScalingFault,
+            .recordVolumeData, .recordScalingFault, .recordNodeEvent, .correctTime,
             .putWebCertificate, .setLiveness, .recordDevices, .recordNodeKey, .recordActs, .changeAlerts, .compareState:
             ChangeImpact()
         }

@@ -9,7 +9,7 @@ public struct Command: Hashable, Sendable {
     /// Given by the client for a safe retry: the second command with the same id answers like the first and changes
     /// nothing.
     public var request: String?
-    /// Stamped by the leader; never goes back along the log.
+    /// Stamped by the leader; the log's time goes back only with `correctTime`.
     public var at: Timestamp
     public var change: Change
     /// The audit record of the request, stored in the same transaction as the change.
@@ -130,6 +130,9 @@ public indirect enum Change: Hashable, Sendable {
     case changeRecords(ChangeRecords)
     case changeServiceSize(ChangeServiceSize)
     case importState(ImportState)
+    case recordNodeEvent(NodeEvent)
+    /// Sets the cluster's time back to that of this command.
+    case correctTime
 
     /// Below it a program stops at such a command, or takes it for another: nothing proposes it before the state is there.
     public var level: FeatureLevel {
@@ -143,6 +146,7 @@ public indirect enum Change: Hashable, Sendable {
         case .changeTenantPolicy(.putIngress(_, let spec)) where spec.exception != nil: .level9
         case .putWebRoute(let body): body.spec.level
         case .changeRecords(let body): body.level
+        case .recordNodeEvent, .correctTime: .level9
         // A command that is newer than the previous release must be listed above. `raiseLevel` is not: the state machine
         // checks that every node knows the new level.
         default: .previous

@@ -145,6 +145,8 @@ extension Command {
         case .putLogTarget(let body): try encoded(126, body)
         case .removeLogTarget(let body): try encoded(127, body)
         case .importState(let body): try encoded(240, body)
+        case .recordNodeEvent(let body): try encoded(270, body)
+        case .correctTime: try encoded(271, reserving: 0) { _ in }
         case .changeRecords(let body): try encoded(230, body)
         case .changeServiceSize(let body): try encoded(231, body)
         }
@@ -294,6 +296,8 @@ extension Command {
         case 119: return try json(SwitchTraffic.self, Change.switchTraffic)
         case 126: return try json(LogTargetRow.self, Change.putLogTarget)
         case 127: return try json(LogTargetChange.self, Change.removeLogTarget)
+        case 270: return try json(NodeEvent.self, Change.recordNodeEvent)
+        case 271: return reader.rest.isEmpty ? .correctTime : nil
         case 240: return try json(ImportState.self, Change.importState)
         case 230: return try json(ChangeRecords.self, Change.changeRecords)
         case 231: return try json(ChangeServiceSize.self, Change.changeServiceSize)

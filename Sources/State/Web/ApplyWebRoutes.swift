@@ -110,20 +110,21 @@ extension Applier {
     /// give few in a week; so does one whose name server still shows a proof, until that is taken away.
     func forgetCertificates() throws {
         let uiHost: String = try StateView(db: db).servedUIHost() ?? ""
+        let wildcard: String = try StateView(db: db).zoneWildcard() ?? ""
         let canWithdraw = try StateView(db: db).acme()?.dnsHook != nil
         try db.run(
             """
-            DELETE FROM web_certificates WHERE source IN ('local', 'acme') AND name <> ?
+            DELETE FROM web_certificates WHERE source IN ('local', 'acme') AND name NOT IN (?, ?)
                 AND name NOT IN (SELECT domain FROM web_routes) AND (open IS NULL OR ? = 0)
                 AND (source = 'local' OR sealed IS NULL OR coalesce(ends_at, 0) <= ?)
-            """, [uiHost, canWithdraw ? 1 : 0, now.milliseconds])
+            """, [uiHost, wildcard, canWithdraw ? 1 : 0, now.milliseconds])
         try db.run(
             """
             DELETE FROM web_certificates WHERE name IN (
                 SELECT name FROM web_certificates
-                WHERE source = 'acme' AND name <> ? AND name NOT IN (SELECT domain FROM web_routes)
+                WHERE source = 'acme' AND name NOT IN (?, ?) AND name NOT IN (SELECT domain FROM web_routes)
                 ORDER BY ends_at DESC, name LIMIT -1 OFFSET ?)
-            """, [uiHost, Self.restingCertificatesMax])
+            """, [uiHost, wildcard, Self.restingCertificatesMax])
         try db.run(
             """
             DELETE FROM web_certificates WHERE source = 'given' AND name NOT IN (
@@ -139,7 +140,7 @@ extension Applier {
         // Its last route may have gone while it was made, or while its name server showed a proof.
         let isResting =
             try isOfDomain && db.row("SELECT 1 FROM web_routes WHERE domain = ? LIMIT 1", [row.name]) == nil
-            && StateView(db: db).servedUIHost() != row.name
+            && StateView(db: db).servedUIHost() != row.name && StateView(db: db).zoneWildcard() != row.name
         let isOfUse = row.source == .acme && row.sealed != nil && (row.endsAt ?? now) > now
         if isResting, row.open == nil, !isOfUse {
             try db.run("DELETE FROM web_certificates WHERE name = ?", [row.name])

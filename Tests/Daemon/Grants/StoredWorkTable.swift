@@ -92,7 +92,8 @@ enum StoredWorkTable {
         ),
         (
             "recordTasks recordVolumeBackup putVolumeProof recordOldCopy compareState setLiveness recordActs "
-                + "changeAlerts putWebCertificate recordScalingFault recordDevices recordNodeKey recordVolumeData",
+                + "changeAlerts putWebCertificate recordScalingFault recordDevices recordNodeKey recordVolumeData "
+                + "recordNodeEvent correctTime",
             report
         ),
     ]

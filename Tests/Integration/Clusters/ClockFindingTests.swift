@@ -38,6 +38,7 @@ extension BlackBox {
                         .compactMap { $0["serial"].string }.count == 3
                 }
                 for node in cluster.nodes { try await cluster.kill9(node) }
+                for node in cluster.nodes { try await cluster.forgetTime(of: node) }
                 let clock = try await ShiftedClock(seconds: 75 * 86_400, in: cluster.directory)
                 for node in cluster.nodes.prefix(2) { try await cluster.start(node, clock: clock) }
                 let found = try await eventually("the certificate is reported", within: .seconds(120)) {

@@ -272,6 +272,7 @@ extension BlackBox {
                 for node in cluster.nodes.dropFirst() {
                     try await Shell.run(["rm", "-f", "\(node.dataDir)/identity/cluster.key"]).checked()
                 }
+                for node in cluster.nodes { try await cluster.forgetTime(of: node) }
                 let clock = try await ShiftedClock(seconds: 100 * 86_400, in: cluster.directory)
                 for node in cluster.nodes { try await cluster.start(node, clock: clock) }
                 let good = [cluster.nodes[0], cluster.nodes[1], last]

@@ -162,6 +162,7 @@ import Testing
             .setACME(SetACME(settings: ACMESettings(email: "a@example.com"))),
             .importState(ImportState(id: "ü", step: .stage(attempt: 7, part: 1, data: Data([0, 10, 255])))),
             .setDomain(SetDomain(name: "apps.example.com", servesUI: true, servesDNS: false)),
+            .recordNodeEvent(NodeEvent(node: "n", what: "replaced", detail: "ü")), .correctTime,
             .setWebFronts(SetWebFronts(fronts: WebFronts(trustedIps: IPSubnet.everywhere))),
             .changeServiceSize(
                 ChangeServiceSize(

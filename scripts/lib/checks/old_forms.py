@@ -181,6 +181,7 @@ FORMS: list[OldForm] = [
             "Raft/Log/POSIXLogDirectory.swift": "the simulator replaces the log's disk",
             "Volumes/Directory.swift": "syncs a directory that is already open",
             "Runtime/ContainerRuntime/Container/FileDelivery.swift": "syncs an extended attribute",
+            "Runtime/ContainerRuntime/Disk/ReserveFile.swift": "makes the release of blocks durable",
             "Daemon/Core/Backend/PendingActs.swift": "appends to a file",
             "Daemon/Core/Replication/Files/NodeDirectory.swift": "copies a tree, which is renamed as a whole",
             "Daemon/Node/Upgrade/Installation.swift": "stages several programs before it renames any",

@@ -42,6 +42,10 @@ int hm_open_beneath(int root, const char *path, int flags);
 int hm_is_mount_point(int directory, const char *name);
 /// A descriptor that can be read once the process has ended. -errno without one.
 int hm_pidfd_open(int pid);
+/// The process that listens at the other end of a local socket; 0 if it is in another PID namespace.
+int hm_peer_pid(int socket);
+/// 1 if a time service has told the kernel that the system clock is synchronized. Setting the clock ends that.
+int hm_clock_is_synchronized(void);
 /// In the child every descriptor from `first` on is closed. 0 or an errno.
 int hm_spawn_close_from(posix_spawn_file_actions_t *actions, int first);
 /// Extended attributes of what `name` is in `directory`, of a link its own. Names come each with a zero at its end. All give

@@ -31,6 +31,8 @@ package struct Builder: Sendable {
         local = LocalBuilders(backend: backend, configuration: configuration)
     }
 
+    package var isBusy: Bool { local.isBusy }
+
     static func missing(on node: String) -> Problem {
         Problem(
             .runtimeUnavailable, "node `\(node)` lacks the image builder",

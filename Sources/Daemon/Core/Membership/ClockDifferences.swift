@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Model
+internal import Orchestrator
 package import Store
 
 /// Whose clocks are wrong, by the time that nodes say to the leader twice a second. Pure.
@@ -9,6 +10,7 @@ package struct ClockDifferences: Sendable {
     static let differenceMax: Int64 = 1_000
     /// A report that was late once says nothing, and a clock near the bound is one alert.
     package static let patienceMilliseconds: Int64 = 60_000
+    private static let jumpMilliseconds: Int64 = 3_600_000
     /// More than any clock is wrong or any report under way: sums stay far from the end of their numbers.
     private static let bound: Int64 = 1 << 50
 
@@ -27,7 +29,7 @@ package struct ClockDifferences: Sendable {
     /// - Parameters:
     ///   - time: of the node's clock when it sent its report, in milliseconds since 1970.
     ///   - roundTrip: what its last report took until the answer was there, in milliseconds.
-    ///   - now: of the leader's clock.
+    ///   - now: the cluster's time.
     ///   - monotonic: of one that never jumps.
     package mutating func heard(of id: NodeID, time: Int64, roundTrip: Int64, now: Timestamp, at monotonic: Int64) {
         let (plain, isHuge) = time.subtractingReportingOverflow(now.milliseconds)
@@ -42,7 +44,9 @@ package struct ClockDifferences: Sendable {
             node.since = monotonic
         }
         if isBeyond { node.difference = difference }
-        if monotonic - node.since >= Self.patienceMilliseconds { node.isApart = isBeyond }
+        // No delay of a report explains such a difference, so its start and its end count at once.
+        let isJump: Bool = abs(node.difference) > Self.jumpMilliseconds
+        if isJump || monotonic - node.since >= Self.patienceMilliseconds { node.isApart = isBeyond }
         nodes[id] = node
     }
 
@@ -50,29 +54,18 @@ package struct ClockDifferences: Sendable {
     func isApart(_ node: NodeID) -> Bool? { nodes[node]?.isApart }
 
     /// - Parameters:
-    ///   - leader: whose clock the others are compared with.
     ///   - known: the alerts of the state: what another leader has found lasts until this one knows better.
-    package func alerts(_ rows: [NodeRow], leader: NodeID, known: [AlertRow]) -> [Alert] {
-        let leaderName = rows.first { $0.id == leader }?.name ?? leader.raw
+    package func alerts(_ rows: [NodeRow], known: [AlertRow]) -> [Alert] {
         var alerts: [Alert] = []
         for row in rows {
             let node = nodes[row.id]
             if let node, let isApart = node.isApart {
-                if isApart { alerts.append(Self.alert(row.name, node.difference, leaderName)) }
+                if isApart { alerts.append(Alert(clockOf: row.name, aheadBy: node.difference)) }
                 continue
             }
             let old = known.first { $0.alert.rule == Self.rule && $0.alert.name == row.name && $0.endedAt == nil }
             if let old { alerts.append(old.alert) }
         }
         return alerts
-    }
-
-    private static func alert(_ name: String, _ difference: Int64, _ leader: String) -> Alert {
-        let seconds = Double(abs(difference) / 100) / 10
-        let side = difference > 0 ? "ahead of" : "behind"
-        return Alert(
-            rule: rule, kind: "node", name: name,
-            message: "the clock of node `\(name)` is \(seconds) s \(side) that of node `\(leader)`",
-            hint: "enable time synchronization on the node: timedatectl set-ntp true")
     }
 }

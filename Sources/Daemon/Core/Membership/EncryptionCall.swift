@@ -54,11 +54,12 @@ package enum EncryptionCall: NodeCall {
             remotes.map(\.subnet.network), from: OverlayEnd(address: node.subnet.network, port: port), nonce: nonce,
             within: testLimit)
         guard let remote = remotes.first(where: { heard[$0.subnet.network] != .all }) else { return nil }
-        let path = "from node `\(remote.name)` do not reach node `\(node.name)`"
+        // A tunnel's handshake needs both directions, so this end cannot tell which one is blocked.
+        let path = "between node `\(remote.name)` and node `\(node.name)` are lost"
         guard heard[remote.subnet.network]?.contains(.small) == true else {
             return Reason(
                 .networkFailed, "encrypted packets \(path) on UDP port \(StandardPorts.encrypted)",
-                hint: "open UDP port \(StandardPorts.encrypted) between all nodes in both directions, and try again")
+                hint: "open UDP port \(StandardPorts.encrypted) on both nodes, in both directions, and try again")
         }
         return Reason(
             .networkFailed, "large encrypted packets \(path)", hint: "check the MTU: hivemind network doctor")

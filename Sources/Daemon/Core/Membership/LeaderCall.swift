@@ -32,8 +32,10 @@ package struct NodeReport: Codable, Sendable {
     package var inForce: UInt64?
     /// Its containers have IPv6. Nil for one without, or that does not say so.
     var hasIPv6: Bool?
-    /// Of its clock, in milliseconds since 1970. Nil from builds that do not say so.
+    /// Of its system clock, in milliseconds since 1970. Nil from builds that do not say so.
     package var now: Int64?
+    /// How far that is ahead of its trusted time. Nil if they agree.
+    var skew: Int64?
     /// Of the report before it, in milliseconds.
     var roundTrip: Int64?
 }
@@ -49,6 +51,8 @@ package struct LeaderAnswer: Codable, Sendable {
     package var isReleased: Bool?
     /// Of a report that has IPv6: whether every node that answers has it. Nil: not known yet.
     var isIPv6Shared: Bool?
+    /// Of a report: the cluster's time in milliseconds since 1970. Nil until the leader has compared it with the voters' clocks.
+    var time: Int64?
 }
 
 /// What a machine that wants to become a node shows and says.

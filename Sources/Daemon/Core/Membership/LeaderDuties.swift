@@ -112,8 +112,10 @@ package final class LeaderDuties: Service {
         case .report(let report):
             heard(of: report)
             if let certificate = report.certificate { await record(certificate, of: report.node, member) }
-            guard report.hasIPv6 == true else { return LeaderAnswer() }
-            return try await tallied { LeaderAnswer(isIPv6Shared: $0.isIPv6Shared) }
+            var answer: LeaderAnswer = LeaderAnswer()
+            if report.hasIPv6 == true { answer = try await tallied { LeaderAnswer(isIPv6Shared: $0.isIPv6Shared) } }
+            if watched({ $0.isTimeChecked }) == true { answer.time = Clock.now().milliseconds }
+            return answer
         case .isReleased(let index): return try await tallied { LeaderAnswer(isReleased: $0.isReleased(index)) }
         case .rotateAuthority:
             try await addAuthority()
@@ -180,6 +182,11 @@ package final class LeaderDuties: Service {
                 "rejected a join request: unknown join token",
                 metadata: ["name": "\(Validation.shown(application.name))"])
             throw error
+        }
+        if let token, Clock.skew() > 0, Clock.hasExpired(token.expiresAt, createdAt: token.createdAt) {
+            throw Problem(
+                .unauthenticated, "join token \(token.id) expired at \(token.expiresAt) by the leader's system clock",
+                hint: "run `hivemind doctor`, or create a new token: hivemind cluster token create")
         }
         let version = application.program ?? application.version
         if let finding = Self.versionFinding(version, level) ?? Self.clockFinding(application.now) {
@@ -329,7 +336,7 @@ package final class LeaderDuties: Service {
     /// A second authority beside the one that issues; `AuthorityExchange` says how it goes on.
     private func addAuthority() async throws {
         let key = try await clusterKey()
-        let authority = try CertificateAuthority.make(clusterID: clusterID, now: Date())
+        let authority = try CertificateAuthority.make(clusterID: clusterID, now: Date(Clock.now()))
         let id = Hexadecimal.text(authority.digest)
         try await core.propose(
             .changeAuthority(
@@ -381,6 +388,8 @@ package final class LeaderDuties: Service {
         /// The `nodesVersion` of the nodes in `tally`.
         var tallyVersion: UInt64 = 0
         var clocks = ClockDifferences()
+        var voterClocks: VoterClocks = VoterClocks()
+        var isTimeChecked: Bool = false
     }
 
     /// Nil while this member does not lead.
@@ -413,6 +422,8 @@ package final class LeaderDuties: Service {
             if let time = report.now, let roundTrip = report.roundTrip {
                 watch.clocks.heard(
                     of: report.node, time: time, roundTrip: roundTrip, now: Clock.now(), at: Clock.monotonic())
+                watch.voterClocks.heard(
+                    of: report.node, system: time, trusted: time &- (report.skew ?? 0), at: Clock.monotonic())
             }
         }
     }
@@ -456,6 +467,15 @@ package final class LeaderDuties: Service {
         }
     }
 
+    /// The leader takes no time that the voters contradict.
+    private func checkTime(voters: [NodeID]) {
+        watched { watch in
+            let (system, trusted): (Int64?, Int64?) = watch.voterClocks.agreed(by: voters, at: Clock.monotonic())
+            TrustedClock.lead(system: system, trusted: trusted)
+            if system != nil { watch.isTimeChecked = true }
+        }
+    }
+
     private func judge() async {
         let status = core.consensus.status
         guard status.isReady else {
@@ -464,12 +484,14 @@ package final class LeaderDuties: Service {
         }
         do {
             let (nodes, meta) = try await roster.current()
+            checkTime(voters: nodes.filter { $0.role == .voter }.map(\.id))
+            let own: NodeID? = nodes.first { $0.member == core.member }?.id
             let judged = detector { detector in
                 detector.limits = FailureDetector.Limits(downMilliseconds: meta.downAfterMilliseconds)
                 let isYoung =
                     !meta.previousClusterID.isEmpty
                     && Clock.now() - meta.succeededAt < detector.limits.massMilliseconds
-                return detector.judge(nodes, isYoung: isYoung, at: Clock.monotonic())
+                return detector.judge(nodes, isYoung: isYoung, own: own, at: Clock.monotonic())
             }
             let items: [SetLiveness.Item] = sparingRestarts(judged ?? [], nodes).filter { item in
                 !nodes.contains { $0.id == item.node && DirectUpgrade.isAwaited($0, meta, now: Clock.now()) }

@@ -4,6 +4,7 @@ internal import FoundationEssentials
 package import Logging
 package import Model
 internal import Orchestrator
+internal import Programs
 internal import Raft
 package import Replication
 internal import ServiceLifecycle
@@ -346,14 +347,19 @@ package final class NodeFollower: Service {
             do {
                 let hasIPv6 = await networking.twins() != nil
                 let begun = Clock.monotonic()
+                let skew: Int64 = Clock.skew()
                 let answer = try await duties.ask(
                     .report(
                         NodeReport(
                             node: own, certificate: showsCertificate ? certificate : nil,
                             inForce: inForce.load(ordering: .relaxed), hasIPv6: hasIPv6 ? true : nil,
-                            now: Clock.now().milliseconds, roundTrip: roundTrip)),
+                            now: WallClock.system, skew: skew == 0 ? nil : skew, roundTrip: roundTrip)),
                     deadline: Self.reportInterval * 2)
                 roundTrip = Clock.monotonic() - begun
+                // A reply that waited in a paused process has an old time.
+                if let time = answer.time, Clock.monotonic() - begun < 5_000 {
+                    TrustedClock.follow(time)
+                }
                 if let isShared = answer.isIPv6Shared { heard(sharedIPv6: isShared) }
             } catch {
                 log.debug("cannot report this node's status to the leader", metadata: ["error": "\(error)"])
@@ -408,7 +414,7 @@ package final class NodeFollower: Service {
                 PeerConfiguration.uri(clusterID: cluster.clusterID, node: own))
             guard
                 due <= Date() || certificate?.renewSerial == shown.serial || phase == .going || phase == .gone
-                    || isForeign
+                    || isForeign || Renewal.isInvalid(from: Date(shown.notBefore), to: Date(shown.notAfter))
             else { return true }
             try await renew()
             return true
@@ -419,11 +425,12 @@ package final class NodeFollower: Service {
     }
 
     private func renew() async throws {
-        if transport.certificateExpiry <= Date() {
+        let shown: NodeCertificate = transport.certificates.current.shown
+        if Renewal.isInvalid(from: Date(shown.notBefore), to: Date(shown.notAfter)) {
             // Nobody takes a connection of this node any more.
             var faults: [String] = []
             guard try await readmission.renew(&faults) else {
-                throw DaemonError("the certificate has expired: \(faults.joined(separator: "; "))")
+                throw DaemonError("the certificate is not valid now: \(faults.joined(separator: "; "))")
             }
             return try await transport.reloadCertificates()
         }

@@ -35,18 +35,19 @@ package struct Readmission: Sendable {
 
     // MARK: - An expired certificate
 
-    /// End of the certificate on disk; nil when it cannot be read, which is reported elsewhere.
-    func expiry() -> Date? {
-        text(of: files.certificates.certificate).flatMap { try? Certificate(pemEncoded: $0) }?.notValidAfter
-    }
-
-    /// Called before this node connects to others: if its certificate has expired, waits until it has a new one.
+    /// Called before this node connects to others: if its certificate has expired, or was issued by a clock that was ahead,
+    /// waits until it has a new one. A certificate that cannot be read is reported elsewhere.
     /// - Throws: `DaemonError` when the cluster does not take it back.
     package func renewIfExpired() async throws {
-        guard let expiry = expiry(), expiry <= Date() else { return }
+        guard let own = text(of: files.certificates.certificate).flatMap({ try? Certificate(pemEncoded: $0) }),
+            Renewal.isInvalid(from: own.notValidBefore, to: own.notValidAfter)
+        else { return }
+        let expiry: Date = own.notValidAfter
         log.warning(
-            "this node's certificate has expired; requesting a new one",
-            metadata: ["expired": "\(expiry.formatted(.iso8601))"])
+            expiry <= Date()
+                ? "this node's certificate has expired; requesting a new one"
+                : "this node's certificate starts in the future; requesting a new one",
+            metadata: ["until": "\(expiry.formatted(.iso8601))"])
         var faults: [String] = []
         var pause = Self.pauses.lowerBound
         while true {
@@ -54,9 +55,8 @@ package struct Readmission: Sendable {
                 if try await renew(&faults) { return }
             } catch let problem as Problem where [.forbidden, .unauthenticated].contains(problem.code) {
                 throw DaemonError(
-                    "this node's certificate expired at \(expiry.formatted(.iso8601)), and the cluster rejected its "
-                        + "renewal: "
-                        + problem.detail, hint: problem.hint)
+                    "this node's certificate is not valid now, and the cluster rejected its renewal: \(problem.detail)",
+                    hint: problem.hint)
             }
             log.warning(
                 "no node has renewed this node's certificate yet",
@@ -94,7 +94,7 @@ package struct Readmission: Sendable {
         try files.issue(
             by: authority, to: CertificateAuthority.Subject(name: row.name, node: own.raw, clusterID: clusterID),
             authorities: believed.map(\.certificate), now: Date())
-        log.notice("this node's certificate had expired; as a voter, it issued itself a new one")
+        log.notice("this node's certificate was not valid; as a voter, it issued itself a new one")
         return true
     }
 

@@ -109,7 +109,11 @@ package struct AlertWatcher: Controller {
         memory.troubled = troubled
         let reading = ContinuousClock.now - begun
         var found = seen
-        if let clocks = duties?.clocks { found += clocks.alerts(nodes, leader: node, known: known) }
+        if let clocks = duties?.clocks {
+            found += clocks.alerts(nodes, known: known)
+        } else if Clock.skew() != 0, let own = nodes.first(where: { $0.id == node }) {
+            found.append(Alert(clockOf: own.name, aheadBy: Clock.skew()))
+        }
         found += try await failingRoutes(routes, nodes, &memory.errors, now: now)
         found += try await notifier.alerts(known: known, now: now)
         for source in sources { found += try await source(known, now) }

@@ -82,7 +82,7 @@ extension ComplianceFacts {
         facts.closedNamespaces = try view.closedNamespaces()
         facts.routes = try view.webRoutes()
         facts.trustedDomains = Set(
-            try view.webCertificates().filter { $0.source == .acme && $0.sealed != nil }.map(\.name))
+            try view.servedCertificates().filter { [.acme, .given].contains($0.value.source) }.keys)
         facts.nodes = try view.nodes()
         facts.isEncrypted = try view.settings().isEncrypted
         facts.hasAuthority = try !view.authorities().isEmpty

@@ -31,6 +31,8 @@ package actor ServedSessions {
 
     package init(silenceMax: Duration = .seconds(20)) { self.silenceMax = silenceMax }
 
+    package var isBusy: Bool { !entries.isEmpty }
+
     package func add(_ session: any ContainerSession, for member: MemberID) async throws(Problem) -> UInt64 {
         guard entries.count < Self.allSessionsMax, entries.keys.count(where: { $0.member == member }) < Self.sessionsMax
         else {

@@ -53,10 +53,11 @@ struct Installation: Sendable {
     func install(_ package: StagedPackage) throws {
         if isOwnedByDpkg {
             let settings: [String: String] = ["HIVEMIND_NO_RESTART": "1", "DEBIAN_FRONTEND": "noninteractive"]
-            try HostTool.run(
-                "dpkg", ["--force-confold", "--install", package.file],
-                environment: HostTool.environment.merging(settings) { $1 })
-            return
+            return try Self.retryingWhileDpkgIsLocked {
+                try HostTool.run(
+                    "dpkg", ["--force-confold", "--install", package.file],
+                    environment: HostTool.environment.merging(settings) { $1 })
+            }
         }
         // All files are written before the first one is renamed, so a full disk changes nothing.
         var changed: [String] = []
@@ -82,6 +83,28 @@ struct Installation: Sendable {
         if getenv("NOTIFY_SOCKET") != nil, changed.contains(where: { $0.hasSuffix(".service") }) {
             // Without it, systemd keeps the old unit until the next boot, which also works.
             _ = try? HostTool.run("systemctl", ["daemon-reload"], seconds: 30)
+        }
+    }
+
+    /// dpkg does not wait for its lock, which unattended-upgrades takes daily.
+    private static func retryingWhileDpkgIsLocked(_ body: () throws -> Void) throws {
+        let deadline: ContinuousClock.Instant = .now + .seconds(1_800)
+        while true {
+            do { return try body() } catch {
+                guard isDpkgLocked else { throw error }
+                while isDpkgLocked, ContinuousClock.now < deadline { sleep(1) }
+                guard ContinuousClock.now < deadline else { throw error }
+            }
+        }
+    }
+
+    /// Whether another program installs packages now.
+    static var isDpkgLocked: Bool {
+        ["lock-frontend", "lock"].contains { name in
+            let file: Int32 = open("/var/lib/dpkg/\(name)", O_RDONLY | O_CLOEXEC)
+            guard file >= 0 else { return false }
+            defer { close(file) }
+            return lockf(file, F_TEST, 0) != 0
         }
     }
 

@@ -16,7 +16,7 @@ internal import Store
 /// One node's side of an upgrade: it holds the lock and the packages, and stops the node for the new daemon.
 package actor UpgradeAgent: Service {
     package nonisolated let coordinator: UpgradeCoordinator
-    private let backend: NodeBackend
+    nonisolated let backend: NodeBackend
     private let files: UpgradeFiles
     private let dataDirectory: String
     private let stableMilliseconds: Int64
@@ -243,6 +243,19 @@ package actor UpgradeAgent: Service {
         restarts.continuation.yield()
     }
 
+    /// Starts the running program again. Without an attempt in the files, `UpgradeSupervisor` does nothing else.
+    func restart() async throws {
+        guard lock == nil, !isRestarting, !hasFiles else { throw Problem(.busy, "an upgrade is in progress") }
+        let silent: [String] = try await announce(30_000)
+        let voters: [NodeRow] = try await backend.state.read { try $0.nodes() }.filter { $0.role == .voter }
+        if let voter = voters.first(where: { silent.contains($0.name) }) {
+            _ = try await announce(0)
+            throw Problem(.conflict, "the quorum may need this node, because node `\(voter.name)` is not responding")
+        }
+        isRestarting = true
+        restarts.continuation.yield()
+    }
+
     /// Tells all other nodes, because any of them may become the leader.
     /// - Returns: the names of those that did not respond.
     private func announce(_ milliseconds: Int64) async throws -> [String] {
@@ -275,7 +288,7 @@ package actor UpgradeAgent: Service {
 
     private func awaitRestart() async throws {
         for await _ in restarts.stream {
-            if !UpgradeProcess.isOnTrial { backend.log.notice("restarting for an upgrade; containers keep running") }
+            if !UpgradeProcess.isOnTrial { backend.log.notice("restarting the daemon; containers keep running") }
             try await leave()
         }
     }

@@ -36,19 +36,21 @@ package struct CertificateKeeper: Controller {
     package let state: StateMachine
     package let seal: ClusterSeal
     package let log: Logger
+    private let calls: NodeCalls
     private let http = HTTPClient(transfersMax: 2, proxies: .environment())
     private let waitForZone: @Sendable () async throws -> Void
     private let rest: Rest = Rest()
 
     /// - Parameter waitForZone: returns when the nodes' DNS servers have the current state.
     package init(
-        core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger,
+        core: CoreOwner, state: StateMachine, seal: ClusterSeal, calls: NodeCalls, log: Logger,
         waitForZone: @escaping @Sendable () async throws -> Void
     ) {
         self.waitForZone = waitForZone
         self.core = core
         self.state = state
         self.seal = seal
+        self.calls = calls
         self.log = log
     }
 
@@ -69,25 +71,54 @@ package struct CertificateKeeper: Controller {
 
     package func subject(of issuer: Issuer) -> ControllerSubject { .cluster }
 
-    /// The applied index at the last run.
-    package func makeMemory() -> UInt64? { nil }
+    package struct Memory: Sendable {
+        /// The applied index at the last run.
+        var index: UInt64?
+        var records: DomainRecords = DomainRecords()
+    }
 
-    package func reconcile(_ issuer: Issuer, _ index: inout UInt64?, as leader: Authority) async throws -> NextRun {
+    package func makeMemory() -> Memory { Memory() }
+
+    package func reconcile(_ issuer: Issuer, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
         guard try await !state.read({ try allKeys(in: $0) }).isEmpty else { return .done }
+        let isWatching: Bool = issuer == .acme ? try await retryMovedNames(&memory.records) : false
         // While the state keeps changing, polling costs less than a run for each write.
-        let isQuiet: Bool = index == core.proposals.appliedIndex
-        index = core.proposals.appliedIndex
+        let isQuiet: Bool = memory.index == core.proposals.appliedIndex
+        memory.index = core.proposals.appliedIndex
         if isQuiet {
             // Set before the read, so that each write is either read or wakes the keeper.
             rest.isResting.store(true, ordering: .sequentiallyConsistent)
             let later: Timestamp = Clock.now() + Self.restSeconds * 1000
-            if try await next(at: later).step == nil { return .after(.seconds(Self.restSeconds)) }
+            if try await next(at: later).step == nil {
+                return .after(isWatching ? DomainRecords.interval : .seconds(Self.restSeconds))
+            }
         }
         // Each order gets the whole deadline.
         for _ in 0..<(issuer == .acme ? 1 : Self.stepsMax) {
             guard try await look(isPublic: issuer == .acme) else { return .after(Self.interval) }
         }
         return .after(.zero)
+    }
+
+    /// Ends the pause after failed orders for each name whose DNS records have changed.
+    /// - Returns: whether any name has a failed order.
+    private func retryMovedNames(_ records: inout DomainRecords) async throws -> Bool {
+        let (names, nodes): (Set<String>, Set<IPAddress>) = try await state.read { view in
+            let rows: [WebCertificateRow] = try view.acme() == nil ? [] : view.webCertificates()
+            let failed: [WebCertificateRow] = rows.filter { [.local, .acme].contains($0.source) && $0.fault != nil }
+            guard !failed.isEmpty else { return ([], []) }
+            let book: AddressBook = try view.addressBook()
+            let nodes: [NodeRow] = try view.nodes()
+            return (
+                Set(failed.map(\.name)),
+                Set(nodes.flatMap(book.publicAddresses) + nodes.compactMap { IPAddress($0.address) })
+            )
+        }
+        for name in await records.moved(among: names, nodes: nodes) {
+            guard let row = try await row(of: name) else { continue }
+            try await update(row) { ($0.faults, $0.triedAt) = (0, Timestamp(milliseconds: 0)) }
+        }
+        return !names.isEmpty
     }
 
     private func next(at now: Timestamp) async throws -> (step: CertificatePlan.Step?, known: [WebCertificateRow]) {
@@ -97,7 +128,10 @@ package struct CertificateKeeper: Controller {
             guard !routes.isEmpty || !known.isEmpty else { return (CertificatePlan.Step?.none, known) }
             let given = try view.givenCertificates()
             let (acme, zone) = (try view.acme(), try view.servedZone())
-            return (CertificatePlan.next(routes, known, acme, given: given, zone: zone, now: now), known)
+            let wildcard: String? = try view.zoneWildcard()
+            return (
+                CertificatePlan.next(routes, known, acme, given: given, zone: zone, wildcard: wildcard, now: now), known
+            )
         }
     }
 
@@ -184,6 +218,8 @@ package struct CertificateKeeper: Controller {
         guard let account = known.first(where: { $0.source == .account }),
             let old = known.first(where: { $0.name == domain })
         else { return }
+        // A proxy that has not loaded the account yet would fail the validation, and authorities limit such failures.
+        _ = try await WebCall.states(calls, at: core.proposals.appliedIndex, within: .seconds(30))
         log.info("requesting certificate", metadata: ["domain": "\(domain)", "authority": "\(settings.directory)"])
         let new: ACMEClient.Issued
         do {

@@ -3,7 +3,7 @@ package import Model
 package import Orchestrator
 internal import Raft
 package import Replication
-internal import Store
+package import Store
 
 /// Calls about a node's web proxy and the certificates of routes.
 package enum WebCall: NodeCall {
@@ -66,6 +66,19 @@ extension WebCall {
                 }
                 return answer
             }
+        }
+    }
+
+    /// Asks all nodes for `webState`, and waits for those whose proxies have not loaded the state at `index` yet.
+    package static func states(_ calls: NodeCalls, at index: UInt64, within limit: Duration) async throws
+        -> [(node: NodeRow, answer: Result<Answer, any Error>)]
+    {
+        let end: ContinuousClock.Instant = .now + limit
+        while true {
+            let answers = try await calls.askAll(WebCall.webState, deadline: .seconds(3))
+            let isBehind: Bool = answers.contains { (try? $1.get().webIndex) ?? index < index }
+            guard isBehind, ContinuousClock.now < end else { return answers }
+            try await Task.sleep(for: .milliseconds(100))
         }
     }
 

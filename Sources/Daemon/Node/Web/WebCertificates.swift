@@ -22,7 +22,7 @@ package final class WebCertificates: Sendable {
     /// - Returns: the table, and why something is missing in it.
     func table(_ plan: WebPlan) async -> (table: WebTable, faults: [WebObstacle]) {
         var table = WebTable(accountThumbprint: plan.accountThumbprint, fronts: plan.fronts)
-        table.reservedHost = plan.reservedHost
+        (table.reservedHost, table.checkPath) = (plan.reservedHost, plan.checkPath)
         var faults: [WebObstacle] = []
         var used: Set<WebPlan.Source> = []
         func content(_ source: WebPlan.Source, _ domain: String, _ what: String) async -> SecretBytes? {

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import Builds
 internal import ClusterAdmin
 internal import ClusterMembership
+internal import ContainerNetwork
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import Model
 internal import NodeAgent
 internal import NodeUpgrade
+internal import Programs
 internal import Replication
 internal import Routes
 internal import ServiceLifecycle
@@ -34,7 +38,22 @@ extension NodeParts {
             stopNode: { [restart = node.restart] in restart.request() })
         upgrades.register()
         return FeatureParts(
-            services: [upgrades, upgrades.coordinator], controllers: [LevelRaiser(core: core, state: state, log: log)])
+            services: [upgrades, upgrades.coordinator, supervisor(upgrades)],
+            controllers: [LevelRaiser(core: core, state: state, log: log), TimeCorrection(core: core, log: log)])
+    }
+
+    private func supervisor(_ upgrades: UpgradeAgent) -> Supervisor {
+        guard let runtime = effects.runtime as? ContainerdRuntime else {
+            return Supervisor(node: id, core: core, log: log)
+        }
+        let daemon = SupervisedDaemon(upgrades) { [builder, served = sessions, open = features.sessions] in
+            let (isServing, isOpen): (Bool, Bool) = (await served.isBusy, await open.isBusy)
+            return builder.isBusy || isServing || isOpen
+        }
+        let programs: [(any SupervisedProgram)?] = [
+            daemon, runtime.supervisedProgram, (effects.networking as? KernelNetworking)?.supervisedProxy,
+        ]
+        return Supervisor(node: id, core: core, programs: programs.compactMap(\.self), log: log)
     }
 
     func replication() -> FeatureParts {

@@ -3,6 +3,7 @@ internal import Alerts
 internal import AppManagement
 internal import Backend
 internal import ClusterBackups
+internal import ContainerRuntime
 internal import Controllers
 internal import Databases
 internal import Findings
@@ -10,18 +11,27 @@ internal import GitSources
 internal import Images
 internal import Model
 internal import ModelWeights
+internal import NodeAgent
 internal import Routes
 internal import Standby
 internal import Store
 internal import VolumeData
+internal import WebRouting
 
 // The features that store data.
 extension NodeParts {
     func disks() -> FeatureParts {
-        FeatureParts(services: [
+        var parts = FeatureParts(services: [
             DiskCleaner(disk: disk, sourceCaches: SourceCaches.names(in:)),
             DiskWatcher(node: id, core: core, disk: disk, log: log),
         ])
+        if let runtime = effects.runtime as? ContainerdRuntime {
+            parts.services.append(
+                DiskGuard(core: core, reserve: runtime.reserve) { [webObstacles] in
+                    webObstacles.all.contains { $0.reason.code == .noSpace }
+                })
+        }
+        return parts
     }
 
     func volumeData() -> FeatureParts {

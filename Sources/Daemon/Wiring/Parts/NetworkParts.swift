@@ -34,10 +34,9 @@ extension NodeParts {
                 WebWaker(backend: backend, log: log),
             ],
             controllers: [
-                DomainRecordWatcher(core: core, state: state),
-                CertificateKeeper(core: core, state: state, seal: seal, log: log) { [backend] in
+                CertificateKeeper(core: core, state: state, seal: seal, calls: calls, log: log) { [backend] in
                     try await ZoneCall.waitForServers(backend)
-                },
+                }
             ])
     }
 
@@ -52,7 +51,9 @@ extension NodeParts {
         let server = APIServer(
             socketPath: node.configuration.socketPath, dataDirectory: dataDirectory, routes: routes, node: backend,
             logger: log, metrics: metrics,
-            onListening: { [name = node.identity.name] in SystemdNotice.send("READY=1\nSTATUS=node \(name) is running")
+            onListening: { [name = node.identity.name, path = node.configuration.socketPath] in
+                SystemdNotice.send("READY=1\nSTATUS=node \(name) is running")
+                Watchdog.probe(path)
             })
         return FeatureParts(
             services: [backend.acts, server, features.pageListener],

@@ -7,6 +7,8 @@ internal import Programs
 /// to the kernel's files and against mounts.
 enum AppArmor {
     static let profile = "hivemind-default"
+    /// Allows everything. Without a profile, those of the host would attach to a build's programs by their paths.
+    static let builderProfile: String = "hivemind-builder"
 
     enum Outcome: Hashable, Sendable {
         /// The host has none, or it is off.
@@ -92,6 +94,18 @@ enum AppArmor {
           deny /sys/firmware/** rwklx,
           deny /sys/devices/virtual/powercap/** rwklx,
           deny /sys/kernel/security/** rwklx,
+        }
+
+        profile \(builderProfile) flags=(attach_disconnected,mediate_deleted) {
+          network,
+          capability,
+          /{,**} rwlkmix,
+          mount,
+          umount,
+          pivot_root,
+          signal,
+          ptrace,
+          unix,
         }
 
         """

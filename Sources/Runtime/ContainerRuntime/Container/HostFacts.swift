@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import FoundationEssentials
 internal import Glibc
+internal import Programs
 
 /// What this machine and this process allow; read once at start.
 struct HostFacts: Hashable, Sendable {
@@ -20,6 +21,9 @@ struct HostFacts: Hashable, Sendable {
 
     /// A program without needs that may be the first process of any container.
     var initProgram: String?
+
+    /// Of the node; 0 if unknown.
+    var memoryBytes: Int64 = 0
 
     /// Chosen by who runs the node: no container gets more rights than it began with.
     var forbidsNewPrivileges = false
@@ -47,6 +51,7 @@ struct HostFacts: Hashable, Sendable {
             oomScoreAdjustment: Int((text("/proc/self/oom_score_adj") ?? "0").filter { !$0.isWhitespace }) ?? 0,
             cgroups: CgroupFacts.read()
         )
+        facts.memoryBytes = NodeMemory.read().totalBytes
         facts.initProgram = initPrograms.first { access($0, X_OK) == 0 }
         // The kernel opens no more files for anybody.
         facts.limitsMax = ["nofile": hard == openFilesHard ? 1_048_576 : hard]
@@ -83,24 +88,5 @@ struct HostFacts: Hashable, Sendable {
         return list + cgroups.conditions
     }
 
-    static func text(_ path: String) -> String? { text(path, bytesMax: 8 << 20) }
-
-    static func text(_ path: String, bytesMax: Int) -> String? {
-        // /proc files have no size, so they are read until they end. The longest is a log of 4 MiB.
-        // A container may have made a pipe of a file of its own, which nobody writes to: that one is empty.
-        let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        // Hundreds of small ones are read at once: no buffer is made and filled with zeros for each.
-        return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 4096) { chunk in
-            var bytes: [UInt8] = []
-            while bytes.count < bytesMax {
-                let count = Glibc.read(file, chunk.baseAddress, chunk.count)
-                if count < 0 && errno == EINTR { continue }
-                if count <= 0 { break }
-                bytes.append(contentsOf: UnsafeBufferPointer(rebasing: chunk[..<count]))
-            }
-            return String(decoding: bytes, as: UTF8.self)
-        }
-    }
+    static func text(_ path: String) -> String? { readText(path) }
 }

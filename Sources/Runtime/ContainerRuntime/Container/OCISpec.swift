@@ -45,7 +45,7 @@ struct OCISpec {
                 rlimits: limits(),
                 noNewPrivileges: service.noNewPrivileges == true || host.forbidsNewPrivileges,
                 oomScoreAdj: oomScoreAdjustment(),
-                apparmorProfile: isWithout(.apparmor) ? nil : host.appArmorProfile
+                apparmorProfile: appArmorProfile()
             ),
             root: .init(readonly: service.readOnlyRoot),
             hostname: service.options?.usesHost(.uts) == true ? nil : container.hostname,
@@ -70,6 +70,12 @@ struct OCISpec {
                 ContainerLabel.preStopHooks: try preStopHooks(),
             ].compactMapValues { $0 }
         )
+    }
+
+    private func appArmorProfile() -> String? {
+        guard isWithout(.apparmor) else { return host.appArmorProfile }
+        let isBuilder: Bool = container.service.labels[BuildCache.label] != nil
+        return isBuilder && host.appArmorProfile != nil ? AppArmor.builderProfile : nil
     }
 
     private func preStopHooks() throws(RuntimeError) -> String? {

@@ -33,13 +33,28 @@ extension OCISpec {
         if container.service.standalone != nil { given["kernel.domainname"] = container.service.options?.domainName }
         // In the node's own network they are the node's.
         if container.service.options?.network == .host { return given }
-        let standard = ["net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0 2147483647"]
+        let standard = [
+            "net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0 2147483647",
+            // By default, each client that stops reading holds megabytes of unsent data in the kernel.
+            "net.ipv4.tcp_notsent_lowat": "262144",
+        ]
         return standard.merging(given) { _, own in own }
     }
 
-    /// A value below this process's own needs a capability. Without it, runc's error would name something else.
+    /// The most that a reservation lowers a container's score. It stays above the daemon's, which the unit sets to -500.
+    private static let reservationScoreMax: Int = 450
+
+    /// The kernel kills the process with the most memory, and adds this many thousandths of the node's memory to each.
+    /// So a container's reserved memory does not count against it.
     func oomScoreAdjustment() -> Int {
-        guard let wanted = container.service.options?.oomScoreAdjustment else { return max(0, host.oomScoreAdjustment) }
+        if container.service.isBackground { return 1000 }
+        guard let wanted = container.service.options?.oomScoreAdjustment else {
+            let reserved: Int64 = container.service.resources.reservedMemoryBytes ?? 0
+            let share: Int = Int(reserved / max(1, host.memoryBytes / 1000))
+            let base: Int = min(max(0, host.oomScoreAdjustment + Self.reservationScoreMax), 999)
+            return max(base - min(share, Self.reservationScoreMax), host.oomScoreAdjustment)
+        }
+        // A value below this process's own needs a capability. Without it, runc's error would name something else.
         return host.capabilities.contains("CAP_SYS_RESOURCE") ? wanted : max(wanted, host.oomScoreAdjustment)
     }
 

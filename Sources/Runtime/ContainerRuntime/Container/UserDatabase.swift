@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import Model
+internal import Programs
 
 /// An image's /etc/passwd and /etc/group, and Docker's rules for finding a user in them. Lines that make no sense are
 /// passed over, as libc does.
@@ -38,7 +39,7 @@ struct UserDatabase: Hashable, Sendable {
         }
     }
 
-    static func text(_ path: String) -> String { HostFacts.text(path, bytesMax: bytesMax) ?? "" }
+    static func text(_ path: String) -> String { readText(path, bytesMax: bytesMax) ?? "" }
 
     /// An image or a container writes these files, so every split has a limit.
     private static func entries<Entry>(of text: String, _ parse: ([String]) -> Entry?) -> [Entry] {

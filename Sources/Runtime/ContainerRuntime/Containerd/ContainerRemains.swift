@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import FoundationEssentials
 internal import Glibc
+internal import Programs
 internal import Workers
 
 /// What containerd's shims and runc keep on the disk for a container that runs.
@@ -48,16 +49,18 @@ struct ContainerRemains: Sendable {
         try await remove(id)
     }
 
-    /// Shims of this machine that hold a container of ours or of another node: no two containers have one id.
+    /// The shims of this machine. Callers match them with the IDs in the data directory, which no other container has. A copy
+    /// of that directory in a system container has the same IDs, so its processes are left out.
     func shims() -> [(pid: pid_t, id: String)] {
         Self.names("/proc").compactMap { name in
             guard let pid = pid_t(name) else { return nil }
-            let words = ProcessIdentity.arguments(of: pid)
+            let words: [String] = (readText("/proc/\(pid)/cmdline") ?? "").split(separator: "\0").map(String.init)
             func value(_ flag: String) -> String? {
                 words.firstIndex(of: flag).flatMap { $0 + 1 < words.count ? words[$0 + 1] : nil }
             }
             guard let program = words.first?.split(separator: "/").last, program.hasPrefix("containerd-shim"),
-                value("-namespace") == ContainerdClient.containerdNamespace, let id = value("-id")
+                value("-namespace") == ContainerdClient.containerdNamespace, let id = value("-id"),
+                ProcessIdentity(pid: pid)?.sharesProcessIDs == true
             else { return nil }
             return (pid, id)
         }

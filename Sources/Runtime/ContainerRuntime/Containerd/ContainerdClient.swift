@@ -33,6 +33,8 @@ public final class ContainerdClient: Sendable {
     /// Path of the socket.
     public let address: String
 
+    let gate: CallGate = CallGate()
+
     private let unary: Connection
     private let streams: Connection
     private let slots: FairSlots = FairSlots(
@@ -80,6 +82,8 @@ public final class ContainerdClient: Sendable {
     func call<Request: Message, Reply: Message>(
         _ method: RPCMethod<Request, Reply>, _ request: Request, timeout: Duration? = nil, waitForReady: Bool? = nil
     ) async throws -> Reply {
+        try await gate.enter()
+        defer { gate.leave() }
         var options = Self.options(timeout: timeout)
         options.waitForReady = waitForReady
         return try await unary.unary(
@@ -116,10 +120,27 @@ public final class ContainerdClient: Sendable {
             )
         }
         defer { slot.release() }
+        // The subscription never ends, and reconnects by itself.
+        let isCounted: Bool = method.descriptor != EventsRPC.subscribe.descriptor
+        if isCounted { try await gate.enter() }
+        defer { if isCounted { gate.leave() } }
         return try await streams.bidirectionalStreaming(
             request: StreamingClientRequest(producer: send), descriptor: method.descriptor,
             serializer: ProtobufSerializer<Request>(), deserializer: ProtobufDeserializer<Reply>(),
             options: Self.options(timeout: timeout), onResponse: onResponse)
+    }
+
+    /// Returns once both connections work again after a restart. It passes the gate.
+    func reconnect() async throws {
+        var options: CallOptions = Self.options(timeout: .seconds(10))
+        options.waitForReady = true
+        for connection in [unary, streams] {
+            try await connection.unary(
+                request: ClientRequest(message: Google_Protobuf_Empty()), descriptor: VersionRPC.version.descriptor,
+                serializer: ProtobufSerializer<Google_Protobuf_Empty>(),
+                deserializer: ProtobufDeserializer<Google_Protobuf_Empty>(), options: options
+            ) { _ = try $0.message }
+        }
     }
 
     private static func options(timeout: Duration?) -> CallOptions {

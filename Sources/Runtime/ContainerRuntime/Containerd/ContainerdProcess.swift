@@ -21,6 +21,9 @@ actor ContainerdProcess {
     private var process: ProcessIdentity?
     /// Only a child can be reaped.
     private var isChild = false
+    private var isStarting: Bool = false
+    /// The inode of the program that this daemon has started. That may be a script which executes another.
+    private nonisolated let programFile: Mutex<UInt64?> = Mutex(nil)
     private var supervisor: Task<Void, Never>?
 
     static let logBytesMax: Int64 = 4 << 20
@@ -39,13 +42,34 @@ actor ContainerdProcess {
 
     nonisolated var socket: String { files.socket }
     var runningPID: Int32? { process.flatMap { $0.isRunning ? $0.pid : nil } }
+    /// Nil while it starts, which has its own deadline.
+    var readyProcess: ProcessIdentity? { isStarting ? nil : process }
+
+    /// Whether an update has replaced the program, or has installed another one that comes first in the search path.
+    nonisolated func isOutdated(_ process: ProcessIdentity) -> Bool {
+        guard let program = try? Self.find("containerd", package: "containerd") else { return false }
+        return !process.replacedFiles.isEmpty
+            || programFile.withLock { $0 }.map { $0 != Self.inode(of: program) } == true
+    }
+
+    /// Ends the process, and waits for the next one.
+    func restart(_ old: ProcessIdentity, politely: Bool) async {
+        await end(old, politely: politely)
+        let deadline: ContinuousClock.Instant = .now + readyTimeout
+        while readyProcess ?? old == old, ContinuousClock.now < deadline { await Self.pause(milliseconds: 10) }
+    }
+
+    private static func inode(of path: String) -> UInt64? {
+        var info = stat()
+        return stat(path, &info) == 0 ? UInt64(info.st_ino) : nil
+    }
 
     /// Adopts the containerd of this data directory or starts one, and returns when its socket accepts.
     /// - Throws: `runtimeUnavailable` when a program is missing or it is not ready within 30 s.
     func start() async throws(RuntimeError) {
         if let found = findRunning() {
             process = found
-            if await waitForSocket(timeout: .seconds(10)) {
+            if await waitForSocket(timeout: .seconds(10)), await answers() {
                 log.info("reconnected to running containerd", metadata: ["pid": "\(found.pid)"])
                 supervise()
                 return
@@ -77,12 +101,15 @@ actor ContainerdProcess {
     // MARK: Starting
 
     private func launch() async throws(RuntimeError) {
+        isStarting = true
+        defer { isStarting = false }
         let program = try Self.find("containerd", package: "containerd")
+        programFile.withLock { $0 = Self.inode(of: program) }
         _ = try Self.find("containerd-shim-runc-v2", package: "containerd")
         _ = try Self.find("runc", package: "runc")
         try TaskFiles.makeDirectories(files.directory)
         chmod(files.directory, 0o711)
-        try TaskFiles.write(files.text, to: files.path)
+        if readText(files.path) != files.text { try TaskFiles.write(files.text, to: files.path) }
         // A socket file nobody listens on would only make the wait below connect in vain.
         unlink(files.socket)
         do {
@@ -101,7 +128,8 @@ actor ContainerdProcess {
         guard let identity = ProcessIdentity(pid: pid) else { throw died() }
         process = identity
         isChild = true
-        try TaskFiles.write(identity.text, to: files.pidFile)
+        // On a full disk, the socket alone identifies the process.
+        try? TaskFiles.write(identity.text, to: files.pidFile)
         guard await waitForSocket(timeout: readyTimeout) else {
             let gone = !identity.isRunning
             await end(identity, politely: false)
@@ -110,6 +138,11 @@ actor ContainerdProcess {
             throw RuntimeError(
                 .runtimeUnavailable, "containerd was not ready after \(readyTimeout)", hint: "see its log: \(files.log)"
             )
+        }
+        // A daemon that was killed right after starting containerd has left one that holds the database.
+        if let server = socketServer, server != identity, server.holds(files.log, as: 1), getsid(server.pid) != pid {
+            await end(identity, politely: false)
+            (process, isChild) = (server, false)
         }
         log.info("containerd started", metadata: ["pid": "\(pid)", "socket": "\(files.socket)"])
     }
@@ -164,7 +197,7 @@ actor ContainerdProcess {
     private func waitForSocket(timeout: Duration) async -> Bool {
         let deadline = ContinuousClock.now + timeout
         while ContinuousClock.now < deadline {
-            if Self.accepts(files.socket) { return true }
+            if (try? ConnectedSocket.connect(to: files.socket)) != nil { return true }
             if let process, process.hasEnded { return false }
             try? await Task.sleep(for: .milliseconds(3))
             if Task.isCancelled { return false }
@@ -172,49 +205,23 @@ actor ContainerdProcess {
         return false
     }
 
-    static func accepts(_ path: String) -> Bool {
-        let descriptor = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
-        var address = sockaddr_un()
-        address.sun_family = sa_family_t(AF_UNIX)
-        let bytes = Array(path.utf8)
-        guard bytes.count <= ContainerdClient.socketPathBytesMax else { return false }
-        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
-        return withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size)) == 0
-            }
+    /// A stopped process still accepts connections. A live one replies to the start of an HTTP/2 connection.
+    private func answers() async -> Bool {
+        for _ in 0..<5 {
+            let socket: ConnectedSocket? = try? .connect(to: files.socket)
+            if await socket?.answers("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") == true { return true }
         }
+        return false
     }
 
     // MARK: Adopting
 
-    /// The running containerd of this data directory: by the pid file, else by its command line, because a daemon may
-    /// have been killed between starting it and writing the file.
+    /// The process that listens on this data directory's socket, or else the one that its PID file names.
     private func findRunning() -> ProcessIdentity? {
-        if let text = HostFacts.text(files.pidFile), let known = ProcessIdentity(text: text), known.isRunning,
-            isOurs(known.pid)
-        {
-            return known
-        }
-        guard let directory = opendir("/proc") else { return nil }
-        defer { closedir(directory) }
-        while let entry = readdir(directory) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
-            guard let pid = pid_t(name), isOurs(pid), let identity = ProcessIdentity(pid: pid) else { continue }
-            return identity
-        }
-        return nil
+        socketServer ?? readText(files.pidFile).flatMap(ProcessIdentity.init(text:)).flatMap { $0.isRunning ? $0 : nil }
     }
 
-    private func isOurs(_ pid: pid_t) -> Bool {
-        let arguments = ProcessIdentity.arguments(of: pid)
-        return arguments.count == 3 && arguments[0].hasSuffix("/containerd") && arguments[1] == "--config"
-            && arguments[2] == files.path
-    }
+    private var socketServer: ProcessIdentity? { (try? ConnectedSocket.connect(to: files.socket))?.server }
 
     // MARK: Watching
 

@@ -3,6 +3,7 @@ internal import ContainerdAPI
 internal import GRPCCore
 internal import Logging
 internal import Model
+internal import Programs
 internal import SwiftProtobuf
 
 /// Follows containerd's events for as long as its task lives, and puts exits into the hub.
@@ -82,12 +83,23 @@ struct EventStream: Sendable {
         }
     }
 
+    /// With cgroup v1, the event comes before the kill, and every container gets it when a parent cgroup runs out of memory.
+    private func confirmKill(in id: ContainerID, at time: Timestamp) {
+        if countedOutOfMemory(id) { return hub.noteOutOfMemory(id, at: time) }
+        Task {
+            for _ in 0..<50 {
+                try await Task.sleep(for: .milliseconds(20))
+                if countedOutOfMemory(id) { return hub.noteOutOfMemory(id, at: time) }
+            }
+        }
+    }
+
     private func handle(_ envelope: Containerd_Types_Envelope) {
         guard envelope.namespace == ContainerdClient.containerdNamespace else { return }
         switch envelope.topic {
         case "/tasks/oom":
             guard let event = try? Containerd_Events_TaskOOM(serializedBytes: envelope.event.value) else { return }
-            hub.noteOutOfMemory(ContainerID(event.containerID), at: Timestamp(protobuf: envelope.timestamp))
+            confirmKill(in: ContainerID(event.containerID), at: Timestamp(protobuf: envelope.timestamp))
         case "/tasks/exit":
             guard let event = try? Containerd_Events_TaskExit(serializedBytes: envelope.event.value) else { return }
             let id = ContainerID(event.containerID)
@@ -112,6 +124,6 @@ struct EventStream: Sendable {
 
 extension Timestamp {
     init(protobuf: Google_Protobuf_Timestamp) {
-        self.init(milliseconds: protobuf.seconds * 1000 + Int64(protobuf.nanos) / 1_000_000)
+        self.init(milliseconds: WallClock.trusted(protobuf.seconds * 1000 + Int64(protobuf.nanos) / 1_000_000))
     }
 }

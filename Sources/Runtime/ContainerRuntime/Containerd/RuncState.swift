@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import FoundationEssentials
 internal import Glibc
+internal import Programs
 
 /// What runc wrote down of a container: enough to end it when neither containerd nor its shim can.
 struct RuncState: Hashable, Sendable {
@@ -24,7 +25,7 @@ struct RuncState: Hashable, Sendable {
         }
         guard let data = FileManager.default.contents(atPath: "\(directory)/state.json"),
             let file = try? JSONDecoder().decode(File.self, from: data),
-            let process = ProcessIdentity(text: "\(file.init_process_pid) \(file.init_process_start)")
+            file.init_process_pid > 0
         else { return nil }
         var annotations: [String: String] = [:]
         for label in file.config.labels ?? [] {
@@ -32,7 +33,8 @@ struct RuncState: Hashable, Sendable {
             if parts.count == 2 { annotations[String(parts[0])] = String(parts[1]) }
         }
         return RuncState(
-            id: file.id, process: process, annotations: annotations,
+            id: file.id, process: ProcessIdentity(pid: file.init_process_pid, startTicks: file.init_process_start),
+            annotations: annotations,
             groups: (file.cgroup_paths ?? [:]).values.sorted())
     }
 

@@ -2,21 +2,19 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import FoundationEssentials
 internal import Glibc
+internal import Programs
 
-/// A control group for containerd and its shims, outside of the service the daemon runs in: they are meant to stay when
+/// A control group for containerd, its shims and the proxy, outside of the service the daemon runs in: they are meant to stay when
 /// that stops, and systemd would warn of them each time.
 struct RuntimeGroup: Sendable {
     /// The same group in each tree that systemd keeps; empty when the daemon runs in no service.
     let directories: [String]
-    /// The daemon's own, in the same order.
-    private let own: [String]
 
     init(node: String) {
         let serviceGroups = Self.serviceGroups(
             HostFacts.text("/proc/self/cgroup") ?? "",
             isUnified: access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0)
         directories = serviceGroups.map { "\($0.root)/hivemind/\(node)/containerd" }
-        own = serviceGroups.map { $0.root + $0.path }
     }
 
     /// The groups of systemd services that `/proc/self/cgroup` names. Pure.
@@ -34,29 +32,14 @@ struct RuntimeGroup: Sendable {
         }
     }
 
-    /// Makes the groups and moves shims and log writers there that an earlier version left in the daemon's.
     func prepare() throws(RuntimeError) {
-        for (directory, own) in zip(directories, own) {
-            try TaskFiles.makeDirectories(directory)
-            for pid in (HostFacts.text("\(own)/cgroup.procs") ?? "").split(separator: "\n").compactMap({ pid_t($0) }) {
-                let program = ProcessIdentity.arguments(of: pid).first?.split(separator: "/").last ?? ""
-                guard program.hasPrefix("containerd") || program == "hivemind-log" else { continue }
-                Self.move(pid, to: directory)
-            }
-        }
+        for directory in directories { try TaskFiles.makeDirectories(directory) }
     }
 
     /// Takes in a process that is to outlive the service.
     func take(_ pid: pid_t) {
         for directory in directories where (try? TaskFiles.makeDirectories(directory)) != nil {
-            Self.move(pid, to: directory)
+            writeText("\(pid)", to: "\(directory)/cgroup.procs")
         }
-    }
-
-    /// One that ended meanwhile need not move.
-    private static func move(_ pid: pid_t, to directory: String) {
-        guard let file = fopen("\(directory)/cgroup.procs", "w") else { return }
-        fputs("\(pid)", file)
-        fclose(file)
     }
 }

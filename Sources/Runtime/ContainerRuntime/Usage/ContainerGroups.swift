@@ -110,7 +110,7 @@ struct ContainerGroups: Sendable {
     }
 
     /// Names of the groups in a group.
-    private static func entries(_ path: String) -> [String] {
+    static func entries(_ path: String) -> [String] {
         guard let directory = opendir(path) else { return [] }
         defer { closedir(directory) }
         var names: [String] = []

@@ -4,6 +4,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import GRPCCore
 internal import Glibc
 public import Model
+internal import Programs
 internal import SwiftProtobuf
 internal import Workers
 
@@ -59,7 +60,7 @@ extension ContainerdRuntime {
                     user: users.users.first { $0.uid == facts.uid }?.name ?? "\(facts.uid)", state: facts.state,
                     cpuMilliseconds: facts.cpuTicks * 1000 / ticksPerSecond, memoryBytes: facts.memoryBytes,
                     threads: facts.threads, startedAt: start + facts.startTicks * 1000 / ticksPerSecond,
-                    command: facts.command(HostFacts.text("/proc/\(pid)/cmdline", bytesMax: 4_096) ?? ""))
+                    command: facts.command(readText("/proc/\(pid)/cmdline", bytesMax: 4_096) ?? ""))
             }
         }
     }

@@ -116,3 +116,14 @@ private func downTime(of count: Int, first: Range<Int64>, start: Int64) -> Int64
     expectEqual(downTime(of: 100, first: 0..<100_000, start: 8_000), 37_000, "nodes that failed with the last leader")
     expectEqual(downTime(of: 10, first: 1..<100_000, start: 6_000), 11_000)
 }
+
+@Test func `a node that joins late in a term gets the same time for its first report as any other`() {
+    var detector = FailureDetector(since: 0)
+    let rows = nodes(2)
+    func judge(_ rows: [NodeRow], at now: Int64) -> [NodeRow.Liveness] {
+        detector.judge(rows, own: rows[0].id, at: now).map(\.liveness)
+    }
+    for now in stride(from: Int64(0), to: 60_000, by: 1_000) { expectEqual(judge([rows[0]], at: now), []) }
+    for now in stride(from: Int64(60_000), to: 64_000, by: 1_000) { expectEqual(judge(rows, at: now), []) }
+    expectEqual(judge(rows, at: 64_000), [.suspect])
+}

@@ -10,7 +10,9 @@ enum DNSRecordText {
     }
 
     static func instructions(_ records: [DNSRecordView]) -> String {
-        records.isEmpty ? "" : "\nadd these records at your DNS provider:\n" + table(records).rendered(.plain)
+        guard !records.isEmpty else { return "" }
+        return "\nadd these records at your DNS provider (at Cloudflare, choose DNS only):\n"
+            + table(records).rendered(.plain)
     }
 
     static func warning(_ records: [DNSRecordView]) -> Reason? {

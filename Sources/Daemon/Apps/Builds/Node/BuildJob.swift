@@ -21,6 +21,7 @@ enum BuildJob {
         var service: ServiceSpec = ServiceSpec(name: name, image: BuilderImage.name, imageDigest: digest)
         service.entrypoint = ["\(BuilderScript.folder)/main"]
         service.labels = [BuildCache.label: cacheKey]
+        service.isBackground = true
         service.readOnlyRoot = true
         service.health = HealthCheck(.disabled)
         service.stopSignal = "SIGKILL"

@@ -8,6 +8,8 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Logging
 internal import Model
+internal import NodeAgent
+internal import Programs
 internal import Replication
 internal import Store
 
@@ -30,7 +32,7 @@ struct BuilderRun: Sendable {
                 try await prepareCache()
                 let job = try await Jobs(backend).runOwnJob(spec, named: BuildJob.name, in: terms.namespace)
                 key = job
-                try await run(job)
+                try await run(job, memoryBytes: spec.service.resources.memoryBytes)
             } catch { builder.fail(error as? Problem ?? Problem(.runtimeUnavailable, failureText(error))) }
             if let key { await end(key) }
             builder.markEnded()
@@ -84,7 +86,7 @@ struct BuilderRun: Sendable {
         }
     }
 
-    private func run(_ key: ObjectKey) async throws {
+    private func run(_ key: ObjectKey, memoryBytes: Int64?) async throws {
         let task = try await runningTask(of: key)
         let mirror = try await BaseImageMirror(backend, pid: task.pid, cache: builder.cache)
         defer { mirror.close() }
@@ -96,7 +98,17 @@ struct BuilderRun: Sendable {
         }
         try await builder.forgetInterruptedTransfers()
         builder.markRunning(mirror, note: "the build runs as job \(key.name) on node \(backend.identity.name)")
+        let supervisor = Supervisor(node: backend.identity.id, core: backend.core, log: backend.log)
+        let watch = Task {
+            await supervisor.watch(SupervisedBuilder(builder: builder, dockerd: builder.connect()?.server))
+        }
+        defer { watch.cancel() }
         while !builder.retireIfUnused() {
+            if polls % 5 == 0, builder.isBusy {
+                // If this fails, the previous limit stays, and the kernel still kills the build before any app.
+                try? await (backend.effects.runtime as? ContainerdRuntime)?.limitToFreeMemory(
+                    task.id, most: memoryBytes)
+            }
             // The job ends after 30 seconds without this file, so a failed daemon needs no clean-up.
             if polls % 20 == 0 { BuildCache.write("", to: BuilderScript.heartbeat, in: builder.cache) }
             polls += 1

@@ -16,6 +16,8 @@ final class LocalBuilders: Sendable {
         (self.backend, self.configuration) = (backend, configuration)
     }
 
+    var isBusy: Bool { builders.withLock { $0.values.contains(where: \.isBusy) } }
+
     /// Connects a client to its builder, which starts if needed. Returns when the client has closed its connection.
     func serve(_ terms: BuildTerms, to client: BuildClient) async throws {
         let name = BuildCache.name(key: terms.cacheKey, namespace: terms.namespace)

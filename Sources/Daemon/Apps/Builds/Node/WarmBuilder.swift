@@ -112,7 +112,7 @@ final class WarmBuilder: Sendable {
     }
 
     /// The builder could replace its socket by a link to one of the node.
-    private func connect() -> ConnectedSocket? {
+    func connect() -> ConnectedSocket? {
         let file = open("\(cache)/\(BuilderScript.socket)", HM_O_PATH | O_NOFOLLOW | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
@@ -128,7 +128,7 @@ final class WarmBuilder: Sendable {
         state.withLock { ($0.mirror, $0.note) = (mirror, note) }
     }
     func endWhenIdle() { state.withLock { $0.staysWarm = false } }
-    func fail(_ problem: Problem) { state.withLock { ($0.problem, $0.isRetired) = (problem, true) } }
+    func fail(_ problem: Problem) { state.withLock { ($0.problem, $0.isRetired) = ($0.problem ?? problem, true) } }
     func markEnded() { state.withLock { ($0.hasEnded, $0.isRetired) = (true, true) } }
 
     /// Tells the job to end. A builder that has ended must not stop the next one.

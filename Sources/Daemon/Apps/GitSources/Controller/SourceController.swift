@@ -46,7 +46,6 @@ package final class SourceController: Controller {
     private let api: LocalAPI
     private let builder: Builder
     private let rollout: CommitRollout
-    private let clock: MedianClock = MedianClock()
     private let state: Mutex<State> = Mutex(State())
 
     var backend: NodeBackend { store.backend }
@@ -64,7 +63,6 @@ package final class SourceController: Controller {
         backend.grants.register(SourceGrants(grants: backend.grants))
         backend.calls.register(SourceCall.self) { [self] call, member in
             switch call {
-            case .sourceClock: return SourceCall.Answer(now: Clock.now())
             case .openSourceVariables(let key, let ofPreviews):
                 let variables = VariableStore(backend: store.backend, key: key, ofPreviews: ofPreviews)
                 return SourceCall.Answer(text: try await variables.open(for: member))
@@ -136,7 +134,7 @@ package final class SourceController: Controller {
     private func retirePreviews(of sources: [Source]) async throws -> Int64? {
         var waits: [Int64] = []
         for source in sources where source.deployments.count > 1 {
-            let time = try await clock.now(backend.calls)
+            let time: Timestamp = Clock.now()
             var retired = source
             retired.retirePreviews(now: time)
             if retired != source {
@@ -239,7 +237,7 @@ package final class SourceController: Controller {
                 return .success(branches)
             }
         } catch { result = .failure(SourceFailure(error: error)) }
-        let now: Timestamp = source.settings.previewDomain == nil ? Clock.now() : try await clock.now(backend.calls)
+        let now: Timestamp = Clock.now()
         try await store.update(source) { current in
             if current.revision == source.revision, current.settings.knownHosts == nil {
                 current.settings.knownHosts = knownHosts

@@ -43,7 +43,7 @@ extension StateView {
             if let host { hosts.insert(host, at: 0) }
         }
         guard !hosts.isEmpty else { return }
-        let certificates = Dictionary(try webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
+        let certificates: [String: WebCertificateRow] = try servedCertificates()
         let acme: ACMESettings? = try acme()
         guard let warning = hosts.lazy.compactMap({ CertificateTrust.warning(for: $0, certificates, acme) }).first
         else { return }

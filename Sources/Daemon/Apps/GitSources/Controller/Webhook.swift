@@ -15,11 +15,9 @@ internal import Store
 
 enum SourceCall: NodeCall {
     case sourceWebhook(Webhook)
-    case sourceClock
     case openSourceVariables(ObjectKey, ofPreviews: Bool)
 
     struct Answer: Codable, Sendable {
-        var now: Timestamp?
         var text: Secret?
     }
 }

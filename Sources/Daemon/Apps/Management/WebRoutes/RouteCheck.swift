@@ -52,7 +52,7 @@ package struct RouteCheck: Sendable {
             steps.append(Step("redirects", passed: false, loop.message, advice: loop.advice))
         }
         steps += try await delegation(address.domain)
-        steps += try await tryName(address)
+        steps += try await tryName(address, usesHTTPS: route.spec.https != .off)
         if route.spec.https != .off {
             let refusal: Reason? = try await backend.state.read { view -> Reason? in
                 guard let row = try view.webRoute(address) else { return nil }
@@ -70,7 +70,8 @@ package struct RouteCheck: Sendable {
             return (try look.view(row), look.certificateRefusal(of: row))
         }
         let steps: [WebRouteCheckView.Step] =
-            try await nodeSteps(row.address) + delegation(row.address.domain) + tryName(row.address)
+            try await nodeSteps(row.address) + delegation(row.address.domain)
+            + tryName(row.address, usesHTTPS: true)
         return WebRouteCheckView(route: route, steps: steps + [Self.certificateStep(route, refusal: refusal)])
     }
 
@@ -79,12 +80,7 @@ package struct RouteCheck: Sendable {
         var steps: [Step] = []
         // A proxy loads a new route or certificate a moment after the change.
         let index: UInt64 = backend.appliedIndex
-        let end = ContinuousClock.now + .seconds(5)
-        var answers = try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3))
-        while answers.contains(where: { (try? $1.get().webIndex) ?? index < index }), ContinuousClock.now < end {
-            try await Task.sleep(for: .milliseconds(100))
-            answers = try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3))
-        }
+        let answers = try await WebCall.states(backend.calls, at: index, within: .seconds(5))
         for (node, answer) in answers {
             let isOut = node.labels[WebPlan.label] == "no"
             do {
@@ -210,9 +206,19 @@ package struct RouteCheck: Sendable {
         return view
     }
 
-    private func tryName(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
+    private func tryName(_ address: WebAddress, usesHTTPS: Bool) async throws -> [WebRouteCheckView.Step] {
         guard !address.isWildcard else { return [] }
         let check: DomainCheckView = try await checkDomain(address)
+        let (path, fronts): (String, WebFronts) = try await backend.state.read {
+            (try WebPlan.checkPath($0), try $0.webFronts())
+        }
+        let visit = AddressVisit(
+            domain: address.domain, path: path, usesHTTPS: usesHTTPS,
+            nodePorts: check.reachesNode ? routes.webObstacles.ports : nil, hasFronts: !fronts.isEmpty)
+        return nameSteps(address, check) + (await visit.steps(for: check.addresses.compactMap { IPAddress($0) }))
+    }
+
+    private func nameSteps(_ address: WebAddress, _ check: DomainCheckView) -> [WebRouteCheckView.Step] {
         let found: [String] = check.addresses
         let unknown: String =
             "no node knows a public IPv4 address; behind NAT, set it with `hivemind node set-public-address "

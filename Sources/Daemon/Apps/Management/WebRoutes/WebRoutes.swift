@@ -193,7 +193,7 @@ struct RouteLook {
     init(_ view: StateView, _ obstacles: [WebObstacle]) throws {
         self.view = view
         self.obstacles = obstacles
-        certificates = Dictionary(try view.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
+        certificates = try view.servedCertificates()
         acme = try view.acme()
         zone = try view.servedZone()
         inheritance = try RouteInheritance(view)
@@ -228,7 +228,7 @@ struct RouteLook {
         }
         let shown = certificate(of: row)
         if reason == nil { reason = certificateRefusal(of: row) }
-        let isGiven = spec.https != .off && spec.certificate != nil
+        let isGiven = spec.https != .off && (spec.certificate != nil || shown?.source == .given)
         var answer = WebRouteView(
             address: row.address, namespace: row.namespace, spec: spec,
             url: spec.url(of: row.address), state: state, reason: reason,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+internal import ContainerRuntime
 internal import Control
 internal import DaemonSupport
 internal import Findings
@@ -84,6 +85,8 @@ package struct NodeObserver: Sendable {
         seen.disk = backend.state.path.flatMap { DiskRoom(at: $0) }.map {
             NodeObservation.Disk(freeBytes: $0.freeBytes, totalBytes: $0.totalBytes)
         }
+        seen.disk?.writers = await (backend.effects.runtime as? ContainerdRuntime)?.reserve.usage
+        seen.clockSkew = Clock.skew() == 0 ? nil : Clock.skew()
         return seen
     }
 

@@ -45,20 +45,28 @@ public struct CertificatePlan: Hashable, Sendable {
     /// - Parameters:
     ///   - given: what routes show of secrets.
     ///   - zone: the domain for which the nodes answer DNS queries.
+    ///   - wildcard: see `StateView.zoneWildcard`.
     /// - Returns: the one that is most urgent; nil when all is well.
     public static func next(
         _ routes: [WebRouteRow], _ certificates: [WebCertificateRow], _ acme: ACMESettings?,
-        given: [GivenCertificate] = [], zone: String? = nil, now: Timestamp
+        given: [GivenCertificate] = [], zone: String? = nil, wildcard: String? = nil, now: Timestamp
     ) -> Step? {
         let known = Dictionary(certificates.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
-        let domains = Set(
-            routes.filter { $0.spec.https != .off && $0.spec.certificate == nil }.map(\.address.domain)
-        ).sorted()
+        var names: Set<String> = Set(
+            routes.filter { $0.spec.https != .off && $0.spec.certificate == nil }.map(\.address.domain))
+        if let wildcard, names.contains(where: { WildcardCertificates.name(covering: $0) == wildcard }) {
+            names.insert(wildcard)
+        }
+        let domains: [String] = names.sorted()
         // Any certificate is better than none, or than one that has ended.
         for domain in domains {
             guard let row = known[domain], row.sealed != nil else { return .sign(domain: domain) }
             guard let end = row.endsAt else { continue }
-            if end <= now || (row.source == .local && isEnding(row, end, now: now)) { return .sign(domain: domain) }
+            // It was signed while the cluster's clock was ahead.
+            let isEarly: Bool = row.startsAt ?? now > now + dayMilliseconds
+            if end <= now || (row.source == .local && (isEarly || isEnding(row, end, now: now))) {
+                return .sign(domain: domain)
+            }
         }
         if let step = tidy(routes, certificates, acme, given, known, now: now) { return step }
         guard let acme else { return nil }
@@ -78,8 +86,18 @@ public struct CertificatePlan: Hashable, Sendable {
             lastTries[route.namespace] = max(lastTries[route.namespace] ?? 0, tried)
         }
         func lastTry(_ domain: String) -> Int64 { owners[domain].flatMap { lastTries[$0] } ?? 0 }
+        let served: [String: WebCertificateRow] = WildcardCertificates(routes, certificates).served
+        // Certificate authorities limit the certificates of a domain, so a name orders its own only if no wildcard can serve it.
+        func isCovered(_ domain: String) -> Bool {
+            if served[domain]?.source == .given { return true }
+            guard let name = WildcardCertificates.name(covering: domain), let row = known[name] else { return false }
+            guard names.contains(name) else {
+                return row.source == .acme && !isEnding(row, row.endsAt ?? now, now: now)
+            }
+            return row.fault == nil && refusal(of: name, by: acme, zone: zone) == nil
+        }
         let due: [String] = domains.filter { domain in
-            guard let row = known[domain] else { return false }
+            guard let row = known[domain], !isCovered(domain) else { return false }
             return isDue(row, now: now) && refusal(of: domain, by: acme, zone: zone) == nil
         }
         if let domain = due.min(by: { lastTry($0) < lastTry($1) }) {
@@ -89,7 +107,8 @@ public struct CertificatePlan: Hashable, Sendable {
             return isOpen ? .ask(domain: domain, acme) : nil
         }
         for domain in domains {
-            guard let row = known[domain], row.source == .acme, row.renewalCheckAt ?? now <= now else { continue }
+            guard let row = known[domain], row.source == .acme, row.renewalCheckAt ?? now <= now, !isCovered(domain)
+            else { continue }
             return .checkRenewal(domain: domain, acme)
         }
         return nil
@@ -216,7 +235,7 @@ public struct CertificatePlan: Hashable, Sendable {
         let routes = try state.servedRoutes().filter { $0.spec.https != .off }
         // Most clusters have none.
         if routes.isEmpty { return [] }
-        let known = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
+        let known: [String: WebCertificateRow] = try state.servedCertificates()
         var shown: [String: (route: WebRouteRow, certificate: WebCertificateRow)] = [:]
         for route in routes {
             let domain = route.address.domain

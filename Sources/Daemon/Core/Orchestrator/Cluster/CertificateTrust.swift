@@ -13,7 +13,7 @@ public enum CertificateTrust {
                 ?? "an admin can get a trusted address: hivemind cluster set \(setup)")
     }
 
-    /// - Parameter certificates: by name.
+    /// - Parameter certificates: see `StateView.servedCertificates`.
     /// - Returns: nil once an ACME server has issued the certificate.
     public static func warning(
         for domain: String, _ certificates: [String: WebCertificateRow], _ acme: ACMESettings?, zone: String? = nil
@@ -21,7 +21,7 @@ public enum CertificateTrust {
         -> Reason?
     {
         let row: WebCertificateRow? = certificates[domain]
-        if row?.source == .acme { return nil }
+        if row?.source == .acme || row?.source == .given { return nil }
         let message: String = "browsers do not trust the certificate of `\(domain)`"
         // Without settings, the question is whether the usual CA would issue one.
         if let refusal = CertificatePlan.refusal(of: domain, by: acme ?? ACMESettings(), zone: zone) {
@@ -38,7 +38,6 @@ public enum CertificateTrust {
     }
 
     public static func warning(for domain: String, in state: StateView) throws -> Reason? {
-        let certificates = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
-        return warning(for: domain, certificates, try state.acme(), zone: try state.servedZone())
+        warning(for: domain, try state.servedCertificates(), try state.acme(), zone: try state.servedZone())
     }
 }

@@ -38,6 +38,8 @@ public struct FailureDetector: Sendable {
     private var missed: [NodeID: Int64] = [:]
     /// The nodes that had joined before this member began to lead.
     private var inherited: Set<NodeID> = []
+    /// When this leader first saw each node that has joined since.
+    private var joinedAt: [NodeID: Int64] = [:]
 
     public init(since: Int64, limits: Limits = Limits()) {
         self.since = since
@@ -53,14 +55,20 @@ public struct FailureDetector: Sendable {
 
     /// What to change now, in the order of `nodes`; forgets nodes that are gone.
     /// - Parameter isYoung: the cluster took another's place a short while ago.
-    public mutating func judge(_ nodes: [NodeRow], isYoung: Bool = false, at now: Int64) -> [SetLiveness.Item] {
+    /// - Parameter own: the leader's node. It is alive, however late its own reports are.
+    public mutating func judge(
+        _ nodes: [NodeRow], isYoung: Bool = false, own: NodeID? = nil, at now: Int64
+    ) -> [SetLiveness.Item] {
         if let last = judgedAt, now - last >= limits.gapMilliseconds { (since, heard) = (now, [:]) }
+        if let own { heard(of: own, at: now) }
         let known = Set(nodes.map(\.id))
         if judgedAt == nil { inherited = known }
         judgedAt = now
         heard = heard.filter { known.contains($0.key) }
+        joinedAt = joinedAt.filter { known.contains($0.key) }
+        for node in known.subtracting(inherited) where joinedAt[node] == nil { joinedAt[node] = now }
         func silence(_ node: NodeRow) -> Int64 {
-            heard[node.id].map { now - $0 } ?? now - since - limits.graceMilliseconds
+            heard[node.id].map { now - $0 } ?? now - max(since, joinedAt[node.id] ?? since) - limits.graceMilliseconds
         }
         let vanished = nodes.filter { $0.liveness != .down && silence($0) >= limits.suspectMilliseconds }
         // Rescheduling adds load, which can silence more nodes. So failures in quick succession count together.

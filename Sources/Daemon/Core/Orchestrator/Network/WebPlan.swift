@@ -28,19 +28,26 @@ public struct WebPlan: Hashable, Sendable {
     public var fronts = WebFronts()
     /// See `WebTable.reservedHost`.
     public var reservedHost: String?
+    public var checkPath: String?
+
+    /// See `WebTable.checkPath`.
+    public static func checkPath(_ state: StateView) throws -> String {
+        "/.well-known/hivemind/" + String(StableHash.of(try state.meta().clusterID.utf8), radix: 16)
+    }
 
     /// - Parameter node: the one whose proxy it is.
     public static func make(_ state: StateView, node: NodeID) throws -> WebPlan {
         let rows = try state.servedRoutes()
         // Most clusters have none.
         guard !rows.isEmpty, try state.node(node)?.labels[label] != "no" else { return .empty }
-        let made = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
+        let made: [String: WebCertificateRow] = WildcardCertificates(rows, try state.webCertificates()).served
         var plan = WebPlan(
             routes: [], certificates: [:], accountThumbprint: try state.acme() == nil ? nil : made[account]?.open,
             fronts: try state.webFronts())
         if let host = try state.clusterDomain()?.uiHost, !rows.contains(where: { $0.address.domain == host }) {
             plan.reservedHost = host
         }
+        plan.checkPath = try checkPath(state)
         var services: [ObjectKey: [ServiceRow]] = [:]
         let sleepers = try state.autoscalers().filter { $0.rule.min == 0 }
         let hasTraceTarget: Bool = try exportsTraces(state)
@@ -49,14 +56,18 @@ public struct WebPlan: Hashable, Sendable {
             let domain = row.address.domain
             var isBelieved = false
             if row.spec.https != .off {
-                if let name = row.spec.certificate {
+                // The row of a user's wildcard certificate is named `NAMESPACE/SECRET`.
+                let wildcard: String? = made[domain].flatMap {
+                    $0.source == .given ? String($0.name.drop { $0 != "/" }.dropFirst()) : nil
+                }
+                if let name = row.spec.certificate ?? wildcard {
                     let source = try newest(ObjectKey(namespace: row.namespace, name: name), state)
                     if let source { plan.certificates[domain] = source }
                     isBelieved = source != nil
                 } else if let certificate = made[domain], certificate.sealed != nil {
                     // One that was given, for another path of the domain, is the better one.
                     if plan.certificates[domain] == nil {
-                        plan.certificates[domain] = .made(domain, certificate.endsAt ?? certificate.triedAt)
+                        plan.certificates[domain] = .made(certificate.name, certificate.endsAt ?? certificate.triedAt)
                     }
                     isBelieved = certificate.source == .acme
                 }

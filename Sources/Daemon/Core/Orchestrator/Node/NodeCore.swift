@@ -268,7 +268,7 @@ public struct NodeCore {
         for entry in entries {
             do {
                 let input = try StateMachine.Input(entry)
-                if case .command(let command) = input.content { lastStamp = max(lastStamp, command.at) }
+                if case .command(let command) = input.content { noteStamp(of: command) }
                 inputs.append(input)
             } catch {
                 // Skipping it would make this replica differ from the others for ever.
@@ -305,12 +305,16 @@ public struct NodeCore {
         }
     }
 
+    private mutating func noteStamp(of command: Command) {
+        if case .correctTime = command.change { lastStamp = command.at } else { lastStamp = max(lastStamp, command.at) }
+    }
+
     private mutating func stateReplaced(now: Timestamp, _ effects: inout [Effect]) throws {
         let meta = try state.read { try $0.meta() }
         appliedIndex = meta.appliedIndex
         appliedTerm = meta.appliedTerm
         appsChangedThrough = meta.appliedIndex
-        lastStamp = max(lastStamp, meta.logTime)
+        lastStamp = meta.logTime
         // Whether their entries are in the snapshot cannot be told.
         for accepted in waiting.values.sorted(by: { $0.token < $1.token }) { ended(accepted.token, nil, now: now) }
         waiting = [:]

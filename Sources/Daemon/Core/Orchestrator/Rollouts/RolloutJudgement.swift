@@ -108,7 +108,7 @@ extension Rollout {
         if let reason = reloadFault(task) { return Failure(reason: reason, task: task) }
         if !task.isPaused, let patience = task.spec.patienceMilliseconds, !task.status.ready,
             task.status.pid != nil, picture.health[task.id]?.state ?? .starting == .starting,
-            let started = since(task), now - started > patience
+            let started = since(task), now - max(started, picture.ledSince ?? started) > patience
         {
             let cause = task.status.reason?.message ?? HealthCheck.unansweredText
             return Failure(
@@ -155,10 +155,11 @@ extension Rollout {
         !picture.lent.isEmpty && picture.services.lazy.flatMap(fresh).allSatisfy(isStable)
     }
 
-    /// It could not go on before devices that were lent were back, and then begins a task with them.
+    /// The deadline counts from here. A rollout cannot continue while its devices are lent, or while the cluster has no leader.
     func progressAt(of rollout: RolloutRow) -> Timestamp {
         let begun = picture.services.lazy.flatMap(fresh).map(\.renewedAt).max()
-        return [rollout.progressAt, picture.lentUntil, begun].compactMap(\.self).max() ?? rollout.progressAt
+        return [rollout.progressAt, picture.lentUntil, begun, picture.ledSince].compactMap(\.self).max()
+            ?? rollout.progressAt
     }
 
     /// Who gives a service more time to get well, or between its replicas, gives it to its rollout.

@@ -243,6 +243,9 @@ package final class CoreOwner: Sendable {
         return Status(consensus: consensus.status, state: state, condition: condition)
     }
 
+    package var logLacksSpace: Bool { condition.withLock { $0 != nil } }
+    package var stateLacksSpace: Bool { stateOwner.status.isOutOfSpace }
+
     package var placements: [ObjectKey: Reason] { stateOwner.placements }
 
     // MARK: - Life

@@ -16,7 +16,7 @@ extension Change {
         case .recordTasks, .setLiveness: true
         // People are told that space is short, and who freed it is recorded.
         case .changeAlerts, .answerAlert, .switchAlertRule, .recordActs: true
-        case .recordScalingFault: true
+        case .recordScalingFault, .recordNodeEvent, .correctTime: true
         case .stageFile: false
         case .importState(let change): if case .abandon = change.step { true } else { false }
         case .changeRecords(let change):

@@ -111,8 +111,10 @@ package struct CertificateAuthority: Sendable {
 
     /// For both ends of connections between nodes. Nothing of `request` counts but its key, whose possession it proves.
     /// - Throws: `DaemonError` when the request is not signed with its own key.
+    /// - Parameter skew: how far `now`, the system clock, is ahead of the trusted time. The certificate is valid by both.
     package func issue(
-        _ request: CertificateSigningRequest, to subject: Subject, now: Date
+        _ request: CertificateSigningRequest, to subject: Subject, now: Date,
+        skew: TimeInterval = TimeInterval(Clock.skew() / 1000)
     ) throws(DaemonError) -> Certificate {
         guard request.publicKey.isValidSignature(request.signature, for: request) else {
             throw DaemonError("the certificate signing request is not signed with its own key")
@@ -120,8 +122,9 @@ package struct CertificateAuthority: Sendable {
         do {
             return try Certificate(
                 version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: request.publicKey,
-                notValidBefore: max(now - Self.backdate, certificate.notValidBefore),
-                notValidAfter: min(now + TimeInterval(Self.nodeDays) * 86_400, certificate.notValidAfter),
+                notValidBefore: max(min(now, now - skew) - Self.backdate, certificate.notValidBefore),
+                notValidAfter: min(
+                    max(now, now - skew) + TimeInterval(Self.nodeDays) * 86_400, certificate.notValidAfter),
                 issuer: certificate.subject,
                 subject: try DistinguishedName {
                     OrganizationName(subject.clusterID)
@@ -176,7 +179,13 @@ package enum Renewal {
 
     /// - Parameter spread: in 0..<1, of this node; what a whole cluster got in one minute is not renewed in one minute.
     package static func due(from start: Date, to end: Date, spread: Double) -> Date {
-        let life = end.timeIntervalSince(start)
-        return start + life * (0.5 + 0.1 * spread)
+        // One that covers a jump of the clock is longer than usual.
+        let usual: TimeInterval = TimeInterval(CertificateAuthority.nodeDays) * 86_400 + CertificateAuthority.backdate
+        return end - min(end.timeIntervalSince(start), usual) * (0.5 - 0.1 * spread)
+    }
+
+    /// TLS goes by the system clock. While that is behind the trusted time, a new certificate would not help.
+    package static func isInvalid(from start: Date, to end: Date) -> Bool {
+        end <= Date() || start > max(Date(), Date(Clock.now()))
     }
 }

@@ -4,6 +4,7 @@ internal import FoundationEssentials
 package import Logging
 internal import Model
 internal import Programs
+internal import Store
 
 /// Vouches for a node that is alone and serves the API over TLS, and renews its certificate.
 ///
@@ -23,7 +24,7 @@ package struct LoneAuthority: NodeLoop {
         let subject = CertificateAuthority.Subject(
             name: identity.name, node: identity.id.raw, clusterID: identity.clusterID)
         let known = try Self.read(of: identity.clusterID, in: dataDirectory)
-        let authority = try known ?? CertificateAuthority.make(clusterID: identity.clusterID, now: Date())
+        let authority = try known ?? CertificateAuthority.make(clusterID: identity.clusterID, now: Date(Clock.now()))
         try Self.issue(by: authority, to: subject, in: files)
         if known == nil {
             // The certificate last: with it both are whole.
@@ -62,14 +63,15 @@ package struct LoneAuthority: NodeLoop {
         if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
     }
 
-    package var pace: Pace { .pause(.seconds(3_600)) }
+    package var pace: Pace { .tick(.seconds(30)) }
 
     package func report(_ error: any Error) {
         log.warning("cannot renew the API certificate", metadata: ["error": "\(error)"])
     }
 
     package func round() async throws -> Wake {
-        if certificates.current.expiry < Date() + Self.renewalSeconds {
+        let shown: NodeCertificate = certificates.current.shown
+        if Renewal.isInvalid(from: Date(shown.notBefore), to: Date(shown.notAfter) - Self.renewalSeconds) {
             try Self.issue(by: authority, to: subject, in: files)
             try await certificates.reload()
         }

@@ -65,7 +65,8 @@ final class StateBackupMaker: Controller {
             return .after(.zero)
         }
         guard setup.rule.schedule != nil, status.takeover == nil else { return .done }
-        if status.nextAt == nil, let next = try setup.next(after: now) {
+        // A later time is from a clock that was ahead.
+        if let next = try setup.next(after: now), status.nextAt.map({ $0 > next }) ?? true {
             try await setup.updateStatus(backend) { $0.nextAt = next }
             return .after(.zero)
         }

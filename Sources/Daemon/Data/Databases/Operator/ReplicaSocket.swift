@@ -26,6 +26,9 @@ package enum ReplicaSocket {
     private static let proxies = Endpoint<NoBody, Proxies>(
         .get, "/replica/proxies", access: .read(.app), group: nil, summary: "Get the node's proxies for buckets")
 
+    private static let clock = Endpoint<NoBody, [String: Int64]>(
+        .get, "/replica/clock", access: .read(.app), group: nil, summary: "Get the error of the node's system clock")
+
     /// A database's owner can read these, so a proxy with a password is left out.
     private struct Proxies: Codable, Sendable {
         var http: String?
@@ -69,6 +72,7 @@ package enum ReplicaSocket {
                         try request.json(for: target), of: TaskID(request.caller.token ?? "")))
             },
             Route(proxies) { _ in try .json(Proxies(.environment())) },
+            Route(clock) { _ in try .json(["skew_ms": Clock.skew()]) },
             Route(changes) { request in
                 try await wait(
                     for: TaskID(request.caller.token ?? ""), after: UInt64(request.query["after"] ?? "") ?? 0, backend)

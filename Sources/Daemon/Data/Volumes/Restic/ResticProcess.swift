@@ -63,10 +63,13 @@ final class ResticProcess: Sendable {
         environment["HOME"] = getenv("HOME").map { String(cString: $0) } ?? "/root"
         environment["LC_ALL"] = "C.UTF-8"
         environment["TZ"] = "UTC"
+        // Go then collects its garbage sooner.
+        environment["GOMEMLIMIT"] = "\(NodeMemory.read().spareBytes())"
         var start = ProgramStart(
             path, arguments, environment: environment,
             files: [0: .open(ends[1]), 1: .open(ends[1]), 2: .open(said[1])])
         start.directory = directory
+        start.isExpendable = true
         defer {
             close(ends[1])
             close(said[1])

@@ -26,6 +26,7 @@ struct TrivyJob: Sendable {
         service.command = ["until [ -s /scan/exit ]; do sleep 1; done; cat /scan/log; exit $(cat /scan/exit)"]
         service.environment = environment
         service.labels = ["scanned-image": image]
+        service.isBackground = true
         service.user = "65534:65534"
         service.workingDirectory = "/scan"
         service.readOnlyRoot = true

@@ -56,10 +56,14 @@ package struct NodeObservation: Codable, Sendable {
     package var diskCondition: String?
     /// The file system of its data directory.
     package var disk: Disk?
+    /// Milliseconds by which its system clock is ahead of the trusted time; nil if they agree.
+    package var clockSkew: Int64?
 
     package struct Disk: Codable, Sendable {
         package var freeBytes: Int64
         package var totalBytes: Int64
+        /// About how many bytes each task has added.
+        package var writers: [TaskID: Int64]?
 
         package init(freeBytes: Int64, totalBytes: Int64) {
             self.freeBytes = freeBytes

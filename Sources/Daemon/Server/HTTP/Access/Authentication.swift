@@ -88,7 +88,8 @@ package enum Authentication: Sendable {
     private static func today(_ caller: Caller, _ node: any APINode) async throws -> Caller? {
         switch caller.kind {
         case .token:
-            guard let row = try await node.apiToken(caller.token ?? ""), row.expiresAt > Clock.now(),
+            guard let row = try await node.apiToken(caller.token ?? ""),
+                !Clock.hasExpired(row.expiresAt, createdAt: row.createdAt),
                 let hash: String = caller.secretHash
             else { return nil }
             // A login ends with the secret that opened it.
@@ -147,7 +148,7 @@ package enum Authentication: Sendable {
                 "unknown token: it was revoked, expired long ago or belongs to another cluster, or it was rotated",
                 hint: advice)
         }
-        guard row.expiresAt > Clock.now() else {
+        guard !Clock.hasExpired(row.expiresAt, createdAt: row.createdAt) else {
             if row.session != nil {
                 throw Problem(
                     .unauthenticated, "the session of `\(row.name)` expired at \(row.expiresAt)", hint: "log in again")

@@ -22,6 +22,8 @@ package actor OpenSessions {
 
     package init() {}
 
+    package var isBusy: Bool { !entries.isEmpty }
+
     /// Takes it over.
     /// - Parameter suffix: ends the id.
     /// - Returns: its id, which nobody can guess.

@@ -14,7 +14,7 @@ enum DiskSpace {
         let code: String = AlertRule.diskFilling.rawValue
         let alerts: [Alert] = try facts.state.alerts().filter { $0.endedAt == nil && $0.alert.rule == code }.map(
             \.alert)
-        return facts.nodes.compactMap { (node: NodeRow) -> Finding? in
+        return try facts.nodes.compactMap { (node: NodeRow) -> Finding? in
             var message: String? = alerts.first { $0.name == node.name }?.message
             if let disk = facts.observed.nodes[node.id]?.disk, disk.totalBytes > 0 {
                 let used: Int64 = 100 - disk.freeBytes * 100 / disk.totalBytes
@@ -23,11 +23,12 @@ enum DiskSpace {
                     "the disk is \(used > fullPercent ? "nearly" : "\(used)%") full: \(disk.freeBytes >> 20) MiB of "
                     + "\(disk.totalBytes >> 20) MiB free"
             }
-            return message.map {
-                Finding(
+            return try message.map {
+                let finding = Finding(
                     code, .node(node.name), $0, severity: .warning,
                     fix: "see what uses it with `hivemind system df`, and remove unused data",
                     command: "\(FixAction(.systemPrune))")
+                return try facts.namingWriter(in: finding, on: node)
             }
         }
     }

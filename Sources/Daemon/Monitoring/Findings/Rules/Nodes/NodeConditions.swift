@@ -10,7 +10,7 @@ enum NodeConditions {
         let clocks: [Alert] = try facts.state.alerts().filter { $0.endedAt == nil }.map(\.alert).filter {
             $0.rule == AlertRule.clockApart.rawValue
         }
-        return facts.nodes.flatMap { (node: NodeRow) -> [Finding] in
+        return try facts.nodes.flatMap { (node: NodeRow) -> [Finding] in
             var findings: [Finding] = []
             func add(_ reason: Reason, _ code: String, _ part: String, _ severity: Finding.Severity) {
                 // Every node publishes the ports, so the node that was asked counts even without a task.
@@ -30,10 +30,13 @@ enum NodeConditions {
                 let hint: Hint =
                     "run `hivemind system df` to show disk usage, and `\(FixAction(.systemPrune))` to free space"
                 add(Reason(.noSpace, condition, advice: hint), "node_disk_full", "disk of", .error)
+                findings[0] = try facts.namingWriter(in: findings[0], on: node)
             }
             for obstacle in observed?.obstacles ?? [] { add(obstacle, "traffic_blocked", "traffic on", .error) }
-            for alert in clocks where alert.name == node.name {
-                add(Reason(.clockApart, alert.message, advice: alert.advice), alert.rule, "clock of", .warning)
+            let jump: Alert? = observed?.clockSkew.map { Alert(clockOf: node.name, aheadBy: $0) }
+            if let alert = jump ?? clocks.first(where: { $0.name == node.name }) {
+                let reason: Reason = Reason(.clockApart, alert.message, advice: alert.advice)
+                add(reason, alert.rule, "clock of", jump == nil ? .warning : .error)
             }
             return findings
         }

@@ -1,14 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
 package import Model
+internal import Programs
 
 /// The system's clocks. The pure rooms are told the time and never ask.
 package enum Clock {
     /// Milliseconds that go on while the machine sleeps and never jump: for timeouts and ticks.
-    package static func monotonic() -> Int64 { read(CLOCK_BOOTTIME) }
+    package static func monotonic() -> Int64 { WallClock.monotonic }
 
-    /// Wall time: for stamps people read.
-    package static func now() -> Timestamp { Timestamp(milliseconds: read(CLOCK_REALTIME)) }
+    /// The trusted time of day: see `ClockTrust`.
+    package static func now() -> Timestamp { Timestamp(milliseconds: WallClock.now) }
+
+    /// How many milliseconds the system clock is ahead of the trusted time; 0 unless it has jumped.
+    package static func skew() -> Int64 { WallClock.skew }
+
+    /// Whether a credential has expired. If the system clock has jumped since it was created, either time counts.
+    package static func hasExpired(_ end: Timestamp, createdAt: Timestamp) -> Bool {
+        let isOlder: Bool = TrustedClock.jumpedAt.map { createdAt.milliseconds < $0 } ?? false
+        return end <= now() + (isOlder ? max(0, skew()) : 0)
+    }
 
     /// Sleeps until the next multiple of `interval`. The loops of a daemon then wake together, which costs less than one by one.
     /// - Returns: false if the task is cancelled.
@@ -19,10 +28,4 @@ package enum Clock {
     }
 
     private static let firstTick: ContinuousClock.Instant = .now
-
-    private static func read(_ clock: clockid_t) -> Int64 {
-        var time = timespec()
-        clock_gettime(clock, &time)
-        return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000
-    }
 }
