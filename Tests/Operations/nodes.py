@@ -111,13 +111,14 @@ def released(version):
 class Node:
     """A daemon with its own directory, which is also the HOME of the daemon and of its CLI.
 
-    `flags`, `env` and `programs` may be changed between starts. `config` is the daemon's configuration file. With
+    `flags`, `env`, `programs` and `wrapper`, the words before the daemon's command, may be changed between starts.
+    `config` is the daemon's configuration file. With
     `tls=True` the API also listens on 127.0.0.1:`api_port`. `with Node() as node` starts it and removes it afterwards.
     """
 
     def __init__(self, *flags, name="node1", runtime="simulated", programs=PROGRAMS, env=None, tls=False):
         self.name, self.runtime, self.programs, self.flags = name, runtime, Path(programs), list(flags)
-        self.directory, self.process, self.netns = temporary_directory(), None, None
+        self.directory, self.process, self.netns, self.wrapper = temporary_directory(), None, None, []
         self.data, self.socket, self.config = (self.directory / name for name in ("data", "api.sock", "daemon.yaml"))
         self.address, self.api_port, self.peer_port = "127.0.0.1", free_port(), free_port()
         self.flags += ["--listen", f"127.0.0.1:{self.api_port}"] if tls else []
@@ -149,8 +150,18 @@ class Node:
         The first start waits until the node has settled. A restart does not, so that a test can watch it recover.
         """
         wait_for = self.wait_ready if self.process else self.settled
-        command = [*self.enter, self.programs / "hivemind", "daemon", "--data-dir", self.data, "--socket", self.socket]
-        command += ["--node-name", self.name, "--runtime", self.runtime, "--config", self.config, *self.flags]
+        command = [*self.wrapper, *self.enter, self.programs / "hivemind", "daemon", "--data-dir", self.data]
+        command += [
+            "--socket",
+            self.socket,
+            "--node-name",
+            self.name,
+            "--runtime",
+            self.runtime,
+            "--config",
+            self.config,
+            *self.flags,
+        ]
         with (self.directory / "daemon.log").open("a") as log:
             streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
             env = ({} if self.netns else NO_INTERNET) | self.env

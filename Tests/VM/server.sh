@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A user with sudo creates an encrypted cluster, and deploys a project with a build, limits and PostgreSQL.
-# The project keeps its image and every committed row over a power cut and a reboot.
+# The node follows updates and replaces a hung daemon. The project keeps its image and every committed row over a power cut and a reboot.
 # shellcheck source=lib/steps.sh
 . /root/vm/steps.sh
 
@@ -41,6 +41,45 @@ limits_hold() {
     for pid in $(pids notes); do is_confined "$pid"; done
 }
 
+has_event() { hivemind timeline | has "$1"; }
+
+systemd_replaces_a_hung_daemon() {
+    local daemon
+    daemon=$(systemctl show --value -p MainPID hivemind)
+    kill -STOP "$daemon"
+    eventually 30 "systemd ends the daemon" test ! -e "/proc/$daemon"
+    eventually 300 "the event" has_event 'hung or crashed'
+    equals first domain notes.test
+    if journalctl -u hivemind -o cat | grep 'left-over process.*haproxy'; then fail "HAProxy is in the daemon's service"; fi
+}
+
+updates_reach_the_programs() {
+    local file
+    for file in /usr/sbin/haproxy /usr/bin/containerd; do cp -p $file $file.new && mv $file.new $file; done
+    eventually 300 "HAProxy is reloaded" has_event 'HAProxy or one'
+    eventually 300 "containerd is restarted" has_event 'containerd or one'
+    equals first domain notes.test
+}
+
+reservations_protect() {
+    local pid
+    hivemind deploy kept --image hivemind/hello:1.0 --reserve-memory 100m
+    pid=$(pids kept)
+    (($(<"/proc/$pid/oom_score_adj") < 0))
+    (($(</sys/fs/cgroup/hivemind/memory.low) >= 100 << 20))
+    hivemind app rm kept --yes
+}
+
+# A profile of the host that attaches by path would deny this step everything.
+builds_escape_the_hosts_profiles() {
+    echo 'profile strict /bin/busybox { }' | apparmor_parser --replace
+    mkdir -p confined && cp /usr/lib/hivemind/example/busybox confined/
+    printf '%s\n' 'FROM scratch' 'COPY busybox /bin/busybox' \
+        'RUN ["/bin/busybox", "grep", "^hivemind-builder", "/proc/self/attr/current"]' >confined/Dockerfile
+    hivemind build -t confined:1 confined
+    echo 'profile strict /bin/busybox { }' | apparmor_parser --remove
+}
+
 cut_power_after_a_commit() {
     eventually 300 "the database takes a table" sql 'CREATE TABLE IF NOT EXISTS notes (text text)'
     sql "INSERT INTO notes VALUES ('before')"
@@ -66,7 +105,10 @@ after_reboot() {
 }
 
 case $1 in
-1) steps modern_system create_cluster deploy_project limits_hold cut_power_after_a_commit ;;
+1)
+    steps modern_system create_cluster deploy_project builds_escape_the_hosts_profiles limits_hold reservations_protect \
+        updates_reach_the_programs systemd_replaces_a_hung_daemon cut_power_after_a_commit
+    ;;
 2) steps after_power_cut restart_machine ;;
 3) steps after_reboot ;;
 *) steps "$@" ;;

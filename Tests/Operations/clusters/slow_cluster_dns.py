@@ -135,6 +135,14 @@ class Delegated(NodeTest):
         self.assertIn("hello", eventually(lambda: visitor.run(*request).stdout, "a trusted certificate"))
         challenge = f"_acme-challenge.team.{DOMAIN}"
         eventually(lambda: values(visitor, PUBLIC[1], challenge, "TXT") == [], "the end of the challenge")
+        # The names below a wildcard share its certificate, also those below the cluster domain.
+        self.first.cli("route", "create", f"red.team.{DOMAIN}", "--app", "shop", "--port", "8080")
+        for name in ("red.team", "shop"):
+            check = ["curl", "-sSfv", "--cacert", "root.pem", f"https://{name}.{DOMAIN}/"]
+            eventually(
+                lambda check=check: "matched cert's \"*." in visitor.run(*check).stderr, f"a wildcard for {name}"
+            )
+            self.assertNotIn(f"domain={name}.{DOMAIN}", self.first.log + self.second.log)
 
     def test_doctor_and_route_check_name_the_record_that_is_wrong(self):
         self.assertEqual(self.findings(), [])
