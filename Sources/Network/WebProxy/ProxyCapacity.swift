@@ -28,12 +28,12 @@ struct ProxyCapacity: Hashable, Sendable {
     /// Many users may share an address, so a client's share applies only once half of all connections are in use.
     func frontendLines(_ fronts: WebFronts) -> [String] {
         let exempt: [IPSubnet] = (fronts.proxyProtocol ?? []) + (fronts.trustedIps ?? [])
-        // A request's own `track-sc2` takes precedence over this one, which belongs to the connection.
-        let tracking: String = "    tcp-request connection track-sc2 src,ipmask(32,64)"
+        // HAProxy has three counters. Logins use `sc1`, and sleeping apps `sc2`.
+        let tracking: String = "    tcp-request connection track-sc0 src,ipmask(32,64)"
         return ProxyConfiguration.list("is_front", "src", exempt) + [
             "    stick-table type ipv6 size \(2 * connections) expire 10s store conn_cur",
             exempt.isEmpty ? tracking : "\(tracking) unless is_front",
-            "    tcp-request connection reject if { fe_conn gt \(connections / 2) } { sc2_conn_cur gt \(connections / 64) }",
+            "    tcp-request connection reject if { fe_conn gt \(connections / 2) } { sc0_conn_cur gt \(connections / 64) }",
         ]
     }
 }

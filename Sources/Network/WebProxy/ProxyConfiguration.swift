@@ -303,9 +303,8 @@ struct ProxyConfiguration: Hashable, Sendable {
             // whoever goes on asking still gets his share.
             lines += [
                 "    stick-table type ipv6 size 100k expire 60s store gpc0,gpc0_rate(2s)",
-                "    http-request track-sc0 src",
-                "    http-request deny deny_status 429 if { sc0_gpc0_rate ge \(rate * 2) }",
-                "    http-request sc-inc-gpc0(0)",
+                "    http-request deny deny_status 429 if { src_gpc0_rate ge \(rate * 2) }",
+                "    http-request set-var(txn.counted) src_inc_gpc0",
             ]
         }
         if target.isSecured, servesHTTPS {

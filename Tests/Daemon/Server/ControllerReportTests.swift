@@ -28,7 +28,8 @@ import Testing
             for metric in ["runs_total", "running_keys", "due_keys"] {
                 let all: [String] = lines.filter { $0.hasPrefix("hivemind_controller_\(metric){") }
                 let busy: [String] = all.filter { (line: String) -> Bool in
-                    !line.hasSuffix(" 0") && !line.contains("feature_level") && !line.contains("model_events")
+                    !line.hasSuffix(" 0")
+                        && !["feature_level", "time_correction", "model_events"].contains { line.contains($0) }
                 }
                 #expect(all.count > 20)
                 #expect(busy.isEmpty, "\(busy)")

@@ -42,7 +42,7 @@ def get(address, host, source=None):
 class Faults(NodeTest):
     def setUp(self):
         network = self.network()
-        self.server = self.keep(SmallServer(network, has_fake_clock=True))
+        self.server = self.keep(SmallServer(network, "--listen", "127.0.0.1", has_fake_clock=True))
         self.one = self.server.start()
         self.one.cli("image", "import", busybox_image(self.one.directory / "image.tar", IMAGE))
         for name in ("site", "other"):

@@ -157,9 +157,10 @@ class Locks(unittest.TestCase):
         self.target = target.Target(mock.Mock(), target.CLUSTER)
         self.target.repository = repository(Objects())
 
-    def execute(self, _program, *words, timeout):
+    def execute(self, *words, timeout):
         """Like pgBackRest, it does not wait for its lock."""
-        command = next(word for word in words if not word.startswith("--"))
+        arguments = words[words.index(pgbackrest.TOOLS / "bin/pgbackrest") + 1 :]
+        command = next(word for word in arguments if not word.startswith("--"))
         lock = threading.Lock() if command == "archive-push" else self.lock
         if not lock.acquire(blocking=False):
             raise Fault(f"{command} is unable to acquire lock")

@@ -56,8 +56,6 @@ package final class CoreOwner: Sendable {
     /// Without a leader for this long, a write or a current read is given up.
     package static let noLeaderMilliseconds: Int64 = 5_000
     static let retryMilliseconds = 10
-    /// How long a read waits for a state whose disk is full.
-    static let fullDiskMilliseconds: Int64 = 200
     /// A member that cannot say in this time what is current is asked again: another one may lead by then.
     static let currentMilliseconds: Int64 = 1_500
     /// With less free on the disk only changes that remove something are taken.

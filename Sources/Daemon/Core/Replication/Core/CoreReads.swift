@@ -17,10 +17,8 @@ extension CoreOwner {
         while true {
             if let index = await currentIndex(before: end) {
                 if proposals.appliedIndex < index { stateOwner.hurry() }
-                // Waiting helps only where there is room to apply anything.
-                let soon = Clock.monotonic() + Self.fullDiskMilliseconds
-                let patience = stateOwner.status.isOutOfSpace ? min(end, soon) : end
-                if await proposals.applied(through: index, deadline: patience) { return index }
+                // Waiting helps on a full disk too, because the node lends its reserve to the state.
+                if await proposals.applied(through: index, deadline: end) { return index }
                 guard !stateOwner.status.isOutOfSpace else {
                     throw Problem(
                         .noSpace, "this node's disk is full, so its copy of the cluster state is out of date",
