@@ -136,8 +136,8 @@ class Delegated(NodeTest):
         challenge = f"_acme-challenge.team.{DOMAIN}"
         eventually(lambda: values(visitor, PUBLIC[1], challenge, "TXT") == [], "the end of the challenge")
         # The names below a wildcard share its certificate, also those below the cluster domain.
-        self.first.cli("route", "create", f"red.team.{DOMAIN}", "--app", "shop", "--port", "8080")
-        for name in ("red.team", "shop"):
+        for name in ("red.team", "blog"):
+            self.first.cli("route", "create", f"{name}.{DOMAIN}", "--app", "shop", "--port", "8080")
             check = ["curl", "-sSfv", "--cacert", "root.pem", f"https://{name}.{DOMAIN}/"]
             eventually(
                 lambda check=check: "matched cert's \"*." in visitor.run(*check).stderr, f"a wildcard for {name}"

@@ -131,9 +131,10 @@ class Disk(NodeTest):
             node.cli("config", "set", "probe", secrets.token_hex(30_000), code=None)
             return [found["code"] for found in node.json("doctor", code=None)["findings"]]
 
-        fill(50 << 20)
+        # A try fails if the daemon takes some of the free space in between.
+        eventually(lambda: fill(50 << 20) or True, "a nearly full disk")
         eventually(lambda: "disk_filling" in codes() or "node_disk_full" in codes(), "the warning")
-        fill(0)
+        eventually(lambda: fill(0) or True, "a full disk")
         eventually(lambda: self.assertEqual(codes(), ["node_disk_full"]) or True, "one finding for the full disk", 30)
         for ballast in node.data.glob("ballast*"):
             ballast.unlink()
