@@ -174,6 +174,7 @@ class Faults(NodeTest):
                 os.kill(pid, signal.SIGKILL)
         eventually(lambda: self.server.free_megabytes() == 0, "the writer to continue")
         apply_fix(self.one, found)
+        self.assertIn("hivemind app delete hog", explain(self.one, "node1", code="node_disk_full")["text"])
         self.one.cli("app", "delete", "hog", "--yes")
         eventually(lambda: self.server.free_megabytes() > 300, "free space")
 

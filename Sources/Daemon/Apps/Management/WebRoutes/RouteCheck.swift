@@ -138,7 +138,7 @@ package struct RouteCheck: Sendable {
             hint = reason.advice
         } else if source == "local" {
             hint = """
-                add the CA certificate from `hivemind route acme` to your browser, or use a public CA: \
+                add the CA certificate from `hivemind route acme --pem` to your browser, or use a public CA: \
                 `hivemind route acme --email you@\(route.domain)`
                 """
         }

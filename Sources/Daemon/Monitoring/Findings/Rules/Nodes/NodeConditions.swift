@@ -48,7 +48,7 @@ extension Facts {
     func withoutHostDetails(_ reason: Reason, of node: NodeRow) -> Reason {
         guard visibleNamespace != nil else { return reason }
         return Reason(
-            reason.code, "has a fault that can affect the app",
+            reason.code, reason.code == .noSpace ? "is full" : "has a fault that can affect the app",
             hint: "ask an admin to run `hivemind why node \(node.name)`")
     }
 }
