@@ -46,7 +46,22 @@ package struct ImageUpload {
                 note("the node needs the complete image; uploading all layers")
             }
         }
+        try await Self.waitForInput(path, timeout)
         return try await post(path, name, timeout)
+    }
+
+    /// `docker save` is silent until it has prepared its archive, and the daemon ends a request that is silent for a minute.
+    private static func waitForInput(_ path: String, _ timeout: Duration) async throws {
+        guard let file: Int32 = path == "/dev/stdin" ? 0 : Int32(path.trimmingPrefix("/dev/fd/")),
+            path.hasPrefix("/dev/")
+        else { return }
+        let end: Duration = Terminal.current.elapsed() + timeout
+        var input = pollfd(fd: file, events: Int16(POLLIN), revents: 0)
+        while poll(&input, 1, 0) == 0 {
+            try await Terminal.current.pause(
+                .milliseconds(20), until: end, timeout: "the archive has not begun to arrive",
+                hint: "check the program that writes it, or raise --timeout")
+        }
     }
 
     /// A layer has gone meanwhile, or another node was reached.
@@ -121,7 +136,7 @@ package struct ImageUpload {
         return part
     }
 
-    private static func read(_ file: Int32, _ range: Range<Int64>, each: ([UInt8]) throws -> Void) throws {
+    package static func read(_ file: Int32, _ range: Range<Int64>, each: ([UInt8]) throws -> Void) throws {
         var bytes = [UInt8](repeating: 0, count: 1 << 20)
         var offset = range.lowerBound
         while offset < range.upperBound {
