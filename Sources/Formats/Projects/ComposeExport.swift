@@ -239,7 +239,7 @@ package struct ComposeExport: Sendable {
     }
 
     private static func mounts(_ spec: ServiceSpec, _ names: Names) -> JSONValue? {
-        var all: [MountSpec] = spec.mounts.filter { OptionExport.tmpfs($0) == nil }
+        var all: [MountSpec] = spec.mounts.filter { OptionExport.tmpfs($0) == nil && !spec.holdsFiles($0) }
         if let socket = spec.options?.dockerSocket {
             all.append(MountSpec(source: .bind(DockerSocket.standardPath), target: socket.target))
         }
@@ -264,7 +264,7 @@ package struct ComposeExport: Sendable {
                     entry["type"] = .text("tmpfs")
                     var options: [String: JSONValue] = [:]
                     if let size { options["size"] = .text("\(size)b") }
-                    if let mode = mount.mode { options["mode"] = .text("0\(mode)") }
+                    if let mode = mount.mode { options["mode"] = Int64(mode, radix: 8).map { .integer($0) } }
                     if !options.isEmpty { entry["tmpfs"] = .object(options) }
                 }
                 return .object(entry)
@@ -386,6 +386,12 @@ package struct ComposeExport: Sendable {
 }
 
 extension ServiceSpec {
+    /// Whether the mount is the empty directory below the files of a project's directory. In Docker it would hide them.
+    package func holdsFiles(_ mount: MountSpec) -> Bool {
+        guard case .tmpfs = mount.source, mount.readOnly else { return false }
+        return (self[.config] + self[.secret]).contains { $0.path(below: mount.target) != nil }
+    }
+
     /// As `security_opt` says them; nil for none.
     fileprivate var securityOptions: [String]? {
         var words: [String] = noNewPrivileges == true ? ["no-new-privileges:true"] : []

@@ -16,6 +16,16 @@ import Testing
 
 /// Ways out: an app as a Compose file, and what the world can reach.
 @Suite struct ExportTests {
+    @Test func `Docker gets a number as the mode of a tmpfs, and no tmpfs above mounted files`() {
+        let mounts = ["/conf", "/empty"].map {
+            MountSpec(source: .tmpfs(sizeBytes: nil), target: $0, readOnly: true, mode: "755")
+        }
+        let web = ServiceSpec(
+            name: "web", image: "x", mounts: mounts, configs: [FileSpec(name: "a", target: "/conf/a")])
+        let volumes = ComposeExport(app: "shop", [web]).file.member(["services", "web", "volumes"])
+        expectEqual(volumes, [["type": "tmpfs", "target": "/empty", "read_only": true, "tmpfs": ["mode": 0o755]]])
+    }
+
     @Test func `what is exported and read again is the same app`() throws {
         var web = ServiceSpec(
             name: "web", image: "nginx:1.27", replicas: 2, entrypoint: ["/run"], command: ["a $HOME", "b"],
