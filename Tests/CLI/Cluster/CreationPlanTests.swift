@@ -43,6 +43,15 @@ struct CreationPlanTests {
         expectEqual(plan.problems.map(\.message), ["a and b both have the address 10.0.2.15"])
     }
 
+    @Test(arguments: [
+        ("443", "docker-proxy", 0), ("80", "dockerd", 0), ("80", "nginx", 1), ("4483", "docker-proxy", 1),
+    ])
+    func `Docker may have the web ports`(port: String, program: String, problems: Int) throws {
+        let facts = ["web-ports 80 443", "listener tcp \(port) 00000000 \(program)"]
+        let server = try machine("a", own: "10.0.0.1", dialed: nil, facts[0], facts[1])
+        expectEqual(ServerChecks(machine: server, wanted: WantedCluster(encrypts: false)).problems.count, problems)
+    }
+
     @Test(arguments: [("3500007F", 0), ("00000000", 1), ("0100000A", 1), (String(repeating: "0", count: 32), 1)])
     func `a resolver on loopback does not take port 53`(address: String, problems: Int) throws {
         let server = try machine("a", own: "10.0.0.1", dialed: nil, "listener udp 53 \(address) named")

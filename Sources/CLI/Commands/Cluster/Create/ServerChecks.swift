@@ -66,7 +66,9 @@ struct ServerChecks {
                 $0.kind == port.kind && $0.port == port.number
                     && (!port.isShared || $0.address == nil || $0.address == facts.address?.description)
             }
-            guard let listener else { return nil }
+            // `import docker --switch` takes the web ports over. The proxy tries them until they are free.
+            let isDockers: Bool = ["docker-proxy", "dockerd"].contains(listener?.program)
+            guard let listener, !isDockers || !facts.webPorts.contains(port.number) else { return nil }
             let program: String = listener.program.map { "`\($0)`" } ?? "another program"
             return problem(
                 "needs \(port.kind.uppercased()) port \(port.number) for \(port.purpose), but \(program) is using it",
