@@ -10,11 +10,11 @@ public struct TarPlace: Hashable, Sendable {
     /// With its headers, up to the next member's.
     public var whole: Range<Int64>
 
-    private static let countMax = 100_000
-
     /// Reads the headers of a file that is not packed. Blocking.
     /// - Returns: its members, in their order.
-    public static func all(in file: Int32, stoppingAfter count: Int = .max) throws(ArchiveError) -> [Self] {
+    public static func all(in file: Int32, stoppingAfter count: Int = .max, countMax: Int = 100_000)
+        throws(ArchiveError) -> [Self]
+    {
         let end = Int64(lseek(file, 0, SEEK_END))
         var places: [Self] = []
         var more = TarExtension()

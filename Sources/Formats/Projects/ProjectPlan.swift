@@ -163,6 +163,11 @@ package struct ProjectPlan: Sendable {
         directories = Set(directories).sorted()
     }
 
+    /// Whether every node has its own file or directory at this path.
+    package static func isNodePath(_ path: String) -> Bool {
+        MountMapping.isCommon(path) || path.hasSuffix("/docker.sock")
+    }
+
     /// What has no effect where it stands.
     private mutating func refuseWhatWouldBeLost(_ project: Project) {
         if let extra = project.extensions[RouteMapping.key], extra["routes"] != nil {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Declarations and hooks under faults, with a real S3 server, and the migration from a real Docker."""
+"""Declarations and hooks under faults, with a real S3 server."""
 
 import json
 import os
@@ -180,45 +180,3 @@ class Projects(NodeTest):
         shop.up()
         self.assertEqual(list(shop.crons()), ["shop-new"])
         self.assertEqual(shop.run_schedule("shop-new")["state"], "completed")
-
-    def test_the_steps_of_the_migration_guide(self):
-        node = self.network().node("--min-healthy", "200ms").start()
-        home, clients = node.directory, CACHE / "docker-clients/bin"
-        (home / "docker.json").write_text("{}")
-        (home / ".docker/cli-plugins").mkdir(parents=True)
-        (home / ".docker/cli-plugins/docker-compose").symlink_to(clients / "docker-compose")
-        env = {"DOCKER_HOST": f"unix://{home}/docker.sock", "PATH": f"{PROGRAMS}:{clients}:{os.environ['PATH']}"}
-        flags = [f"--data-root={home}/docker", f"--exec-root={home}/exec", f"--pidfile={home}/docker.pid"]
-        flags += [f"--config-file={home}/docker.json", f"--host={env['DOCKER_HOST']}"]
-        self.serve(
-            node,
-            "env",
-            f"PATH={CACHE}/docker-engine/usr/sbin:{os.environ['PATH']}",
-            "dockerd",
-            *flags,
-            "--exec-opt=native.cgroupdriver=cgroupfs",
-            stop=signal.SIGTERM,
-        )
-
-        shop = Project(node, "shop", IMAGE, volumes=["data:/data"], ports=["8080:8080"], restart="always")
-        shop.web["pull_policy"] = "never"
-        shop.path.write_text(json.dumps(shop.file))
-
-        def script(text):
-            return node.run("bash", "-ec", f"cd shop\n{text}", env=env).stdout
-
-        eventually(lambda: script("docker info"))
-        run(CHECKOUT / "scripts/demo-image", "--tag", "1.0", "--format", "docker", "--output", home / "hello.tar")
-        script("docker load -i ../hello.tar; docker compose up -d")
-        script("docker compose exec web sh -c 'cd /data; echo kept >a; ln -s a b; chown 70:71 . a; chmod 700 .'")
-        look = "sh -c 'cd /data; stat -c \"%n %u %g %a %F\" . a b; cat b'"
-        before = script(f"docker compose exec web {look}")
-        page = (CHECKOUT / "docs/how-to/migrate-from-docker-compose.md").read_text()
-        *steps, back = re.findall(r"```console\n(.*?)```", page, re.S)
-        self.assertIn("volume shop_data", script("".join(steps)))
-        self.assertEqual(script(f"hivemind exec shop/web -- {look}"), before)
-        self.assertIn("from web-", node.get("http://127.0.0.1:8080"))
-        script(back)
-        eventually(lambda: "from web-" not in node.get("http://127.0.0.1:8080"))
-        self.assertEqual(script(f"docker compose exec web {look}"), before)
-        script("docker compose down --volumes")

@@ -129,6 +129,32 @@ package final class SSHSession: Sendable {
         }
     }
 
+    /// The script's input and output for another reader and writer, which block. Call `finish` when they are done.
+    package func handOver() -> Int32 {
+        _ = fcntl(stream, F_SETFL, 0)
+        return stream
+    }
+
+    /// Waits until the script has ended successfully.
+    /// - Returns: the rest of its output.
+    @discardableResult
+    package func finish(within limit: Duration = .seconds(600)) async throws -> String {
+        _ = fcntl(stream, F_SETFL, O_NONBLOCK)
+        let deadline: ContinuousClock.Instant = .now + limit
+        var (output, buffer): ([UInt8], [UInt8]) = ([], [UInt8](repeating: 0, count: 1 << 16))
+        while case let count = read(stream, &buffer, buffer.count), count != 0, output.count < 64 << 20 {
+            if count > 0 {
+                output += buffer[..<count]
+            } else {
+                guard errno == EAGAIN || errno == EINTR else { break }
+                try await pause(until: deadline)
+            }
+        }
+        let error: CLIError = try await failure()
+        guard status.withLock({ $0 }) == 0 else { throw error }
+        return String(decoding: output, as: UTF8.self)
+    }
+
     private func failure() async throws -> CLIError {
         let deadline: ContinuousClock.Instant = .now + .seconds(30)
         while !hasEnded { try await pause(until: deadline) }

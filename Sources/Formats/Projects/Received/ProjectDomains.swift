@@ -51,6 +51,14 @@ extension Project {
 }
 
 extension Project.Service {
+    /// The addresses that Traefik or nginx-proxy would send to this service.
+    package var proxiedAddresses: [(address: String, port: UInt16?)] {
+        func variable(_ name: String) -> String { environment.first { $0.name == name }?.value ?? "" }
+        let hosts: [Substring] = variable("VIRTUAL_HOST").split { $0 == "," || $0 == " " }
+        return TraefikLabels.rules(labels).flatMap { rule in rule.addresses.map { ($0, rule.port) } }
+            + hosts.map { (String($0), UInt16(variable("VIRTUAL_PORT"))) }
+    }
+
     /// A single entry needs no list.
     var routeEntries: [Value] { self[RouteMapping.key]?["routes"].map { $0.list ?? [$0] } ?? [] }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import BaseText
+package import BaseText
 internal import Compose
 internal import Model
 
@@ -133,7 +133,7 @@ extension JSONValue {
 
     func without(_ key: String) -> JSONValue { self[key] == nil ? self : .object(fields.filter { $0.key != key }) }
 
-    func mapTexts(_ change: (String) throws -> String) rethrows -> JSONValue {
+    package func mapTexts(_ change: (String) throws -> String) rethrows -> JSONValue {
         switch self {
         case .text(let text): .text(try change(text))
         case .array(let values): .array(try values.map { try $0.mapTexts(change) })

@@ -5,5 +5,6 @@ package struct ImportCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Import apps from Kubernetes manifests.", subcommands: [ImportKube.self])
+        commandName: "import", abstract: "Import apps from a Docker server or from Kubernetes manifests.",
+        subcommands: [ImportDocker.self, ImportKube.self])
 }

@@ -14,13 +14,17 @@ struct AppExport: AsyncParsableCommand {
         commandName: "export", abstract: "Export an app as Compose or Kubernetes YAML.",
         discussion: """
             `hivemind up` recreates the app from the Compose file, and
-            `hivemind import kube` from the manifests. Secret values are never exported.
-            Config contents are exported only to a Compose file. Settings that cannot be
-            exported are reported on standard error.
+            `hivemind import kube` from the manifests. Neither has the values of secrets,
+            and only a Compose file has those of configs. Settings that cannot be exported
+            are reported on standard error.
+
+            --with-data writes a project that `docker compose up` runs, with the images,
+            secrets and data. It needs root and rsync on this machine.
 
             Examples:
               hivemind app export web > compose.yaml
               hivemind app export web --as kube > web.yaml
+              hivemind app export web --with-data ./web-for-docker
             """)
 
     enum Form: String, CaseIterable, ExpressibleByArgument { case compose, kube }
@@ -30,6 +34,10 @@ struct AppExport: AsyncParsableCommand {
     @Argument(help: .hidden) var second: String?
     @Option(name: .customLong("as"), help: "Export format (default: compose).")
     var form: Form?
+    @Option(
+        help: ArgumentHelp("Write a project for Docker, with its data, to a new directory.", valueName: "directory"),
+        completion: .directory)
+    var withData: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
@@ -52,6 +60,17 @@ struct AppExport: AsyncParsableCommand {
         let output = try global.result(scope)
         let view = try await global.client(scope).call(AppAPI.get, name)
         let services = CurrentApp.specs(of: view.value)
+        if let withData {
+            guard form == .compose else {
+                throw CLIError.usage("--with-data writes only Compose projects", hint: "remove --as")
+            }
+            let path: String = output.terminal.absolutePath(withData)
+            let losses: [String] = try await DataExport.write(view.value, to: path, global.client(scope), output)
+            for loss in losses { output.terminal.note("note: not exported: \(loss.printable)") }
+            return try output.show(json: Array(try JSON.encode(["not_exported": losses])), names: [name]) { _ in
+                "exported app `\(name)`; start it with: cd \(path.singleQuoted) && docker compose up -d\n"
+            }
+        }
         switch form {
         case .compose:
             let client = global.client(scope)
@@ -67,6 +86,9 @@ struct AppExport: AsyncParsableCommand {
                 output.terminal.note(
                     "note: secret values are not exported: Docker needs them in \(list); `hivemind up` uses the "
                         + "cluster's secrets")
+            }
+            if !routes.isEmpty || services.contains(where: { $0.beforeRelease != nil }) {
+                output.terminal.note("note: Docker ignores the routes and migrations under x-hivemind; see --with-data")
             }
             let yaml = try JSONText.yaml(export.file)
             try output.show(json: Array(export.file.plainText.utf8), names: [name]) { _ in yaml }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIClient
+package import APIClient
 internal import Glibc
 
 /// A file for what is put together here to be sent. It has no name: however the command ends, nothing stays.
-final class NamelessFile: Sendable {
-    let descriptor: Int32
+package final class NamelessFile: Sendable {
+    package let descriptor: Int32
 
     /// For a request that is sent while this lives.
     var path: String { "/dev/fd/\(descriptor)" }
 
-    init() throws(CLIError) {
+    package init() throws(CLIError) {
         let file = try TemporaryFile("image")
         descriptor = open(file.path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         let number = errno
@@ -20,7 +20,7 @@ final class NamelessFile: Sendable {
     // Nobody's descriptor is -1.
     deinit { close(descriptor) }
 
-    func write(_ bytes: [UInt8], at offset: Int64) throws(CLIError) {
+    package func write(_ bytes: [UInt8], at offset: Int64) throws(CLIError) {
         var done = 0
         while done < bytes.count {
             let count = bytes.withUnsafeBytes { all in

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
+internal import FoundationEssentials
 internal import Glibc
 
 /// The name of a file that does not exist yet, in a directory that nobody else can read.
-package struct TemporaryFile {
-    let directory: String
+package struct TemporaryFile: Sendable {
+    package let directory: String
     package var path: String { "\(directory)/file" }
 
     package init(_ name: String) throws(CLIError) {
@@ -19,7 +20,6 @@ package struct TemporaryFile {
     }
 
     package func remove() {
-        unlink(path)
-        rmdir(directory)
+        try? FileManager.default.removeItem(atPath: directory)
     }
 }

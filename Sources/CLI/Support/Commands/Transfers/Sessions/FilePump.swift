@@ -34,9 +34,11 @@ package final class FilePump: Sendable {
     }
 
     /// Like `writing`, but no name or link of the stream leads out of the directory.
-    package static func unpacking(into directory: String) throws(CLIError) -> FilePump {
+    package static func unpacking(into directory: String, _ options: TarReader.Options = TarReader.Options())
+        throws(CLIError) -> FilePump
+    {
         try FilePump(root: directory) { (socket, root) throws(ArchiveError) in
-            try TarReader.read(to: "/", of: root, TarReader.Options(), socket: socket)
+            try TarReader.read(to: "/", of: root, options, socket: socket)
         }
     }
 

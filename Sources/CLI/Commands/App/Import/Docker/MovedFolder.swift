@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import BaseText
+internal import Compose
+internal import Console
+internal import FoundationEssentials
+internal import Glibc
+internal import Programs
+internal import Projects
+internal import Synchronization
+
+/// The folder on this machine from which a moved project is deployed. It gets the files that the project reads, but not its data.
+struct MovedFolder: Sendable {
+    static let overrideFile: String = "compose.hivemind.yaml"
+    private static let heading: String = "# Written by `hivemind import docker`.\n"
+
+    let path: String
+    private let server: DockerServer
+    /// The project as Docker Compose read it on the server.
+    private let origin: ComposeRequest
+
+    /// - Parameter container: the newest one of the project.
+    init(in parent: String, _ container: DockerContainer, _ server: DockerServer) async throws {
+        let names: [String] = ["", "-hivemind"].map { "\(parent)/\(ObjectName.make(container.project))\($0)" }
+        let own: String? = names.first { LocalFiles.real.kind("\($0)/\(Self.overrideFile)") == .file }
+        guard let path = own ?? names.first(where: { LocalFiles.real.kind($0) == .missing }) else {
+            throw CLIError(
+                .conflict, "the folder `\(names[1])` exists already", hint: "run the import in another directory")
+        }
+        func paths(_ key: String) -> [String] {
+            container.label("project.\(key)").split(separator: ",").map { String($0) }
+        }
+        let home: String = try await server.run(#"printf %s "$HOME""#)
+        var origin = ComposeRequest(
+            environment: ["HOME": home],
+            currentDirectory: PathText.absolute(container.label("project.working_dir"), from: "/"))
+        (origin.files, origin.environmentFiles) = (paths("config_files"), paths("environment_file"))
+        (origin.projectName, origin.projectDirectory) = (container.project, origin.currentDirectory)
+        (self.path, self.server, self.origin) = (path, server, origin)
+        try FileManager.default.createDirectory(
+            atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        if own == nil { try write(override: [:]) }
+    }
+
+    /// The place of a path of the server, relative to the folder.
+    func relative(_ remote: String) -> String {
+        let clean: String = PathText.clean(remote)
+        return clean.isInside(origin.currentDirectory)
+            ? "./\(clean.below(origin.currentDirectory))" : "./outside\(clean)"
+    }
+
+    func local(_ remote: String) -> String { PathText.absolute(relative(remote), from: path) }
+
+    /// Loads the project with the server's paths, fetches the files that it reads, and writes `.env`.
+    /// - Returns: also the project with its `env_file` keys, once with the server's paths and once with the folder's.
+    func load(_ containers: [DockerContainer]) async throws -> (project: Project, there: Project, here: Project) {
+        var request: ComposeRequest = origin
+        var fetched: Set<String> = []
+        (request.isForNames, request.profiles) = (true, ["*"])
+        let there: Project = try await load(&request, containers, &fetched)
+        let used: [Project.Service] = there.services.filter { service in
+            containers.contains { $0.service == service.name }
+        }
+        (request.isForNames, request.profiles) = (false, Set(used.compactMap(\.profiles.first)).sorted())
+        let project: Project = try await load(&request, containers, &fetched)
+
+        var added: [String: String] = request.environment.filter { $0.key != "HOME" }
+        added["COMPOSE_FILE"] = (project.origin.composeFiles.map(relative) + [Self.overrideFile]).joined(separator: ":")
+        (added["COMPOSE_PROJECT_NAME"], added["COMPOSE_PROFILES"]) = (
+            project.name, project.origin.profiles.joined(separator: ",")
+        )
+        let others: [String] = project.origin.variableFiles.map(local).filter { $0 != "\(path)/.env" }
+        var text: [UInt8] = Self.original("\(path)/.env") + Self.heading.utf8 + others.flatMap(Self.original)
+        for (name, value) in added.sorted(by: { $0.key < $1.key }) {
+            let escaped: String = ["\\", "\"", "$"].reduce(value) { $0.replacingBytes($1, with: "\\\($1)") }
+            text += "\(name)=\"\(escaped)\"\n".utf8
+        }
+        try replaceFile("\(path)/.env", with: text)
+        var own = ComposeRequest(environment: [:], currentDirectory: path)
+        (own.files, own.isForNames, own.profiles) = (project.origin.composeFiles.map(local), true, ["*"])
+        do { return (project, there, try own.load(own.localFiles)) } catch { throw CLIError.faults(error) }
+    }
+
+    /// Repeats the load until it asks for no new file, and misses no variable that a container has.
+    private func load(_ request: inout ComposeRequest, _ containers: [DockerContainer], _ fetched: inout Set<String>)
+        async throws -> Project
+    {
+        let asked: Mutex<Set<String>> = Mutex(
+            Set(request.files.map { PathText.absolute($0, from: origin.currentDirectory) }))
+        let access = FileAccess(
+            kind: { remote in
+                asked.withLock { _ = $0.insert(remote) }
+                return LocalFiles.real.kind(local(remote))
+            },
+            read: { (remote: String) throws(FileAccess.Failure) -> [UInt8] in
+                PathText.name(of: remote) == ".env"
+                    ? Self.original(local(remote)) : try LocalFiles.real.access.read(local(remote))
+            })
+        while true {
+            let result = Result { () throws(ComposeError) -> Project in try request.load(access) }
+            let new: Set<String> = asked.withLock { $0.subtracting(fetched) }
+            guard new.isEmpty || fetched.count > 1_000 else {
+                try await fetch(new.sorted(), test: "-f")
+                fetched.formUnion(new)
+                continue
+            }
+            let uses: [VariableUse] =
+                switch result {
+                case .success(let project): project.origin.uses
+                case .failure(let error): error.uses
+                }
+            let count: Int = request.environment.count
+            // Those came from the shell that ran `docker compose up`.
+            for use in uses where !use.isSet && use.fallback == nil {
+                request.environment[use.name] = containers.lazy.compactMap { $0.environment[use.name] }.first
+            }
+            if request.environment.count <= count { return try result.mapError { CLIError.faults($0) }.get() }
+        }
+    }
+
+    /// A file of variables without the lines of an earlier import.
+    private static func original(_ path: String) -> [UInt8] {
+        let bytes: [UInt8] = (try? LocalFiles.real.read(path)) ?? []
+        let end: Int = bytes.firstRange(of: heading.utf8)?.lowerBound ?? bytes.count
+        // A byte order mark is valid only at the start of a file.
+        let own: [UInt8] = Array(bytes[..<end].trimmingPrefix("\u{feff}".utf8))
+        return own.isEmpty || own.last == 10 ? own : own + [10]
+    }
+
+    /// Copies those paths that exist. A file that the user has edited here stays.
+    /// - Parameter hidden: directories whose content is left out.
+    func fetch(_ paths: [String], test: String = "-e", hiding hidden: [String] = []) async throws {
+        func target(_ path: String) -> String { PathText.absolute(relative(path), from: "/data") }
+        let roots: [String] = Set(paths).filter { path in
+            !paths.contains { $0 != path && path.isInside($0) && test == "-e" }
+        }.sorted()
+        // Nothing can be mounted below the project's own directory, which is read-only.
+        let (top, rest): ([String], [String]) = (
+            roots.filter { target($0) == "/data" }, roots.filter { target($0) != "/data" }
+        )
+        for group in [top, rest] where !group.isEmpty {
+            let mounts: [String] =
+                group.map {
+                    "! test \(test) \($0.singleQuoted) || " + DockerServer.mount(.init(name: $0), at: target($0))
+                }
+                + Set(hidden).filter { path in group.contains { $0 != path && path.isInside($0) } }.filter { path in
+                    !hidden.contains { $0 != path && path.isInside($0) }
+                }.map { DockerServer.mount(nil, at: target($0)) }
+            let session: SSHSession = try await server.start(
+                mounts.joined() + "[ $# != 0 ] || " + DockerServer.mount(nil, at: "/data")
+                    + DockerServer.tools(CopyTools.sender))
+            // On the old server itself, this folder may be inside the project's.
+            let own: String =
+                path.isInside(origin.currentDirectory) ? "/\(path.below(origin.currentDirectory))" : Self.overrideFile
+            let flags: String =
+                "-a --no-D --safe-links --update --chmod=ug-s --exclude=\(Self.overrideFile) --exclude=\(own.singleQuoted)"
+            let stream: ProgramStart.File = .open(session.handOver())
+            let start: ProgramStart = .command(
+                ["sh", "-c", CopyTools.receiver(flags, into: path)], files: [0: .nothing, 3: stream, 4: stream])
+            let outcome: ProgramStart.Outcome? = try start.run(bytesMax: 2_000, within: nil)
+            chmod(path, 0o700)
+            guard outcome?.status == 0 || outcome?.status == 24 else {
+                try await session.finish(within: .seconds(30))
+                throw CLIError(
+                    .general, "cannot copy the project's files to `\(path)`: \(outcome?.text.printable ?? "")",
+                    hint: "check the free space of this machine")
+            }
+        }
+    }
+
+    /// - Parameter override: a key of a service that ends with `!` replaces the value of the earlier files.
+    func write(override: JSONValue) throws {
+        var yaml: String = try JSONText.yaml(override)
+        for key in ["ports", "env_file"] {
+            yaml = yaml.replacingBytes("\n    \(key)!:", with: "\n    \(key): !override")
+        }
+        try replaceFile(
+            "\(path)/\(Self.overrideFile)", with: (Self.heading + (override == [:] ? "services: {}\n" : yaml)).utf8)
+    }
+}
