@@ -8,9 +8,10 @@ import subprocess
 import sys
 
 from databases import IMAGE, DatabaseCluster
-from docker_server import DockerServer, Writer, start_import, visit
 from manual.reader import Reader
 from nodes import NodeTest, eventually, run
+
+from apps.docker_server import DockerServer, Writer, start_import, visit
 
 SHOP = ["shop-cache-1", "shop-db-1", "shop-web-1"]
 SWITCH = ["old-server", "--switch", "--yes"]
@@ -297,6 +298,33 @@ class Projects(MoveTest):
         )
         self.assertFalse((self.one.directory / "my-app/private").exists())
         self.assertIn("up to date", self.one.cli("up", "my-app", "--dry-run").stdout)
+
+    def test_the_folder_follows_the_server_and_recreated_containers_take_over_again(self):
+        service = self.service(volumes=["./html:/html:ro", "/etc/localtime:/zone:ro"])
+        files = {"compose.yaml": json.dumps({"services": {"web": service}}), "html/kept": "1", "html/gone": ""}
+        there, here = self.old.create("shop", files), self.one.directory / "shop"
+        self.old.compose("docker compose up -d")
+        self.one.cli("import", "docker", "old-server")
+        with (here / ".env").open("a") as file:
+            file.write("MINE=1\n")
+        (here / "html/kept").write_text("mine")
+        self.old.compose("rm html/gone; echo theirs >html/kept")
+        self.assertIn("shop.replaced", self.one.cli("import", "docker", *SWITCH, timeout=300).stderr)
+        self.assertEqual(
+            self.one.cli("exec", "shop", "--", "sh", "-c", "cat /html/*; ls /html").stdout, "theirs\nkept\n"
+        )
+        self.assertEqual([path.read_text() for path in self.one.directory.glob("shop.replaced/*/html/kept")], ["mine"])
+        self.assertIn("MINE=1", (here / ".env").read_text())
+        self.assertTrue((here / "outside/etc/localtime").is_file())
+
+        (there / "other.yaml").write_text(json.dumps({"services": {"other": self.service()}}))
+        self.old.compose("docker compose rm -f; docker compose -f other.yaml create")
+        back = ["import", "docker", "old-server", "--back", "--yes"]
+        self.assertIn("`shop-web-1` is gone", self.one.cli(*back, code=7).stderr)
+        self.assertEqual(self.apps(self.one), ["shop"])
+        self.old.compose("docker compose create")
+        self.one.cli(*back)
+        self.assertEqual((self.apps(self.one), self.old.running()), ([], ["shop-web-1"]))
 
     def test_a_project_with_an_obstacle_stays_while_the_others_move(self):
         projects = {

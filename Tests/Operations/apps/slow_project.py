@@ -3,13 +3,12 @@
 
 import json
 import os
-import re
 import signal
 import subprocess
 import time
 from pathlib import Path
 
-from nodes import CHECKOUT, PROGRAMS, NodeTest, eventually, image_archive, run
+from nodes import CHECKOUT, NodeTest, eventually, image_archive
 from projects import RARELY, Project
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind"

@@ -87,7 +87,8 @@ struct DataExport {
             (entry["build"], entry["pull_policy"]) = (contexts[service["image"]?.text ?? ""].map { .text($0) }, "build")
             entries[name] = .object(entry)
         }
-        file["services"] = .object(entries)
+        // Under the app's name, Compose would replace the containers from which the app was imported.
+        (file["services"], file["name"]) = (.object(entries), nil)
         losses += export.losses + manual.losses
         let writers: [String] = manual.services.filter { spec in
             !DatabaseService.isDatabase(spec) && tasks.contains { $0.service == spec.name && $0.state == "running" }

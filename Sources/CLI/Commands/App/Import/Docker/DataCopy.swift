@@ -52,8 +52,9 @@ struct DataCopy: Sendable {
         -> Int64
     {
         let mounts: [String] = places.map { DockerServer.mount($0, at: "/data/\($1)") }
+        // The receiver reports the script's failures. Higher exit codes are Docker's own.
         let session: SSHSession = try await server.start(
-            mounts.joined() + "say $(date +%s)\n" + DockerServer.tools(old))
+            mounts.joined() + "say $(date +%s)\n" + DockerServer.tools(old) + " || [ $? -lt 100 ]")
         let start: Int64 = Int64(try await session.next()) ?? 0
         let (stream, faults): (Int32, CopyFaults) = (session.handOver(), CopyFaults())
         let streams = SessionClient.Streams(
@@ -70,10 +71,7 @@ struct DataCopy: Sendable {
         let program = ProgramSpec(command: ["sh", "-c", new], hasInput: true)
         let code: Int = try await SessionClient(client: client).run(.run(program), in: task, streams)
         shutdown(stream, Int32(SHUT_WR))
-        do { try await session.finish(within: .seconds(60)) } catch let error as CLIError {
-            // When the receiver fails, the sender only reports its loss.
-            if code == 0 || error.exit == .connection || !error.message.containsBytes("rsync") { throw error }
-        }
+        try await session.finish(within: .seconds(60))
         guard code == 0 else {
             throw faults.error(
                 hint: "check the free space of the nodes with `hivemind system df`, and run the import again")

@@ -15,8 +15,8 @@ struct ImportDocker: AsyncParsableCommand {
         commandName: "docker", abstract: "Move Compose projects with their data from a Docker server.",
         discussion: """
             Shows the plan, and copies the images and the data while Docker keeps serving.
-            Run it again to copy only the changes. Each project gets a folder in the current
-            directory, from which you deploy it in future.
+            Run it again to copy only the changes. Each project gets a folder in the
+            current directory, from which you deploy it in future.
 
             --switch then stops the old containers, copies the last changes and starts the
             app. If that fails, the old containers run again. Nothing on the old server is
@@ -84,8 +84,10 @@ struct ImportDocker: AsyncParsableCommand {
         let blocked: [String] = reports.filter { !$0.obstacles.isEmpty }.map { "`\($0.project)`" }
         guard blocked.isEmpty else {
             throw CLIError(
-                .conflict, "cannot move \(blocked.joined(separator: ", ")), so Docker keeps running it",
-                hint: "follow the lines `cannot move` of the plan, or name only the other projects")
+                .conflict, "cannot move \(blocked.joined(separator: ", ")), which Docker keeps running",
+                hint:
+                    "follow the lines `cannot move` of the plan. Edit the Compose files on the server or in the project's "
+                    + "folder; a service's routes go under its `x-hivemind`")
         }
         if !switches, moves.contains(where: { $0.phase != .switched }) {
             output.next(
@@ -117,10 +119,21 @@ struct ImportDocker: AsyncParsableCommand {
     private func goBack(_ moves: [ProjectMove], _ output: Output) async throws {
         for move in moves {
             if move.phase != .copying {
+                let own: [DockerContainer] = try await move.server.containers().filter { $0.project == move.project }
+                let missing: String? = Set(move.notes.stopped.keys).subtracting(own.map(\.name)).min()
+                if let missing, !own.contains(where: \.isRunning) {
+                    throw CLIError(
+                        .conflict, "the old container `\(missing.printable)` is gone, so app `\(move.app)` stays",
+                        hint: "run `docker compose create` on the old server, and then this command again")
+                }
                 try output.terminal.confirm(
                     "delete app `\(move.app)`, and start the old containers without the data written since the switch",
                     yes: yes)
-                try await move.goBack()
+                do { try await move.goBack() } catch var error as CLIError {
+                    error.message += "\nthe site may be down: the app is deleted before the old containers start"
+                    error.hint = "remove the cause, and run this command again"
+                    throw error
+                }
             }
             output.note("Docker runs `\(move.project)` on \(move.server.destination)")
         }
@@ -137,7 +150,7 @@ struct ImportDocker: AsyncParsableCommand {
         let containers: [DockerContainer] = try await move.server.containers()
         let own: [DockerContainer] = containers.filter { $0.project == move.project && !$0.isOneOff }
         let hasRunAgain: Bool = own.contains {
-            $0.isRunning || move.notes.stopped[$0.id, default: $0.startedAt] != $0.startedAt
+            $0.isRunning || move.notes.stopped[$0.name, default: $0.startedAt] != $0.startedAt
         }
         if move.phase == .switched || move.phase == .starting && (hasRunAgain || !switches && !dryRun) {
             guard move.phase == .switched, !hasRunAgain, try await move.client.has(move.app) else {
@@ -153,7 +166,7 @@ struct ImportDocker: AsyncParsableCommand {
             return report
         }
         if move.phase == .copying {
-            move.notes.stopped = Dictionary(own.filter(\.isRunning).map { ($0.id, $0.startedAt) }) { $1 }
+            move.notes.stopped = Dictionary(own.filter(\.isRunning).map { ($0.name, $0.startedAt) }) { $1 }
         }
         if !domain.isEmpty { move.notes.domains = domain }
         var prepared: PreparedMove?
@@ -164,10 +177,12 @@ struct ImportDocker: AsyncParsableCommand {
         } catch let error as CLIError where ![.connection, .timeout].contains(error.exit) && move.phase == .copying {
             report.obstacles.append(error.text)
         }
+        if dryRun { report.folder = nil }
         if !output.format.isForPrograms { output.terminal.write(Array(report.text.utf8)) }
         guard let prepared, !dryRun, report.obstacles.isEmpty || move.phase == .starting else { return report }
         if move.notes.wasLive, move.phase == .copying {
-            try output.terminal.confirm("replace the data that app `\(move.app)` wrote before you went back", yes: yes)
+            try output.terminal.confirm(
+                "replace the data that app `\(move.app)` wrote before you undid its switch", yes: yes)
         }
         if switches {
             try output.terminal.confirm(
@@ -217,7 +232,7 @@ struct ImportDocker: AsyncParsableCommand {
                 "  cd \(folder.singleQuoted) && hivemind up\(move.output.context)",
             ]
         }
-        lines += ["to go back to Docker, with the data as of the switch:", "  \(command) --back"]
+        lines += ["to return to Docker, with the data as of the switch:", "  \(command) --back"]
         if !move.output.format.isForPrograms { move.output.terminal.print(lines.joined(separator: "\n")) }
     }
 }

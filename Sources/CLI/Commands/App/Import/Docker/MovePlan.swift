@@ -20,6 +20,9 @@ struct MovePlan: Sendable {
         "/", "/etc", "/usr", "/var", "/var/log", "/run", "/var/run", "/var/lib/docker", "/var/lib/docker/containers",
     ]
 
+    /// The app gets a copy of these, so that it keeps its time zone and needs no right to mount host paths.
+    private static let zonePaths: Set<String> = ["/etc/localtime", "/etc/timezone"]
+
     private let project: Project
     private let containers: [DockerContainer]
     private let running: Set<String>
@@ -38,10 +41,14 @@ struct MovePlan: Sendable {
         }
     }
 
+    private static func isNodes(_ source: Source) -> Bool {
+        ProjectPlan.isNodePath(source.name) && !zonePaths.contains(source.name)
+    }
+
     /// The volumes and paths that `addMounts` needs to know.
     static func sources(of containers: [DockerContainer]) -> [Source] {
         let all: Set<Source> = Set(containers.flatMap(\.mounts).map(\.source))
-        return all.filter { !ProjectPlan.isNodePath($0.name) && !serverPaths.contains($0.name) }.sorted {
+        return all.filter { !isNodes($0) && !serverPaths.contains($0.name) }.sorted {
             $0.name < $1.name
         }
     }
@@ -147,8 +154,14 @@ struct MovePlan: Sendable {
                 $0.mounts.contains { $0.source == source && $0.isWritable }
             }
             let isStatic: Bool = writers.allSatisfy { content.isText && content.modified.description < $0.startedAt }
-            return source.isPath && !(content.isSmall && isStatic)
+            return source.isPath && !(content.isSmall && isStatic) && !Self.zonePaths.contains(source.name)
         }.keys.sorted { $0.name < $1.name }
+        for source in data where !containers.flatMap(\.mounts).contains(where: { $0.source == source && $0.isWritable })
+        {
+            changes.append(
+                "`\(source.name)` is large or has links or private files, so it becomes a volume that `up` does not update"
+            )
+        }
         var keys: [Source: String] = [:]
         for service in project.services {
             var list: [JSONValue] = []
@@ -163,7 +176,7 @@ struct MovePlan: Sendable {
                     source: Source(name: $0.source ?? ""), target: PathText.clean($0.target), isWritable: !$0.isReadOnly
                 )
             }
-            for mount in container?.mounts ?? unused where !ProjectPlan.isNodePath(mount.source.name) {
+            for mount in container?.mounts ?? unused where !Self.isNodes(mount.source) {
                 let declared: Project.Mount? = service.mounts.first { PathText.clean($0.target) == mount.target }
                 var entry: [String: JSONValue] = [
                     "type": "volume", "target": .text(mount.target), "read_only": .bool(!mount.isWritable),

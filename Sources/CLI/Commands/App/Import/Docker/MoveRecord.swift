@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import BaseText
+internal import Console
 internal import FoundationEssentials
 internal import Model
 
@@ -26,7 +27,7 @@ struct MoveRecord: Sendable {
         var domains: [String] = []
         /// Changes from this second of the server's clock on may be missing in the copy.
         var since: Int64?
-        /// The start time of each container that the switch has stopped, by ID.
+        /// The start time of each container that the switch has stopped, by name.
         var stopped: [String: String] = [:]
         /// Users have written to the volumes in the cluster.
         var wasLive: Bool = false
@@ -106,10 +107,14 @@ struct MoveRecord: Sendable {
             containers.map(\.id.singleQuoted).joined(separator: " ")
         }
         let running: [String] = waves.map { ids($0.filter(\.isRunning)) }.filter { !$0.isEmpty }
-        let policies: [String] = Dictionary(grouping: waves.joined(), by: \.restartPolicy).map {
-            "docker update --restart \($0.singleQuoted) \(ids($1))"
+        // A container that `docker compose up` has recreated meanwhile keeps its name.
+        func ifPresent(_ command: String, _ container: DockerContainer) -> String {
+            let name: String = container.name.singleQuoted
+            return "! docker container inspect \(name) 2>&1 || docker \(command) \(name) || exit\n"
         }
-        let start: String = (policies + running.map { "docker start \($0)" }).joined(separator: " && ")
+        let start: String =
+            waves.joined().map { ifPresent("update --restart \($0.restartPolicy.singleQuoted)", $0) }.joined()
+            + waves.joined().filter(\.isRunning).map { ifPresent("start", $0) }.joined()
         let label: String = "label=com.docker.compose.project=\(project)".singleQuoted
         let session: SSHSession = try await server.start(
             script(
@@ -132,7 +137,7 @@ struct MoveRecord: Sendable {
         _ = try await session.next(within: .seconds(900))
         let heartbeat = Task {
             while true {
-                try await Task.sleep(for: .seconds(5))
+                try await Terminal.current.sleep(.seconds(5))
                 try await session.send([10])
             }
         }

@@ -13,6 +13,7 @@ internal import Synchronization
 struct MovedFolder: Sendable {
     static let overrideFile: String = "compose.hivemind.yaml"
     private static let heading: String = "# Written by `hivemind import docker`.\n"
+    private static let ending: String = "# End of the import's lines.\n"
 
     let path: String
     private let server: DockerServer
@@ -75,7 +76,7 @@ struct MovedFolder: Sendable {
             let escaped: String = ["\\", "\"", "$"].reduce(value) { $0.replacingBytes($1, with: "\\\($1)") }
             text += "\(name)=\"\(escaped)\"\n".utf8
         }
-        try replaceFile("\(path)/.env", with: text)
+        try replaceFile("\(path)/.env", with: text + Self.ending.utf8)
         var own = ComposeRequest(environment: [:], currentDirectory: path)
         (own.files, own.isForNames, own.profiles) = (project.origin.composeFiles.map(local), true, ["*"])
         do { return (project, there, try own.load(own.localFiles)) } catch { throw CLIError.faults(error) }
@@ -120,52 +121,68 @@ struct MovedFolder: Sendable {
 
     /// A file of variables without the lines of an earlier import.
     private static func original(_ path: String) -> [UInt8] {
-        let bytes: [UInt8] = (try? LocalFiles.real.read(path)) ?? []
-        let end: Int = bytes.firstRange(of: heading.utf8)?.lowerBound ?? bytes.count
         // A byte order mark is valid only at the start of a file.
-        let own: [UInt8] = Array(bytes[..<end].trimmingPrefix("\u{feff}".utf8))
-        return own.isEmpty || own.last == 10 ? own : own + [10]
+        var bytes: [UInt8] = Array(((try? LocalFiles.real.read(path)) ?? []).trimmingPrefix("\u{feff}".utf8))
+        if let first = bytes.firstRange(of: heading.utf8),
+            let last = bytes[first.upperBound...].firstRange(of: ending.utf8)
+        {
+            bytes.removeSubrange(first.lowerBound..<last.upperBound)
+        }
+        return bytes.isEmpty || bytes.last == 10 ? bytes : bytes + [10]
     }
 
-    /// Copies those paths that exist. A file that the user has edited here stays.
+    /// Copies those paths that exist. A file that was edited here later than on the server stays.
     /// - Parameter hidden: directories whose content is left out.
     func fetch(_ paths: [String], test: String = "-e", hiding hidden: [String] = []) async throws {
+        func isBelow(_ path: String, _ others: [String]) -> Bool { others.contains { $0 != path && path.isInside($0) } }
         func target(_ path: String) -> String { PathText.absolute(relative(path), from: "/data") }
-        let roots: [String] = Set(paths).filter { path in
-            !paths.contains { $0 != path && path.isInside($0) && test == "-e" }
-        }.sorted()
+        let roots: [String] = Set(paths).filter { test == "-f" || !isBelow($0, paths) }.sorted()
         // Nothing can be mounted below the project's own directory, which is read-only.
-        let (top, rest): ([String], [String]) = (
-            roots.filter { target($0) == "/data" }, roots.filter { target($0) != "/data" }
-        )
-        for group in [top, rest] where !group.isEmpty {
-            let mounts: [String] =
-                group.map {
-                    "! test \(test) \($0.singleQuoted) || " + DockerServer.mount(.init(name: $0), at: target($0))
-                }
-                + Set(hidden).filter { path in group.contains { $0 != path && path.isInside($0) } }.filter { path in
-                    !hidden.contains { $0 != path && path.isInside($0) }
-                }.map { DockerServer.mount(nil, at: target($0)) }
-            let session: SSHSession = try await server.start(
-                mounts.joined() + "[ $# != 0 ] || " + DockerServer.mount(nil, at: "/data")
-                    + DockerServer.tools(CopyTools.sender))
-            // On the old server itself, this folder may be inside the project's.
-            let own: String =
-                path.isInside(origin.currentDirectory) ? "/\(path.below(origin.currentDirectory))" : Self.overrideFile
-            let flags: String =
-                "-a --no-D --safe-links --update --chmod=ug-s --exclude=\(Self.overrideFile) --exclude=\(own.singleQuoted)"
-            let stream: ProgramStart.File = .open(session.handOver())
-            let start: ProgramStart = .command(
-                ["sh", "-c", CopyTools.receiver(flags, into: path)], files: [0: .nothing, 3: stream, 4: stream])
-            let outcome: ProgramStart.Outcome? = try start.run(bytesMax: 2_000, within: nil)
-            chmod(path, 0o700)
-            guard outcome?.status == 0 || outcome?.status == 24 else {
-                try await session.finish(within: .seconds(30))
-                throw CLIError(
-                    .general, "cannot copy the project's files to `\(path)`: \(outcome?.text.printable ?? "")",
-                    hint: "check the free space of this machine")
+        for group in Dictionary(grouping: roots, by: { target($0) == "/data" }).values {
+            var script: String = ""
+            for root in group {
+                script +=
+                    "! test \(test) \(root.singleQuoted) || " + DockerServer.mount(.init(name: root), at: target(root))
             }
+            for path in Set(hidden) where isBelow(path, group) && !isBelow(path, hidden) {
+                script += DockerServer.mount(nil, at: target(path))
+            }
+            script += "[ $# != 0 ] || " + DockerServer.mount(nil, at: "/data")
+            try await receive(script, deletingIn: test == "-f" ? [] : group.map { String(target($0).dropFirst(5)) })
         }
+    }
+
+    /// - Parameter directories: below the folder, with a leading slash.
+    private func receive(_ mounts: String, deletingIn directories: [String]) async throws {
+        let terminal: Terminal = Terminal.current
+        let backups: String = "\(path).replaced/\(terminal.now().milliseconds)"
+        // On the old server itself, this folder may be inside the project's.
+        let own: [String] = path.isInside(origin.currentDirectory) ? [path, "\(path).replaced"] : []
+        let rules: [String] =
+            ["- /\(Self.overrideFile)", "P /.env", "P /outside"] + own.map { "- /\($0.below(origin.currentDirectory))" }
+            + directories.map { "R \($0)/**" } + ["P *"]
+        let flags: [String] =
+            [
+                "-a", "--no-D", "--safe-links", "--update", "--chmod=ug-s", "--delete", "--backup",
+                "--backup-dir=\(backups)",
+            ]
+            + rules.map { "--filter=\($0)" }
+        let session: SSHSession = try await server.start(mounts + DockerServer.tools(CopyTools.sender))
+        let stream: ProgramStart.File = .open(session.handOver())
+        let script: String =
+            "umask 77; " + CopyTools.receiver(flags.map(\.singleQuoted).joined(separator: " "), into: path)
+        let start: ProgramStart = .command(["sh", "-c", script], files: [0: .nothing, 3: stream, 4: stream])
+        let outcome: ProgramStart.Outcome? = try start.run(bytesMax: 2_000, within: nil)
+        chmod(path, 0o700)
+        if LocalFiles.real.kind(backups) == .directory {
+            terminal.note(
+                "note: files of the folder have changed on the server; their earlier versions are in `\(backups)`")
+        }
+        guard outcome?.status != 0, outcome?.status != 24 else { return }
+        try await session.finish(within: .seconds(30))
+        throw CLIError(
+            .general, "cannot copy the project's files to `\(path)`: \(outcome?.text.printable ?? "")",
+            hint: "check the free space of this machine")
     }
 
     /// - Parameter override: a key of a service that ends with `!` replaces the value of the earlier files.

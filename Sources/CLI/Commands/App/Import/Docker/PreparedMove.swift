@@ -25,7 +25,8 @@ struct PreparedMove: Sendable {
 
         var text: String {
             let rows: [(String, [String])] = [
-                ("image", images), ("volume", volumes), ("route", routes), ("change", changes),
+                ("folder", folder.map { [$0] } ?? []), ("image", images), ("volume", volumes), ("route", routes),
+                ("change", changes),
                 ("cannot move", obstacles),
             ]
             return "project `\(project.printable)` becomes app `\(app)`\n"
@@ -53,7 +54,8 @@ struct PreparedMove: Sendable {
         let folder = try await MovedFolder(in: parent, newest, server)
         let (project, there, here) = try await folder.load(own)
         let contents = try await server.measure(MovePlan.sources(of: own))
-        var plan = MovePlan(project, own, running: Set(move.notes.stopped.keys), folder)
+        var plan = MovePlan(
+            project, own, running: Set(own.filter { move.notes.stopped[$0.name] != nil }.map(\.id)), folder)
         plan.addPaths(there: there, here: here)
         plan.addMounts(contents, here: here)
         plan.addNeighbours(all.filter { other in other.isRunning && !own.contains { $0.id == other.id } })

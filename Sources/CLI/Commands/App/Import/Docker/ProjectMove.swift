@@ -34,7 +34,7 @@ struct ProjectMove: Sendable {
         guard stored.phase == .copying || stored.notes?.target == target else {
             throw CLIError(
                 .conflict, "project `\(project)` was switched to another cluster or namespace",
-                hint: "use that one, and add --back to undo the switch")
+                hint: "use that cluster and namespace, and add --back to undo the switch")
         }
         (phase, notes) = (
             stored.phase, stored.notes.flatMap { $0.target == target ? $0 : nil } ?? MoveRecord.Notes(target: target)
