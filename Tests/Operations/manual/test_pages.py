@@ -16,7 +16,7 @@ GUIDES = sorted([*CHECKOUT.glob("docs/how-to/*.md"), *CHECKOUT.glob("docs/tutori
 
 class Guides(unittest.TestCase):
     def test_a_page_with_commands_is_named_by_a_test(self):
-        tests = "".join(path.read_text() for path in Path(__file__).parent.glob("*.py"))
+        tests = "".join(path.read_text() for path in Path(__file__).parents[1].glob("*/*.py"))
         untested = [page.name for page in GUIDES if not re.search(rf"[/\"]{page.stem}(\.md)?\"", tests)]
         self.assertEqual([page.name for page in GUIDES if page.name in untested and pages.steps(page.read_text())], [])
 
