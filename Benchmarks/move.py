@@ -15,9 +15,9 @@ from pathlib import Path
 from measuring import BINARIES, begin_table, row
 
 os.environ["HIVEMIND_BUILD_DIR"] = str(BINARIES)
-sys.path.append(str(Path(__file__).resolve().parents[1] / "Tests/Operations"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Tests/Operations"))
 nodes = importlib.import_module("nodes")
-servers = importlib.import_module("apps.docker_server")
+servers = importlib.import_module("docker.old_server")
 FILES: int = int(os.environ.get("FILES", "100000"))
 FILE_BYTES: int = int(float(os.environ.get("GIGABYTES", "10")) * 1e9 / FILES)
 SITE: dict[str, object] = {"image": "busybox:1", "command": "httpd -f", "stop_signal": "SIGKILL", "restart": "always"}

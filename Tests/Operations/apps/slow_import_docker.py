@@ -11,7 +11,7 @@ from databases import IMAGE, DatabaseCluster
 from manual.reader import Reader
 from nodes import NodeTest, eventually, run
 
-from apps.docker_server import DockerServer, Writer, start_import, visit
+from docker.old_server import DockerServer, Writer, start_import, visit
 
 SHOP = ["shop-cache-1", "shop-db-1", "shop-web-1"]
 SWITCH = ["old-server", "--switch", "--yes"]
@@ -338,6 +338,9 @@ class Projects(MoveTest):
         for name, service in projects.items():
             self.old.create(name, {"compose.yaml": json.dumps({"services": {"web": service}})})
             self.old.compose("docker compose up -d", name)
+        mixed = {"compose.yaml": json.dumps({"services": {"web": self.service(env_file=".env")}})}
+        self.old.create("mixed", mixed | {".env": "A=1", "other.env": "A=2"})
+        self.old.compose("docker compose --env-file other.env up -d", "mixed")
         (self.old.home / "lost/compose.yaml").unlink()
         self.old.sh(f"docker run -d --name writer -v {self.old.home}/shared/data:/data busybox:1 sleep 9999")
         self.old.sh("mkdir -p /etc/systemd/system/multi-user.target.wants")
@@ -351,6 +354,7 @@ class Projects(MoveTest):
             "shared": "`writer`",
             "taken": "another volume",
             "unit": "site.service",
+            "mixed": "--env-file",
             "lost": "does not exist",
         }
         for name, text in wanted.items():

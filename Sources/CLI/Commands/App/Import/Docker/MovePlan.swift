@@ -130,6 +130,12 @@ struct MovePlan: Sendable {
         for (service, own) in zip(there.services, here.services)
         where project.services.contains(where: { $0.name == service.name }) {
             let (old, new): ([String], [String]) = (Self.variableFiles(service), Self.variableFiles(own))
+            // The folder's `.env` also gets the lines of those other files.
+            let standard: String = "\(project.directory)/.env"
+            if old.contains(standard), project.origin.variableFiles.contains(where: { $0 != standard }) {
+                obstacles.append(
+                    "service `\(service.name)` reads `.env` beside an --env-file; give `.env` another name")
+            }
             if old.map(folder.local) != new {
                 set(
                     "env_file!", .array(old.map { ["path": .text(folder.relative($0)), "required": false] }),
