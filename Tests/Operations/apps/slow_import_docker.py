@@ -8,10 +8,9 @@ import subprocess
 import sys
 
 from databases import IMAGE, DatabaseCluster
+from docker.old_server import DockerServer, Writer, start_import, visit
 from manual.reader import Reader
 from nodes import NodeTest, eventually, run
-
-from docker.old_server import DockerServer, Writer, start_import, visit
 
 SHOP = ["shop-cache-1", "shop-db-1", "shop-web-1"]
 SWITCH = ["old-server", "--switch", "--yes"]
