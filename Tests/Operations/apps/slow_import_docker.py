@@ -251,6 +251,41 @@ class Projects(MoveTest):
             "restart": "always",
         } | keys
 
+    def test_an_export_keeps_a_service_private_whose_route_inherits_an_address_list(self):
+        routes = {"web": {"domain": "a.test", "allow": "10.0.0.0/8"}, "api": {"domain": "a.test/api"}}
+        services = {
+            name: self.service(**{"x-hivemind": {"routes": [route | {"port": 80}]}}, command=["httpd", "-f"])
+            for name, route in routes.items()
+        }
+        folder = self.old.create("shop", {"compose.yaml": json.dumps({"services": services})})
+        self.one.cli("image", "import", self.old.directory / "image.tar")
+        self.one.cli("up", folder)
+        self.one.cli("app", "export", "shop", "--with-data", self.old.home / "out")
+        exported = json.loads(self.old.compose("docker compose config --format json", "out"))["services"]
+        self.assertEqual([exported[name]["ports"][0].get("host_ip") for name in routes], ["127.0.0.1"] * 2)
+
+    def test_the_server_undoes_the_switch_of_a_silent_client_that_logged_in_without_root(self):
+        self.old.sh("mkdir -m 777 /run/guest; sed -i '/^hmt-guest/s|:/:|:/run/guest:|' /etc/passwd")
+        self.old.sh("chmod 666 /run/docker.sock")
+        service = self.service(volumes=["/data"], environment={"VIRTUAL_HOST": "a.test", "VIRTUAL_PORT": "80"})
+        service["command"] = ["httpd", "-f"]
+        self.old.create("shop", {"compose.yaml": json.dumps({"services": {"web": service}})})
+        self.old.compose("docker compose up -d; docker compose exec -T web sh -c 'umask 77; echo kept >/data/f'")
+        words = ["hmt-guest@old-server", *SWITCH[1:]]
+        with start_import(self.one, *words) as client:
+            self.assertTrue(any("the last changes" in line for line in client.stderr))
+            client.send_signal(signal.SIGSTOP)
+            try:
+                self.assertEqual(self.old.running(), [])
+                eventually(self.old.running, "the old container")
+            finally:
+                client.send_signal(signal.SIGCONT)
+            self.assertIn("Docker runs `shop`", client.communicate(timeout=120)[1])
+        self.assertEqual(self.apps(self.one), [])
+        self.assertIn("a.test  A", self.one.cli("import", "docker", *words).stdout)
+        self.assertEqual(self.one.cli("exec", "shop", "--", "cat", "/data/f").stdout, "kept\n")
+        self.assertEqual(self.old.sh("cat /run/guest/.hivemind-import/shop/phase"), "switched")
+
     def test_the_app_gets_what_the_containers_really_have(self):
         mounts = [
             "../shared/a,b:/shared",
