@@ -50,23 +50,14 @@ struct HelperApp: Sendable {
 }
 
 extension Client {
-    func has(_ app: String) async throws -> Bool {
-        do { _ = try await send(AppAPI.get, app) } catch let error as CLIError where error.exit == .notFound {
-            return false
-        }
-        return true
-    }
-
     /// Returns when no task of the app is left. Its volumes stay.
     func deleteApp(_ app: String) async throws {
         do { _ = try await send(AppAPI.delete, app) } catch let error as CLIError where error.exit == .notFound {
             return
         }
-        let end: Duration = Terminal.current.elapsed() + .seconds(300)
-        while try await has(app) {
-            try await Terminal.current.pause(
-                .milliseconds(50), until: end, timeout: "app `\(app)` still has tasks",
-                hint: "run `hivemind why \(app)`")
-        }
+        var quiet: Terminal = Terminal.current
+        quiet.writeError = { _ in }
+        let limit: WaitTimeout = .byDefault(.seconds(300))
+        try await RolloutWatch(client: self, app: app, terminal: quiet, timeout: limit, started: quiet.elapsed()).gone()
     }
 }

@@ -153,7 +153,7 @@ struct ImportDocker: AsyncParsableCommand {
             $0.isRunning || move.notes.stopped[$0.name, default: $0.startedAt] != $0.startedAt
         }
         if move.phase == .switched || move.phase == .starting && (hasRunAgain || !switches && !dryRun) {
-            guard move.phase == .switched, !hasRunAgain, try await move.client.has(move.app) else {
+            guard move.phase == .switched, !hasRunAgain, try await CurrentApp.find(move.app, move.client) != nil else {
                 throw CLIError(
                     .conflict,
                     "the switch of `\(move.project)` "

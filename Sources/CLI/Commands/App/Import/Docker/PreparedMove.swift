@@ -59,7 +59,8 @@ struct PreparedMove: Sendable {
         plan.addPaths(there: there, here: here)
         plan.addMounts(contents, here: here)
         plan.addNeighbours(all.filter { other in other.isRunning && !own.contains { $0.id == other.id } })
-        let fallback: String? = try? await client.call(RouteAPI.appDomain, move.app).value.domain
+        let hasDomain: Bool = try await client.call(ClusterAPI.get).value.domain != nil
+        let fallback: String? = hasDomain ? try await client.call(RouteAPI.appDomain, move.app).value.domain : nil
         let hasRoutes: Bool = try await client.call(RouteAPI.list).value.items.contains { $0.spec.app != move.app }
         let routed: [String] = plan.addPorts(
             domains: move.notes.domains, hasProxy: fallback != nil || hasRoutes, fallback: fallback)
