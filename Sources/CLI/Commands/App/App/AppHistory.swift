@@ -49,8 +49,11 @@ struct AppHistory: WatchableVerb {
     }
 
     static func table(_ releases: [ReleaseView], now: Timestamp) -> Table {
-        var table = Table(
-            ["RELEASE", "AGE", "IMAGE", "RESULT", "BY", "CHANGES"],
+        let commits: Int = releases.count { $0.commit != nil }
+        // The commit names the release. The image stays in view if a release came from elsewhere.
+        let image = Table.Column("IMAGE", wide: commits > 0 && commits == releases.count)
+        return Table(
+            ["RELEASE", "AGE", .init("COMMIT", shown: commits > 0), image, "RESULT", "BY", "CHANGES"],
             releases.map { release in
                 var words = (release.changes ?? []).map(Format.change)
                 if let number = release.rollbackTo { words.insert("rollback to \(number)", at: 0) }
@@ -63,20 +66,12 @@ struct AppHistory: WatchableVerb {
                     words.append(reason.code == .stopped ? "aborted manually" : "failed: \(reason.message)")
                 }
                 let state = release.state?.rawValue
+                let commit: [Substring] = [release.commit?.prefix(12), release.subject?.prefix(40)].compactMap(\.self)
                 return [
                     Cell(release.release), Cell(Format.age(release.createdAt, now: now)),
-                    Cell(release.mainImage ?? release.image),
+                    Cell(commit.joined(separator: " ")), Cell(release.mainImage ?? release.image),
                     state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
                 ]
             })
-        guard releases.contains(where: { $0.commit != nil }) else { return table }
-        // The commit names the release. The image stays in view if a release came from elsewhere.
-        table.columns[2].isWide = releases.allSatisfy { $0.commit != nil }
-        table.columns.insert("COMMIT", at: 2)
-        for (index, release) in releases.enumerated() {
-            let words = [release.commit?.prefix(12), release.subject?.prefix(40)].compactMap(\.self)
-            table.rows[index].insert(Cell(words.isEmpty ? nil : words.joined(separator: " ").printable), at: 2)
-        }
-        return table
     }
 }

@@ -19,17 +19,16 @@ struct NodeList: WatchableVerb {
         let nodes = try await global.client().call(NodeAPI.list, query: read.query)
         // Most clusters have none.
         let hasDevices = nodes.value.items.contains { $0.devices != nil }
-        var columns: [Table.Column] = [
-            "NAME", .wide("ID"), "STATE", "ROLE", "ADDRESS", "SUBNET", "TASKS", .wide("CPU"), .wide("MEMORY"),
-            .wide("INDEX"), "VERSION",
-        ]
-        if hasDevices { columns.append(.wide("DEVICES")) }
         let hasPublic = nodes.value.items.contains { $0.publicAddress ?? $0.address != $0.address }
-        if hasPublic { columns.append("PUBLIC ADDRESS") }
+        let columns: [Table.Column] = [
+            "NAME", .wide("ID"), "STATE", "ROLE", "ADDRESS", "SUBNET", "TASKS", .wide("CPU"), .wide("MEMORY"),
+            .wide("INDEX"), "VERSION", .init("DEVICES", wide: true, shown: hasDevices),
+            .init("PUBLIC ADDRESS", shown: hasPublic),
+        ]
         let table = Table(
             columns,
             nodes.value.items.map { node in
-                let cells = [
+                [
                     Cell(node.name), Cell(node.id.raw), node.stateCell,
                     Cell(node.leader ? "\(node.role), leader" : node.role), Cell(node.address),
                     Cell(node.subnet.description), Cell(node.allocated.tasks),
@@ -38,10 +37,8 @@ struct NodeList: WatchableVerb {
                     ),
                     Cell(
                         "\(Format.bytes(node.allocated.memoryBytes)) of \(Format.bytes(node.capacity.memoryBytes))"),
-                    Cell(node.appliedIndex), Cell(node.version),
+                    Cell(node.appliedIndex), Cell(node.version), Cell(node.deviceCounts), Cell(node.publicAddress),
                 ]
-                return cells + (hasDevices ? [Cell(node.deviceCounts)] : [])
-                    + (hasPublic ? [Cell(node.publicAddress)] : [])
             })
         try output.show(nodes, name: \.name, as: table)
         if let first = nodes.value.items.first { output.next("node info \(first.name)", afterReading: true) }

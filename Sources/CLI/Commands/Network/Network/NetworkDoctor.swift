@@ -63,17 +63,14 @@ struct NetworkDoctor: AsyncParsableCommand {
     /// With a column more where something is encrypted.
     private static func table(_ paths: [NetworkDoctorView.Path], now: Timestamp) -> Table {
         let isEncrypted = paths.contains { $0.lastHandshake != nil }
-        var columns: [Table.Column] = ["FROM", "TO", "FINDING", "WHY"]
-        if isEncrypted { columns.insert("KEYS AGREED ON", at: 3) }
-        let rows = paths.map { path -> [Cell] in
-            let isWell = path.finding == .healthy
-            var cells = [
-                Cell(path.from), Cell(path.to), Cell(path.finding.rawValue, isWell ? .good : .bad),
-                Cell(path.reason?.message),
-            ]
-            if isEncrypted { cells.insert(Cell(Format.age(path.lastHandshake, now: now).map { "\($0) ago" }), at: 3) }
-            return cells
-        }
-        return Table(columns, rows)
+        return Table(
+            ["FROM", "TO", "FINDING", .init("KEYS AGREED ON", shown: isEncrypted), "WHY"],
+            paths.map { path in
+                [
+                    Cell(path.from), Cell(path.to),
+                    Cell(path.finding.rawValue, path.finding == .healthy ? .good : .bad),
+                    Cell(Format.age(path.lastHandshake, now: now).map { "\($0) ago" }), Cell(path.reason?.message),
+                ]
+            })
     }
 }

@@ -35,24 +35,27 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
 
     private static func table(_ items: [NetworkMatrixView.Item]) -> Table {
         let isLimited = items.contains { $0.limitedBy != nil }
-        var titles: [Table.Column] = [
+        var table = Table([
             .namespace(items.map(\.namespace)), "SERVICE", "CALLED BY", "CLIENTS OUTSIDE", "OTHERS REFUSED BY",
-        ]
-        if isLimited { titles += ["CALLS", "LIMITED BY"] }
-        var table = Table(titles)
+            .init("CALLS", shown: isLimited), .init("LIMITED BY", shown: isLimited),
+        ])
         table.rows = items.map { item in
-            let cells = [
+            [
                 Cell(item.namespace), Cell("\(item.app)/\(item.service)"), Cell(names(item.callers, item)),
                 Cell(clients(of: item)), Cell(item.refusedBy.joined(separator: ", ")),
+                Cell(names(item.calls, item, outside: item.reaches ?? [])),
+                Cell(item.limitedBy?.joined(separator: ", ")),
             ]
-            return isLimited ? cells + [Cell(goals(of: item)), Cell(item.limitedBy?.joined(separator: ", "))] : cells
         }
         return table
     }
 
-    private static func names(_ others: [NetworkMatrixView.Caller]?, _ item: NetworkMatrixView.Item) -> String {
+    /// - Parameter outside: ranges of addresses, which follow the services.
+    private static func names(
+        _ others: [NetworkMatrixView.Caller]?, _ item: NetworkMatrixView.Item, outside: [String] = []
+    ) -> String {
         guard let others else { return "all" }
-        let names = others.map { text($0, item) }
+        let names = others.map { text($0, item) } + outside
         return names.isEmpty ? "no others" : names.joined(separator: ", ")
     }
 
@@ -61,13 +64,6 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
         let ports = other.ports.map { ":\($0.joined(separator: ","))" } ?? ""
         if other.app == "*" { return "namespace:\(other.namespace)\(ports)" }
         return "\(place)\(other.app)/\(other.service)\(ports)"
-    }
-
-    /// Services and ranges of addresses outside.
-    private static func goals(of item: NetworkMatrixView.Item) -> String {
-        guard let calls = item.calls else { return "all" }
-        let names = calls.map { text($0, item) } + (item.reaches ?? [])
-        return names.isEmpty ? "no others" : names.joined(separator: ", ")
     }
 
     /// Whom its published ports let in, should it have any.

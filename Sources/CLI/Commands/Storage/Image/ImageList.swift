@@ -34,24 +34,19 @@ package struct ImageList: WatchableVerb {
     }
 
     package static func table(_ images: [ImageSummary], now: Timestamp, isWide: Bool) -> Table {
-        let isNamed = images.contains { $0.node != nil }
-        var columns: [Table.Column] = ["NAME", "DIGEST", .right("SIZE"), "AGE"]
-        if isNamed { columns.append("NODE") }
-        let hasOwners = images.contains { $0.namespace != nil }
-        if hasOwners { columns.append("NAMESPACE") }
-        let showsBuilds = isWide && images.contains { $0.isBuilt == true }
-        if showsBuilds { columns.append("BUILT") }
+        let columns: [Table.Column] = [
+            "NAME", "DIGEST", .right("SIZE"), "AGE", .init("NODE", shown: images.contains { $0.node != nil }),
+            .init("NAMESPACE", shown: images.contains { $0.namespace != nil }),
+            .init("BUILT", shown: isWide && images.contains { $0.isBuilt == true }),
+        ]
         return Table(
             columns,
             images.map { image in
-                var cells = [
+                [
                     Cell(image.name), Cell(isWide ? image.digest : Format.digest(image.digest)),
-                    Cell(Format.bytes(image.sizeBytes)), Cell(Format.age(image.createdAt, now: now)),
+                    Cell(Format.bytes(image.sizeBytes)), Cell(Format.age(image.createdAt, now: now)), Cell(image.node),
+                    Cell(image.namespace), Cell(image.isBuilt == true ? "yes" : "no"),
                 ]
-                if isNamed { cells.append(Cell(image.node)) }
-                if hasOwners { cells.append(Cell(image.namespace)) }
-                if showsBuilds { cells.append(Cell(image.isBuilt == true ? "yes" : "no")) }
-                return cells
             })
     }
 }

@@ -20,8 +20,8 @@ struct RegistryList: WatchableVerb {
         let items = list.value.items
         let hasOwners = items.contains { $0.namespace != nil }
         let table = Table(
-            ["REGISTRY", "USER"] + (hasOwners ? ["NAMESPACE"] : []),
-            items.map { [Cell($0.registry), Cell($0.username)] + (hasOwners ? [Cell($0.namespace)] : []) })
+            ["REGISTRY", "USER", .init("NAMESPACE", shown: hasOwners)],
+            items.map { [Cell($0.registry), Cell($0.username), Cell($0.namespace)] })
         try output.show(list, name: \.registry, as: table)
         output.next("registry login REGISTRY -u USER", afterReading: true)
     }

@@ -42,19 +42,15 @@ struct VolumeList: WatchableVerb {
         let items = volumes.value.items
         let users = output.format.isForPrograms ? items.map(\.usedBy) : try await VolumeUsers.names(of: items, client)
         var table = Table([
-            "NAME", .namespace(volumes.value.items.map(\.namespace)), "DRIVER", "NODE", "USED BY", "AGE", .wide("PATH"),
+            "NAME", .namespace(items.map(\.namespace)), "DRIVER", "NODE", "USED BY", "AGE", .wide("PATH"),
+            .init("STANDBY", shown: items.contains { $0.standby != nil }), .init("SIZE", right: true, shown: size),
         ])
-        let hasStandbys: Bool = items.contains { $0.standby != nil }
-        if hasStandbys { table.columns.append("STANDBY") }
-        if size { table.columns.append(.right("SIZE")) }
         table.rows = zip(items, users).map { volume, users in
-            var cells = [
+            [
                 Cell(volume.name), Cell(volume.namespace), Cell(volume.driver), Cell(volume.node),
-                Cell(users.joined(separator: ", ")), Cell(Format.age(volume.createdAt, now: now)),
-                Cell(volume.path),
+                Cell(users.joined(separator: ", ")), Cell(Format.age(volume.createdAt, now: now)), Cell(volume.path),
+                Cell(volume.standby?.summary), Cell(volume.usedBytes.map { Format.bytes($0) }),
             ]
-            if hasStandbys { cells.append(Cell(volume.standby?.summary)) }
-            return size ? cells + [Cell(volume.usedBytes.map { Format.bytes($0) })] : cells
         }
         try output.show(volumes, name: \.name, as: table)
         for volume in items where !output.format.isForPrograms {

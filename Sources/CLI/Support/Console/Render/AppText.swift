@@ -69,24 +69,19 @@ package enum AppText {
     package static func apps(_ apps: [AppView], now: Timestamp) -> Table {
         var table = Table([
             "NAME", .namespace(apps.map(\.namespace)), "STATUS", "REPLICAS", .wide("RELEASE"),
+            .init("DOMAIN", shown: apps.contains { $0.domains != nil }),
+            .init("COMMIT", shown: apps.contains { $0.commit != nil }),
             Table.Column("IMAGE", wide: !apps.isEmpty && apps.allSatisfy { $0.commit != nil }), .wide("ADDRESS"),
             "PORTS", "AGE", .wide("REASON"),
         ])
         table.rows = apps.map { app in
             [
                 Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(app.replicas),
-                Cell(app.release), imageCell(of: app), Cell(app.vip?.description), Cell(Format.ports(app.ports)),
+                Cell(app.release), domainCell(of: app), Cell(app.commit.map { String($0.prefix(12)) }),
+                imageCell(of: app), Cell(app.vip?.description), Cell(Format.ports(app.ports)),
                 Cell(Format.age(app.createdAt, now: now)), Cell(Format.reason(app.reason)),
             ]
         }
-        func insert(_ title: String, _ cells: [Cell]) {
-            table.columns.insert(Table.Column(title), at: 5)
-            for (index, cell) in cells.enumerated() { table.rows[index].insert(cell, at: 5) }
-        }
-        if apps.contains(where: { $0.commit != nil }) {
-            insert("COMMIT", apps.map { Cell($0.commit.map { String($0.prefix(12)) }) })
-        }
-        if apps.contains(where: { $0.domains != nil }) { insert("DOMAIN", apps.map(domainCell)) }
         return table
     }
 

@@ -67,11 +67,14 @@ package struct Table: Sendable {
         package var title: String
         package var isWide: Bool
         package var isRight: Bool
+        /// False hides the column, also with `-o wide`.
+        let isShown: Bool
 
-        package init(_ title: String, wide: Bool = false, right: Bool = false) {
+        package init(_ title: String, wide: Bool = false, right: Bool = false, shown: Bool = true) {
             self.title = title
             isWide = wide
             isRight = right
+            isShown = shown
         }
 
         package init(stringLiteral value: String) { self.init(value) }
@@ -93,7 +96,7 @@ package struct Table: Sendable {
     }
 
     package func rendered(_ style: Style) -> String {
-        let shown = columns.indices.filter { style.isWide || !columns[$0].isWide }
+        let shown = columns.indices.filter { columns[$0].isShown && (style.isWide || !columns[$0].isWide) }
         let header = columns.map { Cell($0.title, .strong) }
         let lines = [header] + rows
         var widths = shown.map { column in lines.map { $0[column].text.displayWidth }.max() ?? 0 }
