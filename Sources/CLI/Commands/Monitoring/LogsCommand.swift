@@ -5,7 +5,6 @@ package import ArgumentParser
 package import CommandSupport
 package import Console
 internal import Model
-internal import Parse
 
 package struct LogsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
@@ -73,17 +72,8 @@ package struct LogsCommand: AsyncParsableCommand {
         writer.hasNoticesAmongLines = false
         writer.names = named.names
         writer.isPrefixed = !noLogPrefix && (isAll || named.names.count > 1)
-        let choice = named.query + [("grep", grep)]
-        if follow {
-            var lines = TaskLogFollow(
-                client: client, app: nil, query: [("follow", "true")] + choice, terminal: output.terminal)
-            try await lines.run(from: range, pause: { writer.flush() }) { try writer.write($0, $1) }
-        } else {
-            try await client.logs(
-                app: nil, range + choice + [("previous", previous ? "true" : nil)], timeout: .seconds(600),
-                pause: { writer.flush() }
-            ) { try writer.write($0, $1) }
-        }
+        let choice: Client.Query = named.query + [("grep", grep), ("previous", previous ? "true" : nil)]
+        try await writer.show(client, range: range, choice: choice, follow: follow)
     }
 
     /// Checks what can be wrong without a daemon.
@@ -95,17 +85,7 @@ package struct LogsCommand: AsyncParsableCommand {
             throw CLIError.usage(
                 "-f cannot be combined with \(previous ? "--previous" : "--until")", hint: "remove one of them")
         }
-        let tail = try tail?.query()
-        if let grep {
-            do throws(LinePattern.Flaw) { _ = try LinePattern(grep) } catch {
-                throw CLIError.usage("invalid --grep `\(grep)`: \(error.message)", hint: error.hint)
-            }
-        }
-        return [
-            ("tail", tail),
-            ("since", try since.map { try DurationParser.since($0, now: now).description }),
-            ("until", try until.map { try DurationParser.since($0, now: now, flag: "--until").description }),
-        ]
+        return try LogQuery.range(tail: tail, since: since, until: until, grep: grep, now: now)
     }
 
     /// Applies `--container`. KServe's names for the container of a model server select the whole target.

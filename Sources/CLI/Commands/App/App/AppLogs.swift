@@ -6,7 +6,6 @@ internal import CommandSupport
 internal import Console
 internal import Model
 internal import MonitoringCommands
-internal import Parse
 
 struct AppLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -55,14 +54,12 @@ struct AppLogs: AsyncParsableCommand {
             // The API's path of one app knows none of these.
             let target: String = task ?? service.map { "\(name)/\($0)" } ?? name
             var logs = try await LogsCommand.asyncParse([target])
-            (logs.follow, logs.tail, logs.since, logs.timestamps) = (follow, self.tail, since, timestamps)
+            (logs.follow, logs.tail, logs.since, logs.timestamps) = (follow, tail, since, timestamps)
             (logs.until, logs.previous, logs.grep, logs.global, logs.scope) = (until, previous, grep, global, scope)
             return try await logs.run()
         }
         let (client, output) = try global.connect(scope)
-        let terminal = output.terminal
-        let tail = try tail?.query()
-        let from = try since.map { try DurationParser.since($0, now: terminal.now()) }
+        let range = try LogQuery.range(tail: tail, since: since, until: nil, grep: nil, now: output.terminal.now())
         var writer = TaskLogPrinter(output: output, isTimed: timestamps)
         if task == nil, output.format == .table || output.format == .wide {
             let tasks = try await client.call(TaskAPI.list, query: [("app", name), ("all", "true")])
@@ -71,15 +68,6 @@ struct AppLogs: AsyncParsableCommand {
             writer.names = shown.map(\.id.raw)
         }
         let choice: [(String, String?)] = [("service", service), ("task", task)]
-        let start: [(String, String?)] = [("tail", tail), ("since", from?.description)]
-        if follow {
-            var lines = TaskLogFollow(
-                client: client, app: name, query: [("follow", "true")] + choice, terminal: terminal)
-            try await lines.run(from: start, pause: { writer.flush() }) { try writer.write($0, $1) }
-        } else {
-            try await client.logs(app: name, start + choice, timeout: .seconds(600), pause: { writer.flush() }) {
-                try writer.write($0, $1)
-            }
-        }
+        try await writer.show(client, app: name, range: range, choice: choice, follow: follow)
     }
 }

@@ -59,9 +59,7 @@ struct JobLogs: AsyncParsableCommand {
         var writer = TaskLogPrinter(output: output, isTimed: timestamps)
         // From the first line on, whichever copy wrote it.
         writer.isPrefixed = view.value.copies.total > 1
-        try await client.logs(
-            app: view.value.id, [("tail", tailQuery)], timeout: .seconds(600), pause: { writer.flush() }
-        ) { try writer.write($0, $1) }
+        try await writer.show(client, app: view.value.id, range: [("tail", tailQuery)])
     }
 
     /// It has no container that writes: a line for each volume says how far that is.

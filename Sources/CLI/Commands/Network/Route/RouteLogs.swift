@@ -5,7 +5,6 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import Model
-internal import Parse
 
 struct RouteLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -52,31 +51,14 @@ struct RouteLogs: AsyncParsableCommand {
         guard !follow || until == nil else {
             throw CLIError.usage("cannot use -f with --until", hint: "remove one of the two flags")
         }
-        if let grep {
-            do throws(LinePattern.Flaw) { _ = try LinePattern(grep) } catch {
-                throw CLIError.usage("invalid --grep `\(grep)`: \(error.message)", hint: error.hint)
-            }
-        }
-        let now = output.terminal.now()
-        let range = [
-            ("tail", try tail?.query()),
-            ("since", try since.map { try DurationParser.since($0, now: now).description }),
-            ("until", try until.map { try DurationParser.since($0, now: now, flag: "--until").description }),
+        let range = try LogQuery.range(tail: tail, since: since, until: until, grep: grep, now: output.terminal.now())
+        let choice: Client.Query = [
+            ("route", try route.map { try RouteArgument.address($0).description }), ("grep", grep),
         ]
-        let choice = [("route", try route.map { try RouteArgument.address($0).description }), ("grep", grep)]
         var writer = TaskLogPrinter(output: output, isTimed: true)
         writer.hasNoticesAmongLines = false
         writer.mayPrefix = false
-        if follow {
-            var lines = TaskLogFollow(
-                client: client, app: nil, query: [("follow", "true")] + choice, terminal: output.terminal)
-            lines.endpoint = RouteAPI.logs
-            try await lines.run(from: range, pause: { writer.flush() }) { try writer.write($0, $1) }
-        } else {
-            try await client.logs(
-                app: nil, from: RouteAPI.logs, range + choice, timeout: .seconds(600), pause: { writer.flush() }
-            ) { try writer.write($0, $1) }
-        }
+        try await writer.show(client, from: RouteAPI.logs, range: range, choice: choice, follow: follow)
     }
 
 }
