@@ -121,8 +121,7 @@ package struct PsCommand: WatchableVerb {
             for line in AppText.standings(meant) { output.note(line) }
         } catch {
             // The list itself is shown: this is only a note.
-            let text: String = (error as? CLIError)?.message ?? "\(error)"
-            output.note("cannot check for waiting releases: \(text)")
+            output.note("cannot check for waiting releases: \(error)")
         }
     }
 

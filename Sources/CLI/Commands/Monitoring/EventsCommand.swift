@@ -113,8 +113,8 @@ package struct EventsCommand: AsyncParsableCommand {
         }
         for item in past.value.items.reversed() where choice.keeps(item) {
             let json = Array(try JSON.encode(item))
-            try Self.show(json: json, name: "\(item.kind)/\(item.name)", output) {
-                TimelineText.line(item, usesColor: output.terminal.usesColor)
+            try output.stream(json: json, names: ["\(item.kind)/\(item.name)"]) {
+                output.terminal.print(TimelineText.line(item, usesColor: output.terminal.usesColor))
             }
         }
         return "\(past.value.index)"
@@ -134,19 +134,8 @@ package struct EventsCommand: AsyncParsableCommand {
     }
 
     private static func show(_ event: EventView, _ bytes: [UInt8], _ output: Output) throws {
-        try show(json: bytes, name: "\(event.kind)/\(event.name)", output) { line(event, output) }
-    }
-
-    /// - Parameter text: one line for a person.
-    private static func show(json: [UInt8], name: String, _ output: Output, text: () -> String) throws {
-        let terminal = output.terminal
-        switch output.format {
-        case .json: terminal.write(json + [UInt8(ascii: "\n")])
-        case .yaml: terminal.write(Array("---\n\(try JSONText.yaml(json))".utf8))
-        case .fields(let template): terminal.write(try template.filled(withJSON: json) + [UInt8(ascii: "\n")])
-        case .rows(let template): terminal.write(try template.filled(withJSON: json, now: terminal.now()))
-        case .name: terminal.print(name)
-        case .table, .wide: terminal.print(text())
+        try output.stream(json: bytes, names: ["\(event.kind)/\(event.name)"]) {
+            output.terminal.print(line(event, output))
         }
     }
 
@@ -202,7 +191,7 @@ package struct EventsCommand: AsyncParsableCommand {
         case .task(let task):
             "\(task.app) \(task.state)\(task.reason.map { ": \($0.message)" } ?? "")\(isWide ? " on \(task.node)" : "")"
         case .node(let node): node.state
-        case .cluster(let cluster): "\(cluster.members.count) \(cluster.members.count == 1 ? "member" : "members")"
+        case .cluster(let cluster): plural(cluster.members.count, "member")
         case .job(let job): "\(job.state.rawValue)\(JobText.progress(job).map { " \($0)" } ?? "")"
         case .cron(let cron): cron.paused ? "paused" : cron.schedule
         case .volume, .config, nil: nil

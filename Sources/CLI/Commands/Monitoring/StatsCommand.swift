@@ -100,15 +100,7 @@ private struct UsageReport {
     }
 
     func show(_ output: Output, _ screen: inout LiveTable) throws {
-        switch output.format {
-        case .json: output.terminal.write(json + [UInt8(ascii: "\n")])
-        case .yaml: output.terminal.write(Array("---\n\(try JSONText.yaml(json))".utf8))
-        case .fields(let template):
-            output.terminal.write(try template.filled(withJSON: json) + [UInt8(ascii: "\n")])
-        case .rows(let template):
-            output.terminal.write(try template.filled(withJSON: json, now: output.terminal.now()))
-        case .name: output.terminal.write(Array(names.map { "\($0)\n" }.joined().utf8))
-        case .table, .wide:
+        try output.stream(json: json, names: names) {
             var style = output.style
             style.width = output.terminal.windowSize()?.columns ?? style.width
             let lines = table.rendered(style).split(separator: "\n").map(String.init)

@@ -5,6 +5,7 @@ package import ArgumentParser
 internal import BaseText
 internal import CommandSupport
 package import Console
+internal import Deploys
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
@@ -110,10 +111,7 @@ package struct WhyCommand: AsyncParsableCommand {
         guard kind == "app" || kind == "task", name.contains(where: { $0 == "/" || $0 == "." }),
             let target = try? TaskTarget(try await KindName.meant([name], client).first ?? name)
         else { return (kind, name) }
-        let app: Answer<AppView>
-        do {
-            app = try await client.call(AppAPI.get, target.app)
-        } catch let error as CLIError where error.exit == .notFound {
+        guard let app = try await ifFound({ try await client.call(AppAPI.get, target.app) }) else {
             return ("app", target.app)
         }
         let services: [String] = app.value.services.map(\.name)

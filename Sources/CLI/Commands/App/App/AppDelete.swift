@@ -73,8 +73,7 @@ package struct AppDelete: AsyncParsableCommand {
         // An app that does not exist is an error before the question.
         let known = given.count > 1 || !yes && terminal.canAsk ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
-        let all = names.map { "`\($0)`" }.joined(separator: ", ")
-        try terminal.confirm("delete \(names.count == 1 ? "app" : "apps") \(all)", yes: yes)
+        try terminal.confirm("delete \(names.count == 1 ? "app" : "apps") \(EachOf.list(names))", yes: yes)
         for name in names { try await delete(name, client, output) }
         try known?.end()
         output.next(wait.isNotWaiting ? "ps \(names[0])" : "app ls", "volume ls")

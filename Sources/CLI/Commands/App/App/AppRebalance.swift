@@ -40,7 +40,7 @@ struct AppRebalance: AsyncParsableCommand {
         while !dryRun, !wait.isNotWaiting, left > 0 {
             if left < said {
                 said = left
-                output.terminal.note("\(left) \(left == 1 ? "task" : "tasks") to move")
+                output.terminal.note("\(plural(left, "task")) to move")
             }
             try await output.terminal.pause(
                 .milliseconds(300), until: end, timeout: "\(plural(left, "task has", "tasks have")) not moved yet",

@@ -70,7 +70,7 @@ package struct AppRollback: AsyncParsableCommand {
             let changes = newest.changes.map { ": \($0.map(Format.change).joined(separator: ", "))" } ?? ""
             output.note("rolling back to release \(number)\(changes); the replica count is unchanged")
         } catch {
-            output.note("cannot show what the rollback changes: \((error as? CLIError)?.message ?? "\(error)")")
+            output.note("cannot show what the rollback changes: \(error)")
         }
     }
 }

@@ -81,7 +81,7 @@ struct TemplateInfo: AsyncParsableCommand {
             ("services", view.services.joined(separator: ", ")), ("images", view.images.joined(separator: ", ")),
             ("repository", view.repository.map { "\($0.url), file \($0.path)" }),
         ]
-        for (label, text) in fields where text?.isEmpty == false { block.add(label, text?.printable) }
+        for (label, text) in fields { block.add(label, text?.printable) }
         let rows: [[Cell]] = view.variables.map { variable in
             let value: String? =
                 variable.generated ? "(generated)" : variable.required ? "(required)" : variable.default
@@ -90,7 +90,7 @@ struct TemplateInfo: AsyncParsableCommand {
                 separator: "; ")
             return [variable.name, value, variable.secret ? "yes" : nil, text].map { Cell($0?.printable) }
         }
-        if !rows.isEmpty { block.add("variables", Table(["NAME", "DEFAULT", "SECRET", "DESCRIPTION"], rows)) }
+        block.add("variables", Table(["NAME", "DEFAULT", "SECRET", "DESCRIPTION"], rows))
         return block
     }
 }

@@ -34,7 +34,7 @@ struct SupportBundle {
     mutating func miss(_ name: String, _ error: any Error) {
         let fault = error as? CLIError
         if fault?.exit == .connection || fault?.exit == .timeout { silence = fault }
-        gaps.append("\(name): \(fault?.message ?? "\(error)")")
+        gaps.append("\(name): \(error)")
     }
 
     /// All of it, with a list of what is not there.

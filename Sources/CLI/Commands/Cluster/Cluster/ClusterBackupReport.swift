@@ -34,11 +34,8 @@ struct ClusterBackupReport {
         let rows: [[Cell]] = view.backups.map { [Cell($0.id), Cell("\($0.at)"), Cell($0.kind.rawValue)] }
         block.add("Backups of the state", Table(["ID", "TIME", "KIND"], rows))
         let deleted: [DeletedApp] = view.deletedApps ?? []
-        if !deleted.isEmpty {
-            let apps: [[Cell]] = deleted.map { [Cell($0.name), Cell($0.namespace), Cell($0.backup), Cell("\($0.at)")] }
-            block.add(
-                "Deleted apps", Table(["APP", .namespace(deleted.map(\.namespace)), "LAST BACKUP", "TIME"], apps))
-        }
+        let apps: [[Cell]] = deleted.map { [Cell($0.name), Cell($0.namespace), Cell($0.backup), Cell("\($0.at)")] }
+        block.add("Deleted apps", Table(["APP", .namespace(deleted.map(\.namespace)), "LAST BACKUP", "TIME"], apps))
         try output.show(json: answer.body, names: view.backups.map(\.id)) { block.rendered($0) }
     }
 

@@ -22,8 +22,7 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
 
     func run() async throws {
         let (client, output) = try global.connect()
-        let reply = try await client.send(SnapshotAPI.create, timeout: .seconds(1800))
-        let answer: Answer<SnapshotView> = try client.decode(reply)
+        let answer = try await client.call(SnapshotAPI.create, timeout: .seconds(1800))
         let snapshot = answer.value
         try output.show(json: answer.body, names: [snapshot.name]) { _ in
             "snapshot `\(snapshot.name)` saved to \(snapshot.path) (\(Format.bytes(snapshot.bytes)), Raft index "

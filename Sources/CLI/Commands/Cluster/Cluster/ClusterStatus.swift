@@ -58,8 +58,8 @@ struct ClusterStatus: AsyncParsableCommand {
         if cluster.encryption == "wireguard" { block.add("traffic", "encrypted between nodes with WireGuard", .good) }
         if let stage = cluster.encryptionStage { block.add("traffic", EncryptionWait.text(ofStage: stage), .busy) }
         if let failure = cluster.encryptionFailure { block.add("traffic", "not encrypted: \(failure.message)", .bad) }
-        if let domain = cluster.domain { block.add("domain", domain) }
-        if let url = cluster.uiUrl { block.add("web UI", url) }
+        block.add("domain", cluster.domain)
+        block.add("web UI", cluster.uiUrl)
         block.add("DNS records for your provider", DNSRecordText.table(cluster.dnsRecords ?? []))
         block.add(
             "this node",

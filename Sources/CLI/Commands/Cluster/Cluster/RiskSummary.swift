@@ -12,9 +12,7 @@ struct RiskSummary {
     /// The nodes of --node.
     let dying: String?
 
-    static func time(_ seconds: Int64) -> String {
-        Format.age(Timestamp(milliseconds: 0), now: Timestamp(milliseconds: seconds * 1_000)) ?? ""
-    }
+    static func time(_ seconds: Int64) -> String { Format.duration(seconds: max(0, seconds)) }
 
     var warnings: String {
         (report.warnings ?? []).map { "warning: \($0.message.printable)\n  \($0.hint.printable)\n" }.joined()

@@ -41,11 +41,11 @@ package struct NodeInfo: AsyncParsableCommand {
         block.add("id", node.id.raw)
         block.add("state", node.stateCell.text, node.stateCell.paint)
         block.add("role", node.leader ? "\(node.role), leader" : node.role)
-        if let platform = node.platform { block.add("platform", platform) }
+        block.add("platform", node.platform)
         block.add("address", node.address)
         for address in node.publicAddresses ?? [] { block.add("public address", address) }
         for address in node.privateAddresses ?? [] { block.add("private address", address) }
-        if let peers = node.privatePeers { block.add("private network to", peers.joined(separator: ", ")) }
+        block.add("private network to", node.privatePeers?.joined(separator: ", "))
         if let mtu = node.mtu { block.add("mtu", mtu) }
         block.add("subnet", node.subnet.description)
         if let encryption = node.encryption {

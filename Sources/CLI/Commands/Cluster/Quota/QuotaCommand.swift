@@ -35,7 +35,7 @@ enum QuotaText {
         let (used, limits) = (quota.used, quota.limits)
         func count(_ used: Int, _ limit: Int?) -> Cell { cell(Int64(used), limit.map(Int64.init)) { "\($0)" } }
         return [
-            cell(Int64(used.cpuMillis), limits?.cpuMillis.map(Int64.init), cores),
+            cell(Int64(used.cpuMillis), limits?.cpuMillis.map(Int64.init)) { Format.cpu(millis: Int($0)) },
             cell(used.memoryBytes, limits?.memoryBytes, Format.bytes), count(used.apps, limits?.apps),
             count(used.tasks, limits?.tasks), count(used.volumes, limits?.volumes),
         ]
@@ -74,7 +74,4 @@ enum QuotaText {
         Cell("\(text(used))/\(limit.map(text) ?? "-")", limit.map { used > $0 } == true ? .bad : .plain)
     }
 
-    static func cores(_ millis: Int64) -> String {
-        millis % 1000 == 0 ? "\(millis / 1000)" : "\(Double(millis) / 1000)"
-    }
 }

@@ -29,7 +29,7 @@ struct QuotaInfo: AsyncParsableCommand {
             services.map { service in
                 [
                     Cell(service.app), Cell(service.service), Cell("\(service.tasks)"),
-                    Cell(service.cpuMillis.map { QuotaText.cores(Int64($0)) }),
+                    Cell(service.cpuMillis.map { Format.cpu(millis: $0) }),
                     Cell(service.memoryBytes.map(Format.bytes)),
                 ]
             })

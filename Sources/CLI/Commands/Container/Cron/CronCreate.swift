@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import Model
 internal import Parse
 
@@ -66,7 +67,7 @@ struct CronCreate: AsyncParsableCommand {
             schedule: schedule, zone: zone, overlap: overlap,
             windowMilliseconds: try window.map { try DurationParser.milliseconds($0, flag: "--window") },
             spec: try options.spec(spec))
-        if !replace, try await Self.isThere(name, client) {
+        if !replace, try await ifFound({ try await client.send(CronAPI.get, name) }) != nil {
             throw CLIError(
                 .conflict, "schedule `\(name)` already exists",
                 hint: "add --replace to overwrite it, or run `hivemind cron info \(name)\(scope.flag)` to see it")
@@ -88,12 +89,4 @@ struct CronCreate: AsyncParsableCommand {
         output.next("cron trigger \(name)", "cron info \(name)")
     }
 
-    private static func isThere(_ name: String, _ client: Client) async throws -> Bool {
-        do {
-            _ = try await client.send(CronAPI.get, name)
-            return true
-        } catch let error as CLIError where error.exit == .notFound {
-            return false
-        }
-    }
 }

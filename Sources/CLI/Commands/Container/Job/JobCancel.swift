@@ -25,8 +25,7 @@ struct JobCancel: AsyncParsableCommand {
         let names = try jobs.required("job")
         let output = try global.result(scope)
         try await EachOf.run(names) { name in
-            let reply = try await global.client(scope).send(JobAPI.cancel, name)
-            let view: Answer<JobView> = try global.client().decode(reply)
+            let view = try await global.client(scope).call(JobAPI.cancel, name)
             try output.show(json: view.body, names: [view.value.id]) { _ in
                 "job `\(view.value.id)` is \(view.value.state.rawValue)\n"
             }

@@ -17,8 +17,7 @@ struct NotifyTest: AsyncParsableCommand {
     func run() async throws {
         let name = try target.required("target")
         let output = try global.result()
-        let reply = try await global.client().send(NotifyAPI.test, name)
-        let answer: Answer<NotifyTestView> = try global.client().decode(reply)
+        let answer = try await global.client().call(NotifyAPI.test, name)
         try output.show(json: answer.body, names: [name]) { _ in
             let said = answer.value.answer ?? "status \(answer.value.status)"
             return "`\(name)` at \(answer.value.host) accepted the test message: \(said) after "

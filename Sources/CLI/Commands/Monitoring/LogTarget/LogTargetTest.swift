@@ -17,8 +17,7 @@ struct LogTargetTest: AsyncParsableCommand {
     func run() async throws {
         let name = try target.required("log target")
         let output = try global.result()
-        let reply = try await global.client().send(LogTargetAPI.test, name)
-        let answer: Answer<NodesList<LogTargetTrial>> = try global.client().decode(reply)
+        let answer = try await global.client().call(LogTargetAPI.test, name)
         let trials = answer.value.items, silent = answer.value.silent ?? []
         try output.show(json: answer.body, names: trials.map(\.node)) {
             Table(

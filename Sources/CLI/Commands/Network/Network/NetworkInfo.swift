@@ -34,7 +34,6 @@ struct NetworkInfo: AsyncParsableCommand {
         block.add("subnet", network.subnet.description)
         block.add("used", network.used)
         block.add("encryption", network.encryption)
-        guard !network.nodes.isEmpty else { return block }
         block.add(
             "nodes",
             Table(

@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import FeatureAPI
 internal import Model
 
@@ -73,11 +74,8 @@ struct DatabaseDelete: AsyncParsableCommand {
 
     private static func delete(_ volumes: [String], _ client: Client) async throws {
         for volume in volumes {
-            do { _ = try await client.send(VolumeAPI.delete, volume) } catch let error as CLIError
-                where error.exit == .notFound
-            {
-                // The operator was faster.
-            }
+            // The operator may have been faster.
+            _ = try await ifFound { try await client.send(VolumeAPI.delete, volume) }
         }
     }
 }

@@ -72,9 +72,7 @@ package struct BuildCommand: AsyncParsableCommand {
             build.contexts[pair[0]] = pair[1]
         }
         let images = try await build.run(owner.client(global), output.terminal)
-        try output.show(json: images.body, names: images.value.items.map(\.name)) {
-            ImageList.table(images.value.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
-        }
+        try ImageList.show(images, output)
         output.next("app deploy NAME --image \(image)\(owner.namespace.map { ObjectKey.flag(namespace: $0) } ?? "")")
     }
 

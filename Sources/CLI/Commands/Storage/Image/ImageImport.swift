@@ -107,9 +107,7 @@ struct ImageImport: AsyncParsableCommand {
         }
         progress.clear()
         let images: Answer<ItemList<ImageSummary>> = try client.decode(reply)
-        try output.show(json: images.body, names: images.value.items.map(\.name)) {
-            ImageList.table(images.value.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
-        }
+        try ImageList.show(images, output)
         output.next("app deploy NAME --image \(images.value.items.first?.name ?? "IMAGE")")
     }
 }

@@ -27,10 +27,13 @@ package struct ImageList: WatchableVerb {
             images.value.items = use.images(images.value.items)
             images.body = Array(try JSON.encode(images.value))
         }
-        try output.show(json: images.body, names: images.value.items.map(\.name)) {
-            Self.table(images.value.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
-        }
+        try Self.show(images, output)
         if images.value.items.isEmpty { output.next(use == nil ? "image pull IMAGE" : "up") }
+    }
+
+    static func show(_ images: Answer<ItemList<ImageSummary>>, _ output: Output) throws {
+        let shown: Table = table(images.value.items, now: output.terminal.now(), isWide: output.format == .wide)
+        try output.show(images, name: \.name, as: shown)
     }
 
     package static func table(_ images: [ImageSummary], now: Timestamp, isWide: Bool) -> Table {

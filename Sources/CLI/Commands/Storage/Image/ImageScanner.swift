@@ -115,7 +115,7 @@ private func show(_ answer: Answer<ScannerSettings>, _ output: Output) throws {
     var block: Block = Block()
     block.add("image", settings.image)
     block.add("database", settings.database ?? "Trivy's public repositories")
-    if let repository = settings.javaDatabase { block.add("java database", repository) }
+    block.add("java database", settings.javaDatabase)
     block.add("max database age", settings.maxDatabaseAge)
     block.add("every", settings.every ?? "off")
     block.add("alert on", settings.alertOn?.rawValue)

@@ -64,7 +64,7 @@ struct ModelPrune: AsyncParsableCommand {
         }
         let answer = Array(try JSON.encode(ItemList(items: removed, index: found.value.index)))
         try output.show(json: answer, names: removed.map(\.name)) { _ in
-            "removed \(removed.count) model\(removed.count == 1 ? "" : "s")\n"
+            "removed \(plural(removed.count, "model"))\n"
         }
     }
 

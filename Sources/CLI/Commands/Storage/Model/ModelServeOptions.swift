@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import Compose
 internal import Console
+internal import Deploys
 internal import Model
 internal import Projects
 
@@ -51,10 +52,7 @@ struct ModelServeApp: Sendable {
     }
 
     static func find(_ name: String, _ client: Client) async throws -> ModelServeApp {
-        let answer: Answer<AppView>
-        do { answer = try await client.call(AppAPI.get, name) } catch let error as CLIError
-            where error.exit == .notFound
-        {
+        guard let answer = try await ifFound({ try await client.call(AppAPI.get, name) }) else {
             throw CLIError(
                 .notFound, "no served model `\(name)`",
                 hint: "run `hivemind model status` to list served models, or `hivemind model ls` to list installed "

@@ -34,8 +34,7 @@ struct VolumeCreate: AsyncParsableCommand {
         }
         let (client, output) = try global.connect(scope)
         try await EachOf.run(names) { name in
-            let reply = try await client.send(VolumeAPI.put, name)
-            let view: Answer<VolumeView> = try client.decode(reply)
+            let view = try await client.call(VolumeAPI.put, name)
             try output.show(json: view.body, names: [name]) { _ in
                 view.status == 201 ? "volume `\(name)` created\n" : "volume `\(name)` already exists\n"
             }

@@ -48,10 +48,7 @@ package struct VolumeMove: AsyncParsableCommand {
             // Sizes are measured first, which takes a while where there are many files.
             view = try await client.call(VolumeAPI.move, name, body: VolumeMoveRequest(to: to), timeout: .seconds(120))
             let others = view.value.volumes.filter { $0 != name }
-            if !others.isEmpty {
-                let names = others.map { "`\($0)`" }.joined(separator: ", ")
-                output.note("also moving \(names), which the same tasks use")
-            }
+            if !others.isEmpty { output.note("also moving \(EachOf.list(others)), which the same tasks use") }
         } else if cancel {
             view = try await client.call(VolumeAPI.cancelMove, name)
         } else {

@@ -3,6 +3,7 @@ internal import APIClient
 internal import APIModel
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import Model
 
 /// In a project's directory, a volume can be named as in the Compose file.
@@ -19,8 +20,6 @@ enum VolumeName {
 
     /// Nil if there is no such volume.
     static func view(_ name: String, _ client: Client) async throws -> Answer<VolumeView>? {
-        do { return try await client.call(VolumeAPI.get, name) } catch let error as CLIError
-            where error.exit == .notFound
-        { return nil }
+        try await ifFound { try await client.call(VolumeAPI.get, name) }
     }
 }

@@ -3,6 +3,7 @@ internal import APIClient
 internal import APIModel
 internal import CommandSupport
 internal import Console
+internal import Deploys
 internal import Model
 
 /// Finds the apps that use a volume, and waits for them after the daemon has stopped them for a copy.
@@ -23,13 +24,8 @@ struct VolumePause: Sendable {
         if let lost = view.value.lost { throw CLIError(.conflict, lost.message, hint: lost.hint) }
         var running: [ServiceLife.Part] = []
         for app in view.value.usedBy {
-            let answer: Answer<AppView>
-            do { answer = try await client.call(AppAPI.get, app) } catch let error as CLIError
-                where error.exit == .notFound
-            {
-                // The app of a `run --rm` that has just ended can go at any moment.
-                continue
-            }
+            // The app of a `run --rm` that has just ended can go at any moment.
+            guard let answer = try await ifFound({ try await client.call(AppAPI.get, app) }) else { continue }
             // The daemon rejects this too, but only after the database has been stopped for nothing.
             if overwrites,
                 answer.value.services.contains(where: { $0.spec.operatorName != nil && isMounted(by: $0.spec) })
@@ -70,7 +66,7 @@ struct VolumePause: Sendable {
         do { result = .success(try await terminal.untilInterrupted(work)) } catch { result = .failure(error) }
         for user in users {
             do { try await awaitRestart(of: user) } catch {
-                let why = (error as? CLIError)?.message ?? "\(error)"
+                let why: String = "\(error)"
                 terminal.note(
                     "warning: `\(user.text)` has not restarted yet: \(why.printable); see `hivemind why app "
                         + "\(user.app)\(client.namespaceFlag)`")

@@ -120,6 +120,19 @@ package struct Output: Sendable {
         try show(json: list.body, names: list.value.items.compactMap(name)) { table().rendered($0) }
     }
 
+    /// Shows one result of a stream. JSON takes one line, and YAML one document.
+    /// - Parameter forPeople: prints it in the formats `table` and `wide`.
+    package func stream(json: [UInt8], names: [String], forPeople: () -> Void) throws {
+        switch format {
+        case .json: terminal.write(json + [UInt8(ascii: "\n")])
+        case .yaml: terminal.write(Array("---\n\(try JSONText.yaml(json))".utf8))
+        case .fields(let template): terminal.write(try template.filled(withJSON: json) + [UInt8(ascii: "\n")])
+        case .rows(let template): terminal.write(try template.filled(withJSON: json, now: terminal.now()))
+        case .name: terminal.write(Array(names.map { "\($0)\n" }.joined().utf8))
+        case .table, .wide: forPeople()
+        }
+    }
+
     /// Line ends are white space in JSON: none stands in a text.
     private static func line(_ json: [UInt8]) -> [UInt8] {
         var line = json.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }

@@ -202,7 +202,7 @@ struct ImportDocker: AsyncParsableCommand {
                 try await move.goBack()
                 failure.message += "\nthe switch was undone: Docker runs `\(move.project)`"
             } catch {
-                failure.message += "\ncannot undo the switch: \((error as? CLIError)?.message ?? "\(error)")"
+                failure.message += "\ncannot undo the switch: \(error)"
                 failure.hint = "when both sides are reachable, run the same command again, or `\(again) --back`"
             }
             throw failure
