@@ -38,11 +38,7 @@ package struct TopCommand: AsyncParsableCommand {
         let chosen = try ProcessColumn.parse(columns)
         let client = global.client(scope)
         let task = try await TaskTarget.named(target).one(client, output.terminal)
-        try show(try await processes(of: task, client), chosen, output)
-    }
-
-    private func processes(of task: TaskView, _ client: Client) async throws -> Answer<ItemList<TaskProcess>> {
-        try await client.call(TaskAPI.processes, task.id.raw)
+        try show(try await client.call(TaskAPI.processes, task.id.raw), chosen, output)
     }
 
     private func show(
@@ -87,7 +83,7 @@ package struct TopCommand: AsyncParsableCommand {
         var last: Answer<ItemList<TaskProcess>>?
         for task in tasks {
             let answer: Answer<ItemList<TaskProcess>>
-            do { answer = try await processes(of: task, client) } catch let error as CLIError
+            do { answer = try await client.call(TaskAPI.processes, task.id.raw) } catch let error as CLIError
                 where tasks.count > 1 && [.notFound, .conflict].contains(error.exit)
             {
                 // It has ended meanwhile, and the others go on.

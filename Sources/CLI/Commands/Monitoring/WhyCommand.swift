@@ -63,8 +63,7 @@ package struct WhyCommand: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let (kind, name) = try await Self.subject(given, self.name ?? self.kind, client)
         let (view, json): (WhyView, [UInt8]) = try await ask(kind, name, client)
-        let flag: String = scope.namespace.map { " --namespace \($0)" } ?? ""
-        try output.show(json: json, names: [view.name]) { WhyText.rendered(view, $0, namespaceFlag: flag) }
+        try output.show(json: json, names: [view.name]) { WhyText.rendered(view, $0, namespaceFlag: scope.flag) }
     }
 
     private func ask(_ kind: String, _ name: String, _ client: Client) async throws -> (WhyView, [UInt8]) {

@@ -96,7 +96,7 @@ struct AppAutoscale: AsyncParsableCommand {
                 ["SERVICE", "REPLICAS", "MIN", "MAX", "CPU", "MEMORY", "REQUESTS", "COMMAND", "SLEEPS AFTER"],
                 rules.value.items.map { rule in
                     [
-                        Cell(rule.service), Cell("\(rule.replicas)"), Cell("\(rule.min)"), Cell("\(rule.max)"),
+                        Cell(rule.service), Cell(rule.replicas), Cell(rule.min), Cell(rule.max),
                         Cell(rule.cpuPercent.map { "\($0) %" }), Cell(rule.memoryPercent.map { "\($0) %" }),
                         Cell(rule.requestsPerSecond.map { "\($0)/s" }), Cell(Self.command(of: rule)),
                         Cell(rule.idleMilliseconds.map { DurationText.text(milliseconds: $0) }),

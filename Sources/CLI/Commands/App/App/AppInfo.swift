@@ -22,21 +22,19 @@ package struct AppInfo: WatchableVerb {
     package func show() async throws {
         let words = try apps.required("app")
         let output = try global.result(scope)
-        try await EachOf.show(words, output) { try await show($0, output) }
-    }
-
-    private func show(_ word: String, _ output: Output) async throws {
-        let client = global.client(scope)
-        let name = try await KindName.meant([word], client).first ?? word
-        let view = try await client.call(AppAPI.get, name, query: read.query)
-        var tasks: [TaskView] = []
-        if !output.format.isForPrograms {
-            let answer = try await client.call(TaskAPI.list, query: [("app", name)])
-            tasks = answer.value.items.filter { $0.namespace == view.value.namespace }
+        try await EachOf.show(words, output) { word in
+            let client = global.client(scope)
+            let name = try await KindName.meant([word], client).first ?? word
+            let view = try await client.call(AppAPI.get, name, query: read.query)
+            var tasks: [TaskView] = []
+            if !output.format.isForPrograms {
+                let answer = try await client.call(TaskAPI.list, query: [("app", name)])
+                tasks = answer.value.items.filter { $0.namespace == view.value.namespace }
+            }
+            try output.show(json: view.body, names: [view.value.name]) {
+                AppText.info(view.value, tasks: tasks, now: output.terminal.now()).rendered($0)
+            }
+            output.next("app logs \(name)", "app scale \(name) N", afterReading: true)
         }
-        try output.show(json: view.body, names: [view.value.name]) {
-            AppText.info(view.value, tasks: tasks, now: output.terminal.now()).rendered($0)
-        }
-        output.next("app logs \(name)", "app scale \(name) N", afterReading: true)
     }
 }

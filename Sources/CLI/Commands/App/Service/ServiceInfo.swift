@@ -22,20 +22,18 @@ struct ServiceInfo: AsyncParsableCommand {
     func run() async throws {
         let names = try services.required("service")
         let output = try global.result(scope)
-        try await EachOf.show(names, output) { try await show($0, output) }
-    }
-
-    private func show(_ name: String, _ output: Output) async throws {
-        let client = global.client(scope)
-        let view = try await client.call(ServiceAPI.get, name, query: [("app", app)] + read.query)
-        var tasks: [TaskView] = []
-        if !output.format.isForPrograms {
-            let answer = try await client.call(TaskAPI.list, query: [("app", view.value.app)])
-            tasks = answer.value.items.filter { $0.service == name && $0.namespace == view.value.namespace }
+        try await EachOf.show(names, output) { name in
+            let client = global.client(scope)
+            let view = try await client.call(ServiceAPI.get, name, query: [("app", app)] + read.query)
+            var tasks: [TaskView] = []
+            if !output.format.isForPrograms {
+                let answer = try await client.call(TaskAPI.list, query: [("app", view.value.app)])
+                tasks = answer.value.items.filter { $0.service == name && $0.namespace == view.value.namespace }
+            }
+            try output.show(json: view.body, names: [name]) {
+                AppText.info(view.value, tasks: tasks, now: output.terminal.now()).rendered($0)
+            }
+            output.next("app logs \(view.value.app) --service \(name)", afterReading: true)
         }
-        try output.show(json: view.body, names: [name]) {
-            AppText.info(view.value, tasks: tasks, now: output.terminal.now()).rendered($0)
-        }
-        output.next("app logs \(view.value.app) --service \(name)", afterReading: true)
     }
 }

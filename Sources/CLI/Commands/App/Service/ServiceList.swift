@@ -34,7 +34,10 @@ struct ServiceList: WatchableVerb {
             return try output.show(answer, name: \.name, as: ExternalServiceText.table(items, now: now))
         }
         let services = try await client.call(ServiceAPI.list, query: [("app", app)] + read.query)
-        let outside = app == nil && !output.format.isForPrograms ? try await externals(client) : []
+        var outside: [ExternalServiceView] = []
+        if app == nil, !output.format.isForPrograms {
+            outside = try await client.call(ExternalServiceAPI.list, query: read.query).value.items
+        }
         try output.show(json: services.body, names: services.value.items.map(\.name)) { style in
             let own = AppText.services(services.value.items).rendered(style)
             return outside.isEmpty ? own : "\(own)\n\(ExternalServiceText.table(outside, now: now).rendered(style))"
@@ -44,7 +47,4 @@ struct ServiceList: WatchableVerb {
         }
     }
 
-    private func externals(_ client: Client) async throws -> [ExternalServiceView] {
-        try await client.call(ExternalServiceAPI.list, query: read.query).value.items
-    }
 }

@@ -54,10 +54,7 @@ struct AdminBundle: AsyncParsableCommand {
     }
 
     private static func ask(_ client: Client, into bundle: inout SupportBundle) async {
-        await bundle.add("status.json") {
-            let answer = try await client.call(SystemAPI.status)
-            return answer.value
-        }
+        await bundle.add("status.json") { try await client.call(SystemAPI.status).value }
         await bundle.add("version.json") {
             let answer = try await client.call(SystemAPI.version)
             return ["program": BuildInfo.version, "daemon": answer.value.version, "api": answer.value.api]
@@ -69,17 +66,10 @@ struct AdminBundle: AsyncParsableCommand {
             for index in nodes.indices { nodes[index].labels = nodes[index].labels.mapValues { _ in "" } }
             return nodes
         }
-        await bundle.add("apps.json") {
-            let answer = try await client.call(AppAPI.list)
-            return answer.value.items.map { BundledApp($0) }
-        }
+        await bundle.add("apps.json") { try await client.call(AppAPI.list).value.items.map { BundledApp($0) } }
         await bundle.add("timeline.json") {
-            let answer = try await client.call(EventAPI.timeline, query: [("limit", Self.happeningsMax)])
-            return answer.value.items
+            try await client.call(EventAPI.timeline, query: [("limit", Self.happeningsMax)]).value.items
         }
-        await bundle.add("alerts.json") {
-            let answer = try await client.call(AlertAPI.list, query: [("all", "true")])
-            return answer.value.items
-        }
+        await bundle.add("alerts.json") { try await client.call(AlertAPI.list, query: [("all", "true")]).value.items }
     }
 }

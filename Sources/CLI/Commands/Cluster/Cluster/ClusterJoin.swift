@@ -47,12 +47,8 @@ struct ClusterJoin: AsyncParsableCommand {
         }
     }
 
-    private func look(_ token: String, _ output: Output, _ client: Client) async throws {
-        let answer = try await client.call(
-            ClusterAPI.checkJoin,
-            body: ClusterJoinRequest(
-                token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
-                apiPort: address.apiPort, encrypt: encryption.encrypt))
+    private func look(_ request: ClusterJoinRequest, _ output: Output, _ client: Client) async throws {
+        let answer = try await client.call(ClusterAPI.checkJoin, body: request)
         let view = answer.value
         try output.show(json: answer.body, names: view.findings.map(\.check.rawValue)) { style in
             guard !view.ready else {
@@ -78,12 +74,11 @@ struct ClusterJoin: AsyncParsableCommand {
         let client = global.localClient()
         let given: String = try self.token ?? output.terminal.secret("token", from: tokenFile ?? "-")
         let token: String = try await discovery.token(given, client, output)
-        if check { return try await look(token, output, client) }
-        let joined = try await client.call(
-            ClusterAPI.join,
-            body: ClusterJoinRequest(
-                token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
-                apiPort: address.apiPort, encrypt: encryption.encrypt))
+        let request = ClusterJoinRequest(
+            token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
+            apiPort: address.apiPort, encrypt: encryption.encrypt)
+        if check { return try await look(request, output, client) }
+        let joined = try await client.call(ClusterAPI.join, body: request)
         try await Membership.wait(client) { $0.id == joined.value.id && $0.isReady }
         try output.show(json: joined.body, names: [joined.value.node]) { _ in
             "node `\(joined.value.node)` joined cluster \(joined.value.id)\n"

@@ -17,10 +17,8 @@ struct AlertRuleList: WatchableVerb {
     func show() async throws {
         let output = try global.result()
         let rules = try await global.client().call(AlertAPI.listRules, query: read.query)
-        let items = rules.value.items
-        var rows: [[Cell]] = []
-        for rule in items {
-            rows.append([Cell(rule.name), Cell(rule.enabled ? "on" : "off"), Cell(rule.meaning)])
+        let rows: [[Cell]] = rules.value.items.map {
+            [Cell($0.name), Cell($0.enabled ? "on" : "off"), Cell($0.meaning)]
         }
         try output.show(rules, name: \.name, as: Table(["RULE", "STATE", "THERE IS AN ALERT WHEN"], rows))
     }

@@ -18,13 +18,11 @@ struct NetworkInfo: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let names = try networks.required("network")
-        try await EachOf.show(names, output) { try await show($0, output) }
-    }
-
-    private func show(_ name: String, _ output: Output) async throws {
-        let view = try await global.client().call(NetworkAPI.get, name, query: read.query)
-        try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value).rendered($0) }
-        output.next("network ipam check", "network doctor", afterReading: true)
+        try await EachOf.show(names, output) { name in
+            let view = try await global.client().call(NetworkAPI.get, name, query: read.query)
+            try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value).rendered($0) }
+            output.next("network ipam check", "network doctor", afterReading: true)
+        }
     }
 
     private static func block(_ network: NetworkView) -> Block {

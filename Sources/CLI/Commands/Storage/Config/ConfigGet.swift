@@ -24,13 +24,11 @@ struct ConfigGet: AsyncParsableCommand {
     func run() async throws {
         let names = try configs.required("config")
         let output = try global.result(scope)
-        try await EachOf.run(names) { try await show($0, output) }
-    }
-
-    private func show(_ name: String, _ output: Output) async throws {
-        let view = try await global.client(scope).call(ConfigAPI.get, name, query: read.query)
-        // On a terminal the shell's prompt needs a line of its own; a pipe gets the data as it is.
-        let end = output.terminal.isOutputTTY && !view.value.data.hasSuffix("\n") ? "\n" : ""
-        try output.show(json: view.body, names: [name]) { _ in view.value.data + end }
+        try await EachOf.run(names) { name in
+            let view = try await global.client(scope).call(ConfigAPI.get, name, query: read.query)
+            // On a terminal the shell's prompt needs a line of its own; a pipe gets the data as it is.
+            let end = output.terminal.isOutputTTY && !view.value.data.hasSuffix("\n") ? "\n" : ""
+            try output.show(json: view.body, names: [name]) { _ in view.value.data + end }
+        }
     }
 }

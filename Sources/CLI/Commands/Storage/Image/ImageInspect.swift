@@ -22,13 +22,11 @@ struct ImageInspect: AsyncParsableCommand {
     func run() async throws {
         let names = try images.required("image")
         let output = try global.result()
-        try await EachOf.show(names, output) { try await show($0, output) }
-    }
-
-    private func show(_ name: String, _ output: Output) async throws {
-        let image = try await owner.client(global).call(ImageAPI.details, query: [("name", name)])
-        try output.show(json: image.body, names: [image.value.name]) {
-            Self.block(image.value, now: output.terminal.now()).rendered($0)
+        try await EachOf.show(names, output) { name in
+            let image = try await owner.client(global).call(ImageAPI.details, query: [("name", name)])
+            try output.show(json: image.body, names: [image.value.name]) {
+                Self.block(image.value, now: output.terminal.now()).rendered($0)
+            }
         }
     }
 

@@ -19,35 +19,33 @@ struct SecretInfo: AsyncParsableCommand {
     func run() async throws {
         let names = try secrets.required("secret")
         let output = try global.result(scope)
-        try await EachOf.show(names, output) { try await show($0, output) }
-    }
-
-    private func show(_ name: String, _ output: Output) async throws {
-        let view = try await global.client(scope).call(SecretAPI.get, name, query: read.query)
-        let now = output.terminal.now()
-        var block = Block()
-        block.add("secret", view.value.name)
-        block.add("namespace", view.value.namespace)
-        block.add("used by", view.value.usedBy.isEmpty ? "no app" : view.value.usedBy.joined(separator: ", "))
-        if let source: SecretSourceView = view.value.source {
-            block.add("source", "\(source.kind) \(source.url)")
-            block.add("field", source.field)
-            block.add("refresh", "every \(source.refresh)")
-            block.add("failing since", source.failingSince?.description)
-            block.add("error", source.error)
+        try await EachOf.show(names, output) { name in
+            let view = try await global.client(scope).call(SecretAPI.get, name, query: read.query)
+            let now = output.terminal.now()
+            var block = Block()
+            block.add("secret", view.value.name)
+            block.add("namespace", view.value.namespace)
+            block.add("used by", view.value.usedBy.isEmpty ? "no app" : view.value.usedBy.joined(separator: ", "))
+            if let source: SecretSourceView = view.value.source {
+                block.add("source", "\(source.kind) \(source.url)")
+                block.add("field", source.field)
+                block.add("refresh", "every \(source.refresh)")
+                block.add("failing since", source.failingSince?.description)
+                block.add("error", source.error)
+            }
+            block.add(
+                "versions",
+                Table(
+                    ["VERSION", "AGE", "USED BY"],
+                    view.value.versions.map { version in
+                        [
+                            Cell(version.version), Cell(Format.age(version.createdAt, now: now)),
+                            Cell(version.usedBy.joined(separator: ", ")),
+                        ]
+                    }))
+            try output.show(json: view.body, names: [name]) { block.rendered($0) }
+            VersionNote.show(output)
+            output.next("secret set \(name)", afterReading: true)
         }
-        block.add(
-            "versions",
-            Table(
-                ["VERSION", "AGE", "USED BY"],
-                view.value.versions.map { version in
-                    [
-                        Cell(version.version), Cell(Format.age(version.createdAt, now: now)),
-                        Cell(version.usedBy.joined(separator: ", ")),
-                    ]
-                }))
-        try output.show(json: view.body, names: [name]) { block.rendered($0) }
-        VersionNote.show(output)
-        output.next("secret set \(name)", afterReading: true)
     }
 }

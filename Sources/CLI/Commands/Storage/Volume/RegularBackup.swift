@@ -208,7 +208,7 @@ struct RegularBackup: ParsableArguments {
         table.rows = view.files.map {
             [
                 Cell("\($0.at)"), Cell($0.bytes > 0 ? Format.bytes($0.bytes) : "-"),
-                Cell($0.node.isEmpty ? "-" : $0.node), Cell($0.path),
+                Cell($0.node), Cell($0.path),
             ]
         }
         try output.show(json: answer.body, names: view.files.map(\.path)) { style in

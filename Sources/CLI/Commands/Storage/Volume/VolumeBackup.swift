@@ -78,7 +78,7 @@ struct VolumeBackup: AsyncParsableCommand {
         let client: Client = global.client(scope).withoutVersionCheck
         let name = try await VolumeName.resolve(given, client, output.terminal)
         if let deleteData { return try await delete(deleteData, of: name, client, output) }
-        if test { return try await prove(name, output) }
+        if test { return try await prove(name, client, output) }
         if let request = try regular.request(bucket, freeze: freeze) {
             if case .once(let order) = request {
                 guard self.file == nil, !force else {
@@ -131,7 +131,7 @@ struct VolumeBackup: AsyncParsableCommand {
         }
     }
 
-    private func prove(_ name: String, _ output: Output) async throws {
+    private func prove(_ name: String, _ client: Client, _ output: Output) async throws {
         guard regular.isEmpty, !stop, !force, freeze == nil else {
             throw CLIError.usage(
                 "--test does not create a backup; it accepts only a backup's name and the bucket options",
@@ -139,8 +139,7 @@ struct VolumeBackup: AsyncParsableCommand {
         }
         let from = file ?? VolumeRestoreRequest.latest
         let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)
-        try await BackupNow(volume: name, client: global.client(scope).withoutVersionCheck, output: output)
-            .test(request)
+        try await BackupNow(volume: name, client: client, output: output).test(request)
     }
 
     private func delete(_ id: String, of name: String, _ client: Client, _ output: Output) async throws {

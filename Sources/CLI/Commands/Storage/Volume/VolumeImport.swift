@@ -98,12 +98,7 @@ struct VolumeImport: AsyncParsableCommand {
                 hint: "remove --node, or move the volume first: hivemind volume move \(home.name) --to "
                     + "\(node.printable)\(scope.flag)")
         }
-        let users = try await pause.look(toOverwrite: true).running
-        if !stop, let app = users.first?.text {
-            throw CLIError(
-                .conflict, "volume `\(home.name)` is in use by running app `\(app)`",
-                hint: "add --stop to stop the app and start it again afterwards")
-        }
+        let users = try await pause.usersToStop()
         if home.usedBytes ?? 1 > 0 {
             try pause.terminal.confirm("replace all files of volume `\(home.name)`", yes: yes)
         }

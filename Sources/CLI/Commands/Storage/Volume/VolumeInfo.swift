@@ -22,40 +22,38 @@ package struct VolumeInfo: AsyncParsableCommand {
     package func run() async throws {
         let names = try volumes.required("volume")
         let output = try global.result(scope)
-        try await EachOf.show(names, output) { try await show($0, output) }
-    }
-
-    private func show(_ name: String, _ output: Output) async throws {
-        let client = global.client(scope)
-        let name = try await VolumeName.resolve(name, client, output.terminal)
-        let view = try await client.call(VolumeAPI.get, name, query: read.query)
-        let volume = view.value
-        let users = try await VolumeUsers.names(of: [volume], client)[0]
-        var block = Block()
-        block.add("volume", volume.name)
-        block.add("namespace", volume.namespace)
-        block.add("driver", volume.driver)
-        block.add("node", volume.node)
-        block.add("lost", volume.oldCopyOf == nil ? volume.lost?.message : nil)
-        block.add("hint", volume.oldCopyOf == nil ? volume.lost?.hint : nil)
-        block.add("data ID", volume.dataId?.raw)
-        block.add("old copy of", volume.oldCopyOf)
-        volume.standby?.describe(in: &block)
-        block.add("path", volume.path)
-        block.add("limit", volume.sizeBytes > 0 ? Format.bytes(volume.sizeBytes) : "none")
-        block.add("used", volume.usedBytes.map { Format.bytes($0) })
-        block.add("used by", users.isEmpty ? "no app" : users.joined(separator: ", "))
-        block.add(
-            "restore test",
-            volume.proof.map { proof in
-                let age = Format.age(proof.at, now: output.terminal.now()).map { "\($0) ago" } ?? "\(proof.at)"
-                return "\(age), `\(proof.path)` "
-                    + (proof.reason.map { "cannot be restored: \($0.message)" }
-                        ?? "can be restored: \(BackupNow.text(proof))")
-            })
-        block.add("age", Format.age(volume.createdAt, now: output.terminal.now()))
-        try output.show(json: view.body, names: [name]) { block.rendered($0) }
-        output.next(
-            volume.usedBy.first.map { "app info \($0)" } ?? "volume delete \(name)", afterReading: true)
+        try await EachOf.show(names, output) { given in
+            let client = global.client(scope)
+            let name = try await VolumeName.resolve(given, client, output.terminal)
+            let view = try await client.call(VolumeAPI.get, name, query: read.query)
+            let volume = view.value
+            let users = try await VolumeUsers.names(of: [volume], client)[0]
+            var block = Block()
+            block.add("volume", volume.name)
+            block.add("namespace", volume.namespace)
+            block.add("driver", volume.driver)
+            block.add("node", volume.node)
+            block.add("lost", volume.oldCopyOf == nil ? volume.lost?.message : nil)
+            block.add("hint", volume.oldCopyOf == nil ? volume.lost?.hint : nil)
+            block.add("data ID", volume.dataId?.raw)
+            block.add("old copy of", volume.oldCopyOf)
+            volume.standby?.describe(in: &block)
+            block.add("path", volume.path)
+            block.add("limit", volume.sizeBytes > 0 ? Format.bytes(volume.sizeBytes) : "none")
+            block.add("used", volume.usedBytes.map { Format.bytes($0) })
+            block.add("used by", users.isEmpty ? "no app" : users.joined(separator: ", "))
+            block.add(
+                "restore test",
+                volume.proof.map { proof in
+                    let age = Format.age(proof.at, now: output.terminal.now()).map { "\($0) ago" } ?? "\(proof.at)"
+                    return "\(age), `\(proof.path)` "
+                        + (proof.reason.map { "cannot be restored: \($0.message)" }
+                            ?? "can be restored: \(BackupNow.text(proof))")
+                })
+            block.add("age", Format.age(volume.createdAt, now: output.terminal.now()))
+            try output.show(json: view.body, names: [name]) { block.rendered($0) }
+            output.next(
+                volume.usedBy.first.map { "app info \($0)" } ?? "volume delete \(name)", afterReading: true)
+        }
     }
 }

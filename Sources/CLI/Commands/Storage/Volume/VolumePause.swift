@@ -53,6 +53,15 @@ struct VolumePause: Sendable {
         return (running, view.value.usedBytes)
     }
 
+    /// The apps to stop while the volume's files are replaced.
+    func usersToStop() async throws -> [ServiceLife.Part] {
+        let users: [ServiceLife.Part] = try await look(toOverwrite: true).running
+        guard !stops, let app = users.first?.text else { return users }
+        throw CLIError(
+            .conflict, "volume `\(volume)` is in use by running app `\(app)`",
+            hint: "add --stop to stop the app and start it again afterwards")
+    }
+
     private func isMounted(by spec: ServiceSpec) -> Bool {
         spec.volumes(of: 1...max(1, spec.replicas)).contains(volume)
     }
@@ -82,11 +91,9 @@ struct VolumePause: Sendable {
             if app.runningServices(mounting: volume).contains(user.service) { break }
             try await terminal.sleep(.milliseconds(200))
         }
-        _ = try await watch(user.app).settled()
-    }
-
-    private func watch(_ app: String) -> RolloutWatch {
-        RolloutWatch(
-            client: client, app: app, terminal: terminal, timeout: .exactly(Self.timeout), started: terminal.elapsed())
+        let watch = RolloutWatch(
+            client: client, app: user.app, terminal: terminal, timeout: .exactly(Self.timeout),
+            started: terminal.elapsed())
+        _ = try await watch.settled()
     }
 }

@@ -177,12 +177,7 @@ struct VolumeRestore: AsyncParsableCommand {
         }
         if volume.usedBytes ?? 1 > 0 { try output.terminal.confirm("replace all files of volume `\(name)`", yes: yes) }
         let pause = VolumePause(client: client, terminal: output.terminal, volume: name, stops: stop)
-        let users = try await pause.look(toOverwrite: true).running
-        if !stop, let app = users.first?.text {
-            throw CLIError(
-                .conflict, "volume `\(name)` is in use by running app `\(app)`",
-                hint: "add --stop to stop the app and start it again afterwards")
-        }
+        let users = try await pause.usersToStop()
         return try await copy(name, request, client, output, isInPlace: true, pausing: users)
     }
 
