@@ -47,7 +47,7 @@ package struct KillCommand: AsyncParsableCommand {
         for task in tasks {
             _ = try await client.send(TaskAPI.kill, task.id.raw, body: SignalRequest(signal: name))
         }
-        try output.show(json: Array(try JSON.encode(tasks.map(\.id))), names: tasks.map(\.id.raw)) { _ in
+        try output.show(encoding: tasks.map(\.id), names: tasks.map(\.id.raw)) { _ in
             tasks.map { task in
                 let whom = AppLogLine.name(app: task.app, service: task.service, replica: task.replica, task: task.id)
                 return "\(name) sent to \(whom)\n"

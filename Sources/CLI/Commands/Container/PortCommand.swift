@@ -48,7 +48,7 @@ package struct PortCommand: AsyncParsableCommand {
                     + "or forward it to this machine with hivemind port-forward")
         }
         let addresses = found.map { "\($0.hostAddress?.host ?? "0.0.0.0"):\($0.hostPort ?? 0)" }
-        try output.show(json: Array(try JSON.encode(ItemList(items: found, index: 0))), names: addresses) { _ in
+        try output.show(encoding: ItemList(items: found, index: 0), names: addresses) { _ in
             zip(found, addresses).map { port, address in
                 wanted == nil ? "\(port.containerPort)/\(port.protocol.rawValue) -> \(address)\n" : "\(address)\n"
             }.joined()

@@ -62,9 +62,9 @@ package struct PsCommand: WatchableVerb {
             }
         }
         if services { return showServices(of: tasks.value.items, output) }
-        try output.show(json: tasks.body, names: tasks.value.items.map(\.id.raw)) {
-            AppText.tasks(tasks.value.items, unplaced: unplaced, now: output.terminal.now()).rendered($0)
-        }
+        try output.show(
+            tasks, names: tasks.value.items.map(\.id.raw),
+            as: AppText.tasks(tasks.value.items, unplaced: unplaced, now: output.terminal.now()))
         if let name, Set(tasks.value.items.map(\.release)).count > 1, !output.format.isForPrograms {
             // Two releases at once: on the way, or resting until somebody decides.
             let app = try await client.call(AppAPI.get, name)
@@ -102,7 +102,7 @@ package struct PsCommand: WatchableVerb {
         chosen.items = chosen.items.filter(filter.keeps)
         let shown = chosen.items
         if services { return showServices(of: shown, output) }
-        try output.show(json: Array(try JSON.encode(chosen)), names: shown.map(\.id.raw)) {
+        try output.show(encoding: chosen, names: shown.map(\.id.raw)) {
             AppText.tasks(shown, unplaced: [], now: output.terminal.now()).rendered($0)
         }
         await tellStandings(of: shown, client, output)

@@ -56,7 +56,7 @@ package struct WaitCommand: AsyncParsableCommand {
             return items
         }
         if output.format.isForPrograms {
-            try output.show(json: Array(try JSON.encode(Result(items: items))), names: items.map(\.target)) { _ in "" }
+            try output.show(encoding: Result(items: items), names: items.map(\.target)) { _ in "" }
         }
         if items.count == 1, items[0].exitCode != 0 { throw ExitCode(Int32(truncatingIfNeeded: items[0].exitCode)) }
     }

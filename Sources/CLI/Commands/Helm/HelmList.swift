@@ -34,7 +34,7 @@ struct HelmList: WatchableVerb {
             ]
         }
         let table: Table = Table(["NAME", "NAMESPACE", "REVISION", "UPDATED", "STATUS", "CHART", "APP VERSION"], rows)
-        try output.show(json: Array(try JSON.encode(list)), names: list.items.map(\.name)) { table.rendered($0) }
+        try output.show(encoding: list, names: list.items.map(\.name)) { table.rendered($0) }
         if rows.isEmpty { output.next("helm install NAME CHART", afterReading: true) }
     }
 }
@@ -85,9 +85,9 @@ struct HelmHistory: AsyncParsableCommand {
             ]
         }
         let table: Table = Table(["REVISION", "UPDATED", "STATUS", "CHART", "APP VERSION", "BY", "DESCRIPTION"], rows)
-        try cluster.output.show(
-            json: Array(try JSON.encode(["items": history])), names: history.map { String($0.revision) }
-        ) { table.rendered($0) }
+        try cluster.output.show(encoding: ["items": history], names: history.map { String($0.revision) }) {
+            table.rendered($0)
+        }
     }
 }
 
@@ -122,7 +122,7 @@ struct HelmGet: AsyncParsableCommand {
             try cluster.revision(revision ?? release.revision, of: release).revision)
         guard part == .values else {
             let text: String = (part == .notes ? content.notes : content.manifest).text
-            return try cluster.output.show(json: Array(try JSON.encode([part.rawValue: text])), names: [name]) { _ in
+            return try cluster.output.show(encoding: [part.rawValue: text], names: [name]) { _ in
                 cluster.terminal.isOutputTTY ? HelmText.lines(text) : text
             }
         }

@@ -7,7 +7,7 @@ internal import Model
 /// A release, for people and programs.
 enum HelmText {
     static func show(_ release: HelmRelease, notes: Secret?, _ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(release)), names: [release.name]) { style in
+        try output.show(encoding: release, names: [release.name]) { style in
             var block: Block = Block()
             block.add("name", release.name)
             block.add("namespace", release.namespace)

@@ -53,7 +53,7 @@ struct HelmUninstall: AsyncParsableCommand {
         let revision = noHooks || release.status == .uninstalled ? nil : release.deployed ?? release.history.last
         if dryRun {
             let going: [HelmObject] = release.objects.filter { !$0.keep }
-            try output.show(json: Array(try JSON.encode(["objects": going])), names: going.map(\.id)) { _ in
+            try output.show(encoding: ["objects": going], names: going.map(\.id)) { _ in
                 going.map { "would delete \(ReleaseObjects.text($0))\n" }.joined()
             }
             if let revision { await Self.announceHooks(of: revision, cluster) }
@@ -77,7 +77,7 @@ struct HelmUninstall: AsyncParsableCommand {
         removal.abandoned = try await HelmManifest.abandoned(by: release, cluster)
         try await ManifestSender(output: output, client: cluster.client).run(.uninstall(removal: removal), wait: wait)
         (release.status, release.objects) = (.uninstalled, [])
-        try output.show(json: Array(try JSON.encode(release)), names: [name]) { _ in "release `\(name)` uninstalled\n" }
+        try output.show(encoding: release, names: [name]) { _ in "release `\(name)` uninstalled\n" }
         output.next("helm list")
     }
 

@@ -62,7 +62,7 @@ package struct MetricsCommand: AsyncParsableCommand {
             MetricsAPI.range, query: [("name", names), ("target", target), ("from", from?.description)])
         let shown = all ? answer.value : answer.value.present
         let text = MetricsText(shown)
-        try output.show(json: answer.body, names: text.names) { text.table.rendered($0) }
+        try output.show(answer, names: text.names, as: text.table)
         for silent in answer.value.silent ?? [] {
             output.note("note: cannot get metrics from node `\(silent.node)`: \(silent.why)")
         }

@@ -40,7 +40,7 @@ package struct QueryCommand: AsyncParsableCommand {
                 && !view.rows.isEmpty
         }
         let names = view.rows.compactMap(\.first).map { Self.cell($0).text }
-        try output.show(json: answer.body, names: names) { table.rendered($0) }
+        try output.show(answer, names: names, as: table)
         // The JSON has the field `truncated`.
         if view.truncated, output.format != .json {
             throw CLIError(

@@ -43,7 +43,7 @@ package struct StatusCommand: WatchableVerb {
             block.add("condition", condition, .bad)
             block.add("hint", obstacles.first { $0.message == condition }?.hint)
         }
-        try output.show(json: view.body, names: [status.node]) { block.rendered($0) }
+        try output.show(view, names: [status.node], as: block)
         // A token that may not list nodes still gets the status.
         if !output.format.isForPrograms, let nodes = try? await client.call(NodeAPI.list, query: Self.localRead) {
             for node in nodes.value.items.filter({ $0.state == "down" }).prefix(10) {

@@ -55,10 +55,8 @@ package struct TimelineCommand: AsyncParsableCommand {
             EventAPI.timeline,
             query: [("app", app), ("since", from?.description), ("until", until?.description), ("limit", "\(limit)")]
                 + read.query)
-        try output.show(json: items.body, names: items.value.items.map(\.name)) {
-            // As one reads: what came last stands last.
-            TimelineText.table(items.value.items.reversed(), now: now).rendered($0)
-        }
+        // As one reads: what came last stands last.
+        try output.show(items, name: \.name, as: TimelineText.table(items.value.items.reversed(), now: now))
         if items.value.items.isEmpty { output.note("no events in this time range") }
     }
 

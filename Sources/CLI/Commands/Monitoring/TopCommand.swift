@@ -102,7 +102,7 @@ package struct TopCommand: AsyncParsableCommand {
         guard report.items.count > 1 else { return try show(last, chosen, output) }
         let items = report.items
         let pids = items.flatMap(\.processes).map { "\($0.pid)" }
-        try output.show(json: Array(try JSON.encode(report)), names: pids) { style in
+        try output.show(encoding: report, names: pids) { style in
             Self.table(items, chosen, style, now: terminal.now()).rendered(style)
         }
     }

@@ -98,9 +98,8 @@ struct ResourceUndefine: AsyncParsableCommand {
                     ? "kind `\(name)` still has resources" : nil
             }
         }
-        try output.show(json: found.body, names: [name]) { _ in
-            "definition/\(name) \(isPending && wait.isNotWaiting ? "is being deleted" : "deleted")\n"
-        }
+        try output.report(
+            found, name: name, "definition/\(name) \(isPending && wait.isNotWaiting ? "is being deleted" : "deleted")")
         output.next("resource kind ls")
     }
 }

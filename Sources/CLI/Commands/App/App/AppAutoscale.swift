@@ -85,9 +85,7 @@ struct AppAutoscale: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         if off {
             let reply = try await client.send(AppAPI.deleteAutoscale, name, query: [("service", service)])
-            try output.show(json: reply.body, names: [name]) { _ in
-                "autoscaling of `\(name)` is off; the replica count is unchanged\n"
-            }
+            try output.report(reply, name: name, "autoscaling of `\(name)` is off; the replica count is unchanged")
             return output.next("app scale \(name) N")
         }
         guard isChange else {
@@ -110,9 +108,9 @@ struct AppAutoscale: AsyncParsableCommand {
         let answer = try await client.edit(AppAPI.getAutoscale, AppAPI.putAutoscale, name) { present in
             try rule(of: name, service: service, changing: present?.items ?? [])
         }
-        try output.show(json: answer.body, names: [name]) { _ in
-            "`\(name)` autoscales between \(answer.value.min) and \(plural(answer.value.max, "replica"))\n"
-        }
+        try output.report(
+            answer, name: name,
+            "`\(name)` autoscales between \(answer.value.min) and \(plural(answer.value.max, "replica"))")
         Self.tell(answer.value, output)
         output.next("app autoscale \(name)", "stats \(name)")
     }

@@ -59,9 +59,8 @@ struct AppAutosize: AsyncParsableCommand {
                 throw CLIError.usage("--off cannot be combined with bounds or --window", hint: "remove one of them")
             }
             let reply = try await client.send(SizingAPI.delete, name, query: [("service", service)])
-            return try output.show(json: reply.body, names: [name]) { _ in
-                "vertical autoscaling of `\(name)` is off; the size is unchanged\n"
-            }
+            return try output.report(
+                reply, name: name, "vertical autoscaling of `\(name)` is off; the size is unchanged")
         }
         guard isChange else { return try show(try await client.call(SizingAPI.list, name), of: name, output) }
         let services: [String] = try await client.call(AppAPI.get, name).value.services.map(\.name)
@@ -77,9 +76,9 @@ struct AppAutosize: AsyncParsableCommand {
             do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
             return rule
         }
-        try output.show(json: answer.body, names: [name]) { _ in
-            "`\(target == name ? name : "\(name)/\(target)")` is sized automatically: \(answer.value.rule.summary)\n"
-        }
+        try output.report(
+            answer, name: name,
+            "`\(target == name ? name : "\(name)/\(target)")` is sized automatically: \(answer.value.rule.summary)")
         Self.tell(answer.value, output)
         output.next("app recommend \(name)", "app autosize \(name)")
     }
@@ -114,7 +113,7 @@ struct AppAutosize: AsyncParsableCommand {
                 ]
                 return [Cell(view.service)] + sizes + rest
             })
-        try output.show(json: answer.body, names: views.map(\.service)) { table.rendered($0) }
+        try output.show(answer, names: views.map(\.service), as: table)
         for view in views { Self.tell(view, output) }
         if views.isEmpty { output.next("app autosize \(name) --max-cpu 2 --max-memory 1g") }
     }

@@ -96,7 +96,7 @@ package struct AppDelete: AsyncParsableCommand {
             }
         }
         let result = wait.isNotWaiting ? "is being deleted" : "deleted"
-        try output.show(json: reply.body, names: [name]) { _ in "app `\(name)` \(result)\n" }
+        try output.report(reply, name: name, "app `\(name)` \(result)")
         // One that another app has stays.
         for volume in going where kept.contains(volume) {
             _ = try await client.send(VolumeAPI.delete, volume)

@@ -48,7 +48,7 @@ struct AppDiff: AsyncParsableCommand {
             if changes[index].to != nil { changes[index].to = Self.hidden }
         }
         let result = Result(app: name, from: old.release, to: new.release, changes: changes)
-        try output.show(json: Array(try JSON.encode(result)), names: changes.map { "\($0.service)/\($0.field)" }) {
+        try output.show(encoding: result, names: changes.map { "\($0.service)/\($0.field)" }) {
             Self.table(changes, old.release, new.release).rendered($0)
         }
         if changes.isEmpty { output.note("releases \(old.release) and \(new.release) of `\(name)` are the same") }

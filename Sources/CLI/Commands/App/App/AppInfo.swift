@@ -31,9 +31,8 @@ package struct AppInfo: WatchableVerb {
                 let answer = try await client.call(TaskAPI.list, query: [("app", name)])
                 tasks = answer.value.items.filter { $0.namespace == view.value.namespace }
             }
-            try output.show(json: view.body, names: [view.value.name]) {
-                AppText.info(view.value, tasks: tasks, now: output.terminal.now()).rendered($0)
-            }
+            try output.show(
+                view, names: [view.value.name], as: AppText.info(view.value, tasks: tasks, now: output.terminal.now()))
             output.next("app logs \(name)", "app scale \(name) N", afterReading: true)
         }
     }

@@ -32,7 +32,7 @@ package struct AppRename: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let name = try await AppWords.app(name, client)
         let answer = try await client.call(AppAPI.rename, name, body: RenameRequest(name: newName))
-        try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` renamed to `\(newName)`\n" }
+        try output.report(answer, name: newName, "app `\(name)` renamed to `\(newName)`")
         guard name != newName else { return }
         output.note(
             "the old name `\(name)` resolves only until the app's next release: switch clients to `\(newName)` "

@@ -60,7 +60,7 @@ package struct AppStop: AsyncParsableCommand {
             let result =
                 answer.value.status != .stopped
                 ? "was started again in the meantime" : wait.isNotWaiting ? "is being stopped" : "is stopped"
-            try output.show(json: answer.body, names: [name]) { _ in "app `\(name)` \(result)\n" }
+            try output.report(answer, name: name, "app `\(name)` \(result)")
             if !wait.isNotWaiting, let reason = answer.value.reason { output.note(reason.message.printable) }
         }
         try known?.end()

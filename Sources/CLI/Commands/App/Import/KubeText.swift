@@ -178,7 +178,7 @@ package enum KubeText {
             externalServices: externals, resourceDefinitions: plan.definitions.map(\.name),
             resources: plan.resources.map { Report.Name(namespace: $0.namespace, name: "\($0.kind)/\($0.name)") })
         let rows = rows(plan)
-        try output.show(json: Array(try JSON.encode(report)), names: rows.map { "\($0[0].text)/\($0[2].text)" }) {
+        try output.show(encoding: report, names: rows.map { "\($0[0].text)/\($0[2].text)" }) {
             style in
             var table = Table(["KIND", .wide("NAMESPACE"), "NAME", "WHAT"], rows)
             table.columns[1].isWide = rows.allSatisfy { $0[1].text == "-" }

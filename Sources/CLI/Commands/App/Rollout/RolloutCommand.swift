@@ -38,7 +38,7 @@ struct RolloutSteps {
         let outcome = RolloutOutcome(
             client: client, output: output, app: name, verb: verb, isWayBack: step == .abort)
         if let wait { return try await outcome.finish(answer, wait: wait, started: started) }
-        try output.show(json: answer.body, names: [name]) { AppText.summary(answer.value).rendered($0) }
+        try output.show(answer, names: [name], as: AppText.summary(answer.value))
         _ = outcome.tellRest(answer.value)
     }
 }

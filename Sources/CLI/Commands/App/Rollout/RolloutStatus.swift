@@ -37,8 +37,9 @@ struct RolloutStatus: AsyncParsableCommand {
         let all: ItemList<AppView> = try await global.client(scope).call(AppAPI.list).value
         let running: [AppView] = all.items.filter { $0.rollout?.state == .running }
         if running.isEmpty {
-            let json: [UInt8] = Array(try JSON.encode(ItemList(items: running, index: all.index)))
-            try output.show(json: json, names: []) { _ in "no rollout is in progress\n" }
+            try output.show(encoding: ItemList(items: running, index: all.index), names: []) { _ in
+                "no rollout is in progress\n"
+            }
         }
         for app in running { try await follow(app.name, global.client(namespace: app.namespace), output, started) }
     }
@@ -58,7 +59,7 @@ struct RolloutStatus: AsyncParsableCommand {
             }
             app = try await client.call(AppAPI.get, name)
         }
-        try output.show(json: app.body, names: [name]) { AppText.summary(app.value).rendered($0) }
+        try output.show(app, names: [name], as: AppText.summary(app.value))
         guard let rollout = app.value.rollout else { return }
         let outcome: RolloutOutcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollout")
         if app.value.status != .stopped { try await outcome.verdict.check(rollout) }

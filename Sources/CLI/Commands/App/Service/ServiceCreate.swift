@@ -40,9 +40,7 @@ struct ServiceCreate: AsyncParsableCommand {
             ExternalServiceAPI.put, name,
             body: ExternalServiceRequest(external: external))
         let view = answer.value
-        try output.show(json: answer.body, names: [name]) { _ in
-            "`\(name)` points to \(view.external); ports are not mapped\n"
-        }
+        try output.report(answer, name: name, "`\(name)` points to \(view.external); ports are not mapped")
         output.next("service ls")
     }
 }

@@ -30,9 +30,7 @@ struct ServiceInfo: AsyncParsableCommand {
                 let answer = try await client.call(TaskAPI.list, query: [("app", view.value.app)])
                 tasks = answer.value.items.filter { $0.service == name && $0.namespace == view.value.namespace }
             }
-            try output.show(json: view.body, names: [name]) {
-                AppText.info(view.value, tasks: tasks, now: output.terminal.now()).rendered($0)
-            }
+            try output.show(view, names: [name], as: AppText.info(view.value, tasks: tasks, now: output.terminal.now()))
             output.next("app logs \(view.value.app) --service \(name)", afterReading: true)
         }
     }

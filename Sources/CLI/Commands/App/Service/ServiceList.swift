@@ -46,5 +46,4 @@ struct ServiceList: WatchableVerb {
             output.next("service info \(first.name) --app \(first.app)", afterReading: true)
         }
     }
-
 }

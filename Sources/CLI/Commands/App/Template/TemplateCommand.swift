@@ -67,7 +67,7 @@ struct TemplateInfo: AsyncParsableCommand {
         let answer: Answer<TemplateView> = try await global.client().call(
             TemplateAPI.get, template.name, query: read.query + [("source", template.source)])
         let view: TemplateView = answer.value
-        try output.show(json: answer.body, names: [view.name]) { Self.details(view).rendered($0) }
+        try output.show(answer, names: [view.name], as: Self.details(view))
         let domain: String = view.needsDomain ? " --domain DOMAIN" : ""
         output.next("template deploy \(template.template) --name APP\(domain) --dry-run", afterReading: true)
     }

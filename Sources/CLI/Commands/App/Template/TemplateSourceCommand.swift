@@ -41,9 +41,7 @@ struct TemplateSourceCommand: ParsableCommand {
     static func show(_ answer: Answer<TemplateSourceView>, _ output: Output) throws {
         let view: TemplateSourceView = answer.value
         for line in view.skipped { output.note("warning: skipped \(line.printable)") }
-        try output.show(json: answer.body, names: [view.name]) { _ in
-            "source `\(view.name)` has \(plural(view.templates, "template"))\n"
-        }
+        try output.report(answer, name: view.name, "source `\(view.name)` has \(plural(view.templates, "template"))")
     }
 }
 
@@ -165,7 +163,7 @@ struct TemplateSourceDelete: AsyncParsableCommand {
         // The cluster has only a copy, so a script needs no --yes.
         if output.terminal.canAsk { try output.terminal.confirm("delete template source `\(name)`", yes: yes) }
         let reply: APIReply = try await global.client().send(TemplateAPI.deleteSource, name)
-        try output.show(json: reply.body, names: [name]) { _ in "template source `\(name)` deleted\n" }
+        try output.report(reply, name: name, "template source `\(name)` deleted")
         output.next("template source ls")
     }
 }

@@ -50,7 +50,7 @@ struct AdminBundle: AsyncParsableCommand {
         let fault = NewFile.fault(hint: "check that the directory exists, is writable and has free space")
         try NewFile(path, fault: fault).finish(with: bytes)
         for gap in bundle.gaps { output.note("skipped \(gap.printable)") }
-        try output.show(json: Array(try JSON.encode(["path": path])), names: [path]) { _ in "\(path)\n" }
+        try output.show(encoding: ["path": path], names: [path]) { _ in "\(path)\n" }
     }
 
     private static func ask(_ client: Client, into bundle: inout SupportBundle) async {

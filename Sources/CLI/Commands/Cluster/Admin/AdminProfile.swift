@@ -98,7 +98,7 @@ struct AdminProfile: AsyncParsableCommand {
                 ))
         }
         let paths: [String] = written.graphs.flatMap { [$0.svg, $0.folded] }
-        try output.show(json: Array(try JSON.encode(written)), names: paths) { _ in
+        try output.show(encoding: written, names: paths) { _ in
             paths.joined(separator: "\n") + "\n"
         }
     }

@@ -26,7 +26,7 @@ struct AuthCanI: AsyncParsableCommand {
         let output = try global.result(scope)
         let answer = try await global.client(scope).call(TokenAPI.canI, query: [("verb", verb), ("kind", kind)])
         let text = answer.value.allowed ? "yes" : "no"
-        try output.show(json: answer.body, names: [text]) { _ in "\(text)\n" }
+        try output.report(answer, name: text, text)
         guard answer.value.allowed else {
             throw CLIError(
                 .permission, answer.value.reason ?? "permission denied",

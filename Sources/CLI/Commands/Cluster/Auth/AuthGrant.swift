@@ -34,7 +34,7 @@ struct AuthGrantList: WatchableVerb {
             ]
         }
         let table = Table(["NAMESPACE", "WORK", "PART", "STORED BY", "STATE", .wide("REASON")], rows)
-        try output.show(json: list.body, names: items.map { "\($0.kind)/\($0.name)" }) { table.rendered($0) }
+        try output.show(list, names: items.map { "\($0.kind)/\($0.name)" }, as: table)
     }
 }
 
@@ -68,9 +68,7 @@ struct AuthGrantTake: AsyncParsableCommand {
             }
             let request = GrantTakeRequest(kind: words[0], name: words[1], part: part)
             let reply = try await client.call(GrantAPI.take, body: request)
-            try output.show(json: reply.body, names: [text]) { _ in
-                "you have taken over \(words[0]) `\(words[1])`\n"
-            }
+            try output.report(reply, name: text, "you have taken over \(words[0]) `\(words[1])`")
         }
         output.next("auth grant ls")
     }

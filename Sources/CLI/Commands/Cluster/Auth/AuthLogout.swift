@@ -22,6 +22,6 @@ struct AuthLogout: AsyncParsableCommand {
         let (client, output) = try global.connect()
         let who: Answer<IdentityView> = try await client.call(TokenAPI.whoAmI)
         _ = try await client.send(OIDCAPI.logOut)
-        try output.show(json: who.body, names: [who.value.name]) { _ in "logged out `\(who.value.name)`\n" }
+        try output.report(who, name: who.value.name, "logged out `\(who.value.name)`")
     }
 }

@@ -140,9 +140,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
         let issuer: String = before.value.issuer
         try output.terminal.confirm("remove \(issuer) and end its sessions", yes: yes || !output.terminal.canAsk)
         _ = try await client.send(OIDCAPI.delete)
-        try output.show(json: before.body, names: [issuer]) { _ in
-            "identity provider \(issuer) removed; its sessions have ended\n"
-        }
+        try output.report(before, name: issuer, "identity provider \(issuer) removed; its sessions have ended")
     }
 
     /// The name of a group may contain `=`, as those from LDAP do.
@@ -205,6 +203,6 @@ struct AuthOIDCShow: AsyncParsableCommand {
             [Cell($0.group), Cell($0.role.rawValue), Cell($0.namespace ?? "all")]
         }
         block.add("Groups", Table(["GROUP", "ROLE", "NAMESPACE"], rows))
-        try output.show(json: answer.body, names: [provider.issuer]) { block.rendered($0) }
+        try output.show(answer, names: [provider.issuer], as: block)
     }
 }

@@ -22,7 +22,7 @@ struct AuthTokenRevoke: AsyncParsableCommand {
             // The whole token is accepted, too: its id is a part of it.
             let name = id.hasPrefix(APIToken.prefix) ? APIToken(id)?.id ?? id : id
             let reply = try await client.send(TokenAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "API token \(name) revoked\n" }
+            try output.report(reply, name: name, "API token \(name) revoked")
         }
         output.next("auth token ls")
     }

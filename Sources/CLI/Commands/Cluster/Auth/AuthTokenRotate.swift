@@ -52,9 +52,7 @@ struct AuthTokenRotate: AsyncParsableCommand {
         let view: APITokenView = answer.value
         var previous: String = "no longer works"
         if let end = view.previousExpiresAt, let start = view.rotatedAt, end > start { previous = "works until \(end)" }
-        try output.show(json: answer.body, names: [view.id]) { _ in
-            "token \(view.id) rotated \(result)\nthe previous token \(previous)\n"
-        }
+        try output.report(answer, name: view.id, "token \(view.id) rotated \(result)\nthe previous token \(previous)")
         output.next(view.token == nil ? "auth whoami" : "auth token ls")
     }
 }

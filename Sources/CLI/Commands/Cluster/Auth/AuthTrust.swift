@@ -55,7 +55,7 @@ struct AuthTrustSet: AsyncParsableCommand {
         rule.ca = try source.authorities(output.terminal)
         rule.allowHttp = source.allowHttp ? true : nil
         let answer: Answer<TrustRule> = try await global.client().call(OIDCAPI.putRule, name, body: rule)
-        try output.show(json: answer.body, names: [name]) { AuthTrustList.table([answer.value]).rendered($0) }
+        try output.show(answer, names: [name], as: AuthTrustList.table([answer.value]))
         output.note("a job can now log in with: hivemind login --address HOST:4483 --ca-digest HEX --oidc-token-stdin")
     }
 
@@ -121,9 +121,7 @@ struct AuthTrustRemove: AsyncParsableCommand {
         try await EachOf.run(names) { name in
             try output.terminal.confirm("delete trust rule `\(name)`", yes: yes || !output.terminal.canAsk)
             let reply: APIReply = try await client.send(OIDCAPI.deleteRule, name)
-            try output.show(json: reply.body, names: [name]) { _ in
-                "trust rule `\(name)` deleted; its sessions have ended\n"
-            }
+            try output.report(reply, name: name, "trust rule `\(name)` deleted; its sessions have ended")
         }
         output.next("auth oidc trust ls")
     }

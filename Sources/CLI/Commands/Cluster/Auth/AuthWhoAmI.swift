@@ -22,9 +22,7 @@ struct AuthWhoAmI: AsyncParsableCommand {
             ("namespace", view.namespace ?? "all"), ("without", without),
             ("expires", view.expiresAt?.description ?? "never"), ("node", view.node ?? ""),
         ].filter { !$0.1.isEmpty }
-        try output.show(json: who.body, names: [view.name]) {
-            Table(["KEY", "VALUE"], rows.map { [Cell($0.0), Cell($0.1)] }).rendered($0)
-        }
+        try output.show(who, names: [view.name], as: Table(["KEY", "VALUE"], rows.map { [Cell($0.0), Cell($0.1)] }))
         output.next("auth can-i deploy app", afterReading: true)
     }
 }

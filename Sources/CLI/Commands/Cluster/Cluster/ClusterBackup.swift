@@ -148,8 +148,7 @@ package struct ClusterBackup: AsyncParsableCommand {
                 .notFound, "the cluster is not backed up to `\(to.printable)`, but to `\(target)`", hint: "omit --to")
         }
         let reply = try await client.send(ClusterBackupAPI.delete)
-        try output.show(json: reply.body, names: [target.url]) { _ in
-            "backups of the cluster to `\(target)` stopped; existing backups are kept\n"
-        }
+        try output.report(
+            reply, name: target.url, "backups of the cluster to `\(target)` stopped; existing backups are kept")
     }
 }

@@ -51,8 +51,8 @@ struct BackupExclusion: ParsableArguments {
         let isPath: Bool = volume.hasPrefix("/") || volume.hasPrefix(".")
         let name: String = isPath ? AbsolutePath.normalized(output.terminal.absolutePath(volume)) : volume
         let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, name)
-        try output.show(json: reply.body, names: [name]) { _ in
-            "cluster backups now \(isExcluded ? "leave out" : "include") \(isPath ? "host path" : "volume") `\(name)`\n"
-        }
+        try output.report(
+            reply, name: name,
+            "cluster backups now \(isExcluded ? "leave out" : "include") \(isPath ? "host path" : "volume") `\(name)`")
     }
 }

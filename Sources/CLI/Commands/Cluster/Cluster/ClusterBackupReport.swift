@@ -36,7 +36,7 @@ struct ClusterBackupReport {
         let deleted: [DeletedApp] = view.deletedApps ?? []
         let apps: [[Cell]] = deleted.map { [Cell($0.name), Cell($0.namespace), Cell($0.backup), Cell("\($0.at)")] }
         block.add("Deleted apps", Table(["APP", .namespace(deleted.map(\.namespace)), "LAST BACKUP", "TIME"], apps))
-        try output.show(json: answer.body, names: view.backups.map(\.id)) { block.rendered($0) }
+        try output.show(answer, names: view.backups.map(\.id), as: block)
     }
 
     /// - Parameter first: the reply to the request that has started the run.
@@ -52,7 +52,7 @@ struct ClusterBackupReport {
             throw CLIError(.interrupted, "stopped waiting; the \(noun) continues", hint: "hivemind cluster backup ls")
         }
         view.recoveryCode = first.value.recoveryCode
-        try output.show(json: Array(try JSON.encode(view)), names: pieces.map(\.name)) {
+        try output.show(encoding: view, names: pieces.map(\.name)) {
             table(pieces, done: started.isTest ? "readable" : "backed up").rendered($0)
         }
         let failed: [ClusterBackupPiece] = pieces.filter { $0.status == .failed }

@@ -103,9 +103,8 @@ struct ClusterDiscoveryStatus: AsyncParsableCommand {
             let source: String? = node.metadata.map { "\($0.format.rawValue) at \($0.url)" }
             return [Cell(node.name), Cell(mdns), Cell(node.labels["zone"]), Cell(node.labels["region"]), Cell(source)]
         }
-        try output.show(json: answer.body, names: nodes.map(\.name)) {
-            Table(["NODE", "MDNS", "ZONE", "REGION", "METADATA"], rows).rendered($0)
-        }
+        try output.show(
+            answer, names: nodes.map(\.name), as: Table(["NODE", "MDNS", "ZONE", "REGION", "METADATA"], rows))
         for node in nodes {
             var notes: [String] = [node.mdnsError, node.metadataError].compactMap { $0 }
             for (key, value) in node.reported.sorted(by: { $0.key < $1.key }) where node.labels[key] != value {

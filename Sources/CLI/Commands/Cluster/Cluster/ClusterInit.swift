@@ -39,9 +39,7 @@ struct ClusterInit: AsyncParsableCommand {
                 advertise: address.advertise, peerPort: address.peerPort, apiPort: address.apiPort,
                 encrypt: encrypt))
         let token = try await Membership.firstToken(client, cluster: made.value.id, JoinTokenRequest())
-        try output.show(
-            json: Array(try JSON.encode(Shown(cluster: made.value, token: token))), names: [made.value.id]
-        ) { _ in
+        try output.show(encoding: Shown(cluster: made.value, token: token), names: [made.value.id]) { _ in
             """
             cluster \(made.value.id) created at \(made.value.address)
 

@@ -80,9 +80,8 @@ struct ClusterJoin: AsyncParsableCommand {
         if check { return try await look(request, output, client) }
         let joined = try await client.call(ClusterAPI.join, body: request)
         try await Membership.wait(client) { $0.id == joined.value.id && $0.isReady }
-        try output.show(json: joined.body, names: [joined.value.node]) { _ in
-            "node `\(joined.value.node)` joined cluster \(joined.value.id)\n"
-        }
+        try output.report(
+            joined, name: joined.value.node, "node `\(joined.value.node)` joined cluster \(joined.value.id)")
         if address.advertise == nil, let chosen = joined.value.address {
             output.note("other nodes reach this machine at \(chosen)")
         }

@@ -26,9 +26,7 @@ struct ClusterLeave: AsyncParsableCommand {
         try output.terminal.confirm("remove this node from cluster \(before.value.id)", yes: yes)
         _ = try await client.send(ClusterAPI.leave)
         try await Membership.wait(client, isLeaving: true) { $0.id != before.value.id && $0.isReady }
-        try output.show(json: before.body, names: [before.value.id]) { _ in
-            "this node left cluster \(before.value.id)\n"
-        }
+        try output.report(before, name: before.value.id, "this node left cluster \(before.value.id)")
         output.next("cluster join TOKEN", "status")
     }
 }

@@ -32,7 +32,7 @@ struct RecoveryCodeShow: AsyncParsableCommand {
         let output: Output = try global.result()
         let answer: Answer<RecoveryCodeView> = try await global.client().call(RecoveryCodeAPI.show)
         let code: String = answer.value.recoveryCode ?? ""
-        try output.show(json: answer.body, names: [code]) { _ in "\(code)\n" }
+        try output.report(answer, name: code, code)
         output.note("note: this code opens all backups of the cluster; \(ClusterRecoveryCode.storageAdvice)")
         if answer.value.confirmedAt == nil { output.next("cluster recovery-code confirm") }
     }

@@ -24,10 +24,10 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
         let (client, output) = try global.connect()
         let answer = try await client.call(SnapshotAPI.create, timeout: .seconds(1800))
         let snapshot = answer.value
-        try output.show(json: answer.body, names: [snapshot.name]) { _ in
+        try output.report(
+            answer, name: snapshot.name,
             "snapshot `\(snapshot.name)` saved to \(snapshot.path) (\(Format.bytes(snapshot.bytes)), Raft index "
-                + "\(snapshot.index))\n"
-        }
+                + "\(snapshot.index))")
         output.next("cluster backup snapshot ls")
     }
 }

@@ -29,7 +29,7 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         let status = try await client.call(SystemAPI.status)
         let block = Self.block(view, status.value)
-        try output.show(json: cluster.body, names: []) { block.rendered($0) }
+        try output.show(cluster, names: [], as: block)
         output.warn(view.uiWarning)
         if view.leader == nil {
             output.next("cluster status --socket OTHER", afterReading: true)

@@ -26,9 +26,7 @@ struct ClusterTokenCreate: AsyncParsableCommand {
         if let ttl { _ = try DurationParser.milliseconds(ttl, flag: "--ttl") }
         let made = try await global.client().call(
             JoinTokenAPI.create, body: JoinTokenRequest(role: role, ttl: ttl, uses: uses))
-        try output.show(json: made.body, names: [made.value.id]) { _ in
-            "hivemind cluster join \(made.value.token ?? "")\n"
-        }
+        try output.report(made, name: made.value.id, "hivemind cluster join \(made.value.token ?? "")")
         output.next("cluster token ls")
     }
 }

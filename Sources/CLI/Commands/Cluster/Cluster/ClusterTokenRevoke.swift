@@ -22,7 +22,7 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
         let (client, output) = try global.connect()
         try await EachOf.run(ids) { id in
             let reply = try await client.send(JoinTokenAPI.delete, id)
-            try output.show(json: reply.body, names: [id]) { _ in "join token \(id) revoked\n" }
+            try output.report(reply, name: id, "join token \(id) revoked")
         }
         output.next("cluster token ls")
     }

@@ -29,9 +29,7 @@ struct ClusterTokenRotate: AsyncParsableCommand {
             if let id { try await client.call(JoinTokenAPI.rotate, id) } else {
                 try await client.call(JoinTokenAPI.rotateOnly)
             }
-        try output.show(json: made.body, names: [made.value.id]) { _ in
-            "hivemind cluster join \(made.value.token ?? "")\n"
-        }
+        try output.report(made, name: made.value.id, "hivemind cluster join \(made.value.token ?? "")")
         output.next("cluster token ls")
     }
 }

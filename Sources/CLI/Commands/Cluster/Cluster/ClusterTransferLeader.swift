@@ -32,11 +32,11 @@ struct ClusterTransferLeader: AsyncParsableCommand {
         let answer = try await global.client().call(
             ClusterAPI.transferLeader, body: TransferLeaderRequest(to: name ?? nameOption))
         let view = answer.value
-        try output.show(json: answer.body, names: [view.leader]) { _ in
+        try output.report(
+            answer, name: view.leader,
             view.leader == view.previous
-                ? "`\(view.leader)` is already the leader\n"
-                : "leadership transferred from `\(view.previous)` to `\(view.leader)` (Raft term \(view.term))\n"
-        }
+                ? "`\(view.leader)` is already the leader"
+                : "leadership transferred from `\(view.previous)` to `\(view.leader)` (Raft term \(view.term))")
         output.next("cluster status")
     }
 }

@@ -17,7 +17,7 @@ struct DevClusterList: WatchableVerb {
     func show() async throws {
         let output = try global.result()
         let nodes = try DevCluster.read(options.dir)?.nodes ?? []
-        try output.show(json: Array(try JSON.encode(nodes)), names: nodes.map(\.name)) {
+        try output.show(encoding: nodes, names: nodes.map(\.name)) {
             Self.table(nodes).rendered($0)
         }
         guard !output.format.isForPrograms else { return }

@@ -68,7 +68,7 @@ struct DevClusterUp: AsyncParsableCommand {
             nodes: cluster.nodes.map {
                 Shown.Node(name: $0.name, netns: $0.netns, socket: $0.socket, address: $0.address)
             }, recoveryCode: code)
-        try output.show(json: Array(try JSON.encode(shown)), names: cluster.nodes.map(\.name)) {
+        try output.show(encoding: shown, names: cluster.nodes.map(\.name)) {
             DevClusterList.table(cluster.nodes).rendered($0)
         }
         output.note("recovery code, which opens the cluster's backups: \(code)")

@@ -65,9 +65,7 @@ struct FleetConnect: AsyncParsableCommand {
             if error.cause == .hubUnreachable, error.exit != .timeout { error.exit = .connection }
             throw error
         }
-        try output.show(json: answer.body, names: [name]) { style in
-            FleetStatus.block(answer.value, now: output.terminal.now()).rendered(style)
-        }
+        try output.show(answer, names: [name], as: FleetStatus.block(answer.value, now: output.terminal.now()))
         if before?.value.role == .operator, role == .viewer {
             output.note("warning: the hub was an operator and is now a viewer; to let it deploy, add --role operator")
         }

@@ -27,7 +27,7 @@ struct FleetDisconnect: AsyncParsableCommand {
             try output.terminal.confirm("disconnect from \(url)", yes: yes || !output.terminal.canAsk)
             _ = try await client.send(FleetAPI.delete)
         }
-        try output.show(json: Array(try JSON.encode(FleetView(.disconnected))), names: before.name.map { [$0] } ?? []) {
+        try output.show(encoding: FleetView(.disconnected), names: before.name.map { [$0] } ?? []) {
             _ in before.url.map { "disconnected from \($0)\n" } ?? "this cluster is not connected to a hub\n"
         }
     }

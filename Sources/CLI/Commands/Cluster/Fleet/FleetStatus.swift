@@ -23,9 +23,9 @@ struct FleetStatus: AsyncParsableCommand {
     func run() async throws {
         let output: Output = try global.result()
         let answer: Answer<FleetView> = try await global.client().call(FleetAPI.get, query: read.query)
-        try output.show(json: answer.body, names: answer.value.name.map { [$0] } ?? []) { style in
-            Self.block(answer.value, now: output.terminal.now()).rendered(style)
-        }
+        try output.show(
+            answer, names: answer.value.name.map { [$0] } ?? [],
+            as: Self.block(answer.value, now: output.terminal.now()))
         guard answer.value.state == .disconnected else { return }
         output.note("this cluster is not connected to a hub")
         output.next("fleet connect URL --name NAME --token-stdin")

@@ -12,9 +12,7 @@ enum NodeAvailability {
         let (client, output) = try global.connect()
         try await EachOf.run(names) { name in
             let view = try await client.call(NodeAPI.patch, name, body: NodePatch(availability: availability))
-            try output.show(json: view.body, names: [view.value.name]) { _ in
-                "node `\(view.value.name)` is \(availability)\n"
-            }
+            try output.report(view, name: view.value.name, "node `\(view.value.name)` is \(availability)")
         }
         output.next("node ls")
     }

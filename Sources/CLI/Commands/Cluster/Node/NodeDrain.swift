@@ -59,7 +59,7 @@ struct NodeDrain: AsyncParsableCommand {
             guard let view = try answers[name]?.get() else { return }
             let node = view.value.name
             if !noWait { try await waitUntilEmpty(node, until: &end, client, output) }
-            try output.show(json: view.body, names: [node]) { _ in "node `\(node)` is drained\n" }
+            try output.report(view, name: node, "node `\(node)` is drained")
         }
         output.next("node uncordon \(names.joined(separator: " "))", "node ls")
     }

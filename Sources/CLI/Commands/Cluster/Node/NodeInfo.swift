@@ -31,7 +31,7 @@ package struct NodeInfo: AsyncParsableCommand {
     private func show(_ name: String, _ client: Client, _ output: Output) async throws {
         let view = try await client.call(NodeAPI.get, name, query: read.query)
         let now = output.terminal.now()
-        try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value, now: now).rendered($0) }
+        try output.show(view, names: [view.value.name], as: Self.block(view.value, now: now))
         output.next("ps", "cluster risks --node \(view.value.name)", afterReading: true)
     }
 

@@ -38,7 +38,7 @@ struct NodeRemove: AsyncParsableCommand {
         try output.terminal.confirm("permanently remove \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(NodeAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` removed\n" }
+            try output.report(reply, name: name, "node `\(name)` removed")
         }
         output.note(
             "note: delete the DNS records that point to a removed machine; if it still runs, reset it there with "

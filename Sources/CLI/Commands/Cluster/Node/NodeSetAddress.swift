@@ -46,7 +46,7 @@ struct NodeSetAddress: AsyncParsableCommand {
             view = try await wait(for: view.address, isRegistered: hasQuorum != false, client.silent)
             view.hasQuorum = hasQuorum
         }
-        try output.show(json: Array(try JSON.encode(view)), names: [view.node]) { _ in
+        try output.show(encoding: view, names: [view.node]) { _ in
             "node \(view.node) has the address \(view.address)\n"
         }
         if hasQuorum == false, !view.isRegistered {

@@ -39,10 +39,10 @@ struct NodeSetPublicAddress: AsyncParsableCommand {
         try await client.requireSupportedCluster()
         let view = try await client.call(NodeAPI.patch, node, body: patch)
         let found: [String] = view.value.publicAddresses ?? []
-        try output.show(json: view.body, names: [view.value.name]) { _ in
+        try output.report(
+            view, name: view.value.name,
             found.isEmpty
-                ? "node `\(view.value.name)` knows no public address\n"
-                : "clients reach node `\(view.value.name)` at \(found.joined(separator: ", "))\n"
-        }
+                ? "node `\(view.value.name)` knows no public address"
+                : "clients reach node `\(view.value.name)` at \(found.joined(separator: ", "))")
     }
 }

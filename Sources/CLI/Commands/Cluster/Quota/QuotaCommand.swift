@@ -18,7 +18,6 @@ package struct QuotaCommand: ParsableCommand {
 struct QuotaArgument: ParsableArguments {
     @Argument(help: "Name of the namespace.", completion: .custom(completeNames))
     var namespace: String
-
 }
 
 /// The namespaces a verb is about, one or more.
@@ -73,5 +72,4 @@ enum QuotaText {
     private static func cell(_ used: Int64, _ limit: Int64?, _ text: (Int64) -> String) -> Cell {
         Cell("\(text(used))/\(limit.map(text) ?? "-")", limit.map { used > $0 } == true ? .bad : .plain)
     }
-
 }

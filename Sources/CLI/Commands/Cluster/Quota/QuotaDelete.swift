@@ -23,7 +23,7 @@ struct QuotaDelete: AsyncParsableCommand {
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await global.client(namespace: name).send(QuotaAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "quota of namespace `\(name)` deleted\n" }
+            try output.report(reply, name: name, "quota of namespace `\(name)` deleted")
         }
         output.next("quota ls")
     }

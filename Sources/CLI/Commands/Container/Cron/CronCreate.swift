@@ -88,5 +88,4 @@ struct CronCreate: AsyncParsableCommand {
         for doubt in CronText.doubts(about: schedule) { terminal.note("warning: \(doubt.printable)") }
         output.next("cron trigger \(name)", "cron info \(name)")
     }
-
 }

@@ -24,9 +24,7 @@ struct CronInfo: AsyncParsableCommand {
             let view = try await client.call(CronAPI.get, name, query: read.query)
             let paused = await PausedSchedules.among([view.value], client)
             let now = output.terminal.now()
-            try output.show(json: view.body, names: [name]) {
-                CronText.block(paused.marked(view.value), now: now).rendered($0)
-            }
+            try output.show(view, names: [name], as: CronText.block(paused.marked(view.value), now: now))
             paused.warn(output)
             output.next("cron history \(name)", afterReading: true)
         }

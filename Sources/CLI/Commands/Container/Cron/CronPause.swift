@@ -27,7 +27,7 @@ struct CronPause: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         try await EachOf.run(names) { name in
             let view = try await client.call(CronAPI.pause, name)
-            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` paused\n" }
+            try output.report(view, name: name, "schedule `\(name)` paused")
             try await OpenRuns.tell(of: name, client, output)
         }
         output.next("cron resume \(names.joined(separator: " "))")

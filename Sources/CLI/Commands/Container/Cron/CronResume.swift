@@ -21,7 +21,7 @@ struct CronResume: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         try await EachOf.run(names) { name in
             let view = try await client.call(CronAPI.resume, name)
-            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` resumed\n" }
+            try output.report(view, name: name, "schedule `\(name)` resumed")
         }
         output.next("cron info \(names.joined(separator: " "))")
     }

@@ -26,9 +26,7 @@ struct JobCancel: AsyncParsableCommand {
         let output = try global.result(scope)
         try await EachOf.run(names) { name in
             let view = try await global.client(scope).call(JobAPI.cancel, name)
-            try output.show(json: view.body, names: [view.value.id]) { _ in
-                "job `\(view.value.id)` is \(view.value.state.rawValue)\n"
-            }
+            try output.report(view, name: view.value.id, "job `\(view.value.id)` is \(view.value.state.rawValue)")
             // Nothing is left of an installation.
             if InstallationJob.model(of: view.value.id) == nil { output.next("job retry \(view.value.id)") }
         }

@@ -36,7 +36,7 @@ struct JobDelete: AsyncParsableCommand {
             guard let id = try found[name]?.get(), left.contains(id) else { return }
             left.removeAll { $0 == id }
             let reply = try await client.send(JobAPI.delete, id)
-            try output.show(json: reply.body, names: [id]) { _ in "job `\(id)` deleted\n" }
+            try output.report(reply, name: id, "job `\(id)` deleted")
         }
         output.next("job ls")
     }

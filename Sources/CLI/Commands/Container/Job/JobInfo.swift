@@ -29,9 +29,7 @@ struct JobInfo: AsyncParsableCommand {
             let view = try await global.client(scope).call(JobAPI.get, name, query: read.query)
             let results = try await self.results(of: view.value, output)
             let now = output.terminal.now()
-            try output.show(json: view.body, names: [view.value.id]) {
-                JobText.block(view.value, results: results, now: now).rendered($0)
-            }
+            try output.show(view, names: [view.value.id], as: JobText.block(view.value, results: results, now: now))
             output.next("job logs \(view.value.id)", afterReading: true)
         }
     }

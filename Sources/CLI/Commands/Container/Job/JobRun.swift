@@ -68,7 +68,7 @@ struct JobRun: AsyncParsableCommand {
         }
         let id = made.value.id
         if isNotWaiting || docker.detach {
-            try output.show(json: made.body, names: [id]) { _ in "\(id)\n" }
+            try output.report(made, name: id, id)
             return output.next("job wait \(id)", "job info \(id)")
         }
         let watch = JobWatch(client: client, output: output)

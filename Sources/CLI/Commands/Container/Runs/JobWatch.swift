@@ -177,7 +177,7 @@ struct JobWatch: Sendable {
         try await EachOf.judge(names) { name in
             guard let made = try begun[name]?.get() else { return }
             if isWaiting { return try finish(try await follow(made.value.id, within: nil)) }
-            try output.show(json: made.body, names: [made.value.id]) { _ in "\(made.value.id)\n" }
+            try output.report(made, name: made.value.id, made.value.id)
             output.next("job wait \(made.value.id)")
         }
     }

@@ -91,7 +91,7 @@ package struct RunCommand: AsyncParsableCommand {
             let output = try global.result(scope)
             try await run.begin(spec)
             let made = ["name": name, "namespace": run.client.namespace ?? ObjectKey.defaultNamespace]
-            try output.show(json: Array(try JSON.encode(made)), names: [name]) { _ in "\(name)\n" }
+            try output.show(encoding: made, names: [name]) { _ in "\(name)\n" }
             try await run.started()
             if spec.attach != nil { output.next("attach \(name)") }
             return

@@ -21,7 +21,7 @@ struct AlertAck: AsyncParsableCommand {
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id)
             let alert = try await client.call(AlertAPI.answer, body: request)
-            try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` acknowledged\n" }
+            try output.report(alert, name: id, "alert `\(id)` acknowledged")
         }
         output.next("alert ls")
     }

@@ -44,9 +44,8 @@ struct AlertRuleSet: AsyncParsableCommand {
         try await EachOf.run(names) { name in
             let request = AlertRuleRequest(enabled: enabled)
             let rule = try await client.call(AlertAPI.putRule, name, body: request)
-            try output.show(json: rule.body, names: [name]) { _ in
-                enabled ? "alert rule `\(name)` enabled\n" : "alert rule `\(name)` disabled\n"
-            }
+            try output.report(
+                rule, name: name, enabled ? "alert rule `\(name)` enabled" : "alert rule `\(name)` disabled")
         }
         output.next("alert rule ls")
     }

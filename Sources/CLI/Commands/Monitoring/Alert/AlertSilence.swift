@@ -27,7 +27,7 @@ struct AlertSilence: AsyncParsableCommand {
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id, silenceMilliseconds: time)
             let alert = try await client.call(AlertAPI.answer, body: request)
-            try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` silenced for \(duration)\n" }
+            try output.report(alert, name: id, "alert `\(id)` silenced for \(duration)")
         }
         output.next("alert ls")
     }

@@ -63,9 +63,7 @@ struct NotifyAdd: AsyncParsableCommand {
         request.events = topics
         let target = try await global.client().call(NotifyAPI.put, name, body: request)
         let told = (target.value.events ?? [.alerts]).map(\.rawValue).joined(separator: " and ")
-        try output.show(json: target.body, names: [name]) { _ in
-            "notification target `\(name)` at \(target.value.host) added for \(told)\n"
-        }
+        try output.report(target, name: name, "notification target `\(name)` at \(target.value.host) added for \(told)")
         if let warning = target.value.warning { output.note("warning: \(warning.printable)") }
         output.next("alert ls", "notify rm \(name)")
     }

@@ -29,7 +29,7 @@ package struct DoctorCommand: AsyncParsableCommand {
         let warnings = report.warnings ?? []
         let notes = Self.lines("warning", warnings) + Self.lines("note", report.fullPermissions ?? [])
         let suffix = warnings.isEmpty ? "" : ", but \(plural(warnings.count, "warning"))"
-        try output.show(json: Array(try JSON.encode(report)), names: report.items.map(\.about)) { (style: Style) in
+        try output.show(encoding: report, names: report.items.map(\.about)) { (style: Style) in
             if rows.isEmpty { return "no problems found\(suffix)\n" + notes }
             return rows.map { Self.block($0, $1).rendered(style) }.joined(separator: "\n") + notes
         }

@@ -80,10 +80,10 @@ struct LogTargetAdd: AsyncParsableCommand {
             traces: traces ? true : nil)
         request.audit = audit ? true : nil
         let target = try await global.client().call(LogTargetAPI.put, name, body: request)
-        try output.show(json: target.body, names: [name]) { _ in
+        try output.report(
+            target, name: name,
             "\(traces ? "traces" : audit ? "audit log entries" : "logs") are now sent to `\(name)` at "
-                + "\(target.value.host)\n"
-        }
+                + "\(target.value.host)")
         if audit, target.value.kind == .syslogUDP {
             output.terminal.note("warning: UDP can lose entries without notice; use syslog+tls:// or syslog://")
         }

@@ -19,12 +19,12 @@ struct LogTargetTest: AsyncParsableCommand {
         let output = try global.result()
         let answer = try await global.client().call(LogTargetAPI.test, name)
         let trials = answer.value.items, silent = answer.value.silent ?? []
-        try output.show(json: answer.body, names: trials.map(\.node)) {
-            Table(
+        try output.show(
+            answer, names: trials.map(\.node),
+            as: Table(
                 ["NODE", "TIME", "ANSWER"],
                 trials.map { [Cell($0.node), Cell("\($0.milliseconds) ms"), Cell($0.error ?? "accepted")] }
-            ).rendered($0)
-        }
+            ))
         for node in silent { output.note("note: cannot reach node `\(node.node)`: \(node.why)") }
         let failed = trials.count { $0.error != nil } + silent.count
         guard failed == 0 else {

@@ -20,7 +20,7 @@ struct NetworkInfo: AsyncParsableCommand {
         let names = try networks.required("network")
         try await EachOf.show(names, output) { name in
             let view = try await global.client().call(NetworkAPI.get, name, query: read.query)
-            try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value).rendered($0) }
+            try output.show(view, names: [view.value.name], as: Self.block(view.value))
             output.next("network ipam check", "network doctor", afterReading: true)
         }
     }

@@ -127,10 +127,10 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
             NetworkPolicyAPI.putEgress, name,
             body: EgressPolicyRequest(from: caller, to: to))
         let view = answer.value
-        try output.show(json: answer.body, names: [name]) { _ in
+        try output.report(
+            answer, name: name,
             "`\(view.from)` can connect only to \(view.to.joined(separator: ", ")), unless other policies allow "
-                + "more\n"
-        }
+                + "more")
         if view.services == 0 {
             output.note("note: `\(view.from)` does not exist yet; the policy applies as soon as it is created")
         }

@@ -35,14 +35,14 @@ struct RouteCheck: AsyncParsableCommand {
     private func show(_ address: WebAddress, _ output: Output) async throws {
         let check = try await global.client(scope).call(RouteAPI.check, address)
         let steps = check.value.steps
-        try output.show(json: check.body, names: [address.description]) { style in
-            Table(
+        try output.show(
+            check, names: [address.description],
+            as: Table(
                 ["STEP", "", "FOUND"],
                 steps.map {
                     [Cell($0.what), Cell($0.passed ? "ok" : "no", $0.passed ? .plain : .bad), Cell($0.detail)]
                 }
-            ).rendered(style)
-        }
+            ))
         for step in steps { if let hint = step.hint { output.note("hint: \(step.what): \(hint)") } }
         if steps.contains(where: { !$0.passed }) { throw ExitCode(CLIExitStatus.general.rawValue) }
     }

@@ -28,7 +28,7 @@ struct RouteDelete: AsyncParsableCommand {
         try await EachOf.run(names) { name in
             guard let address = addresses[name] else { return }
             let reply = try await client.send(RouteAPI.delete, address)
-            try output.show(json: reply.body, names: [address.description]) { _ in "route `\(address)` deleted\n" }
+            try output.report(reply, name: address.description, "route `\(address)` deleted")
         }
         output.next("route ls")
     }

@@ -34,7 +34,7 @@ enum Certificates {
                     Cell(item.subject), Cell(item.notBefore?.description),
                 ]
             })
-        try output.show(json: view.body, names: items.map(\.node)) { table.rendered($0) }
+        try output.show(view, names: items.map(\.node), as: table)
         if let exchange = view.value.exchange {
             output.note("CA rotation in progress: \(text(of: exchange))")
         }

@@ -59,9 +59,7 @@ struct DatabaseBackup: AsyncParsableCommand {
                 throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
             }
             let reply: APIReply = try await watch.client.send(DatabaseAPI.endBackups, name)
-            return try watch.output.show(json: reply.body, names: [name]) { _ in
-                "backups of database `\(name)` are off\n"
-            }
+            return try watch.output.report(reply, name: name, "backups of database `\(name)` are off")
         }
         let first: Answer<DatabaseView> = try await watch.client.withoutVersionCheck.call(
             DatabaseAPI.backUp, name, body: request)

@@ -50,7 +50,7 @@ struct DatabaseWatch {
     ) async throws -> DatabaseView {
         let name: String = first.value.name
         guard isWaiting else {
-            try output.show(json: first.body, names: [name]) { _ in "\(action) of database `\(name)` started\n" }
+            try output.report(first, name: name, "\(action) of database `\(name)` started")
             return first.value
         }
         var answer: Answer<DatabaseView> = first

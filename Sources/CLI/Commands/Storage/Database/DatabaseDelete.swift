@@ -48,7 +48,7 @@ struct DatabaseDelete: AsyncParsableCommand {
                 try await waitUntilGone(data.value.app)
             }
             try await Self.delete(data.value.volumes, client)
-            return try output.show(json: data.body, names: [name]) { _ in "data of database `\(name)` deleted\n" }
+            return try output.report(data, name: name, "data of database `\(name)` deleted")
         }
         let app: AppView = try await client.call(AppAPI.get, view.app).value
         guard app.services.count == 1, let pattern = DatabaseService.volume(of: app.services[0].spec) else {
@@ -65,7 +65,7 @@ struct DatabaseDelete: AsyncParsableCommand {
             $0.namespace == view.namespace && ReplicaVolumes.stands(pattern, for: $0.name)
         }.map(\.name)
         if volumes { try await Self.delete(names, client) }
-        try output.show(json: reply.body, names: [view.name]) { _ in "database `\(view.name)` deleted\n" }
+        try output.report(reply, name: view.name, "database `\(view.name)` deleted")
         if !volumes, !names.isEmpty {
             output.note(
                 "its data is kept; to delete it: hivemind volume rm \(names.joined(separator: " "))\(output.context)")

@@ -53,7 +53,7 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
             action = "return database `\(view.name)` to `\(old.image)` and lose all writes since \(old.until)"
         }
         guard !dryRun else {
-            return try watch.output.show(json: before.body, names: [view.name]) { _ in "would \(action)\n" }
+            return try watch.output.report(before, name: view.name, "would \(action)")
         }
         let isHarmless: Bool = undo && [.checking, .copying].contains(view.upgrade?.phase)
         try watch.output.terminal.confirm(action, yes: yes || isHarmless)

@@ -23,7 +23,7 @@ struct ImageHistory: AsyncParsableCommand {
         let output = try global.result()
         let image = try await owner.client(global).call(ImageAPI.details, query: [("name", name)])
         let steps = Array(image.value.history.reversed())
-        try output.show(json: Array(try JSON.encode(steps)), names: steps.map(\.createdBy)) {
+        try output.show(encoding: steps, names: steps.map(\.createdBy)) {
             Self.table(steps, now: output.terminal.now()).rendered($0)
         }
     }

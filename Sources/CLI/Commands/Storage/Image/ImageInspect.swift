@@ -24,9 +24,7 @@ struct ImageInspect: AsyncParsableCommand {
         let output = try global.result()
         try await EachOf.show(names, output) { name in
             let image = try await owner.client(global).call(ImageAPI.details, query: [("name", name)])
-            try output.show(json: image.body, names: [image.value.name]) {
-                Self.block(image.value, now: output.terminal.now()).rendered($0)
-            }
+            try output.show(image, names: [image.value.name], as: Self.block(image.value, now: output.terminal.now()))
         }
     }
 

@@ -44,9 +44,10 @@ struct ImageLogin: AsyncParsableCommand {
         let output = try global.result()
         let request = try login(registry, output.terminal)
         let made = try await owner.client(global).call(RegistryAPI.put, registry, body: request)
-        try output.show(json: made.body, names: [registry]) { _ in
-            "\(ImageOwnerOption.text(made.value.namespace)) is logged in to \(registry) as `\(made.value.username.printable)`\n"
-        }
+        try output.report(
+            made, name: registry,
+            "\(ImageOwnerOption.text(made.value.namespace)) is logged in to \(registry) as `\(made.value.username.printable)`"
+        )
         let flag: String = made.value.namespace.map { ObjectKey.flag(namespace: $0) } ?? " --cluster-wide"
         output.next("registry ls", "registry logout \(registry)\(flag)")
     }

@@ -25,9 +25,7 @@ struct ImageLogout: AsyncParsableCommand {
         let registry = try argument.name()
         let output = try global.result()
         let reply = try await owner.client(global).send(RegistryAPI.delete, registry)
-        try output.show(json: reply.body, names: [registry]) { _ in
-            "logged out of \(registry)\n"
-        }
+        try output.report(reply, name: registry, "logged out of \(registry)")
         output.next("registry ls")
     }
 }

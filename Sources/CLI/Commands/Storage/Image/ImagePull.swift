@@ -60,13 +60,11 @@ struct ImagePull: AsyncParsableCommand {
             progress.clear()
         }
         progress.clear()
-        try output.show(json: answer.body, names: [answer.value.name]) { style in
-            var block = Block()
-            block.add("image", answer.value.name)
-            block.add("digest", answer.value.digest)
-            block.add("size", Format.bytes(answer.value.sizeBytes))
-            return block.rendered(style)
-        }
+        var block = Block()
+        block.add("image", answer.value.name)
+        block.add("digest", answer.value.digest)
+        block.add("size", Format.bytes(answer.value.sizeBytes))
+        try output.show(answer, names: [answer.value.name], as: block)
         output.next("app deploy NAME --image \(answer.value.name)")
     }
 }

@@ -62,13 +62,11 @@ struct ImagePush: AsyncParsableCommand {
             progress.clear()
         }
         progress.clear()
-        try output.show(json: answer.body, names: [answer.value.name]) { style in
-            var block = Block()
-            block.add("image", answer.value.name)
-            block.add("digest", answer.value.digest)
-            block.add("sent", Format.share(answer.value.sentBytes, of: answer.value.sizeBytes))
-            return block.rendered(style)
-        }
+        var block = Block()
+        block.add("image", answer.value.name)
+        block.add("digest", answer.value.digest)
+        block.add("sent", Format.share(answer.value.sentBytes, of: answer.value.sizeBytes))
+        try output.show(answer, names: [answer.value.name], as: block)
     }
 
     private func bringIn() async throws {

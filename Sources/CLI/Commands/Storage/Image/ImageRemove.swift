@@ -25,7 +25,7 @@ struct ImageRemove: AsyncParsableCommand {
         let client = owner.client(global)
         try await EachOf.run(names) { name in
             let reply = try await client.send(ImageAPI.delete, query: [("name", name)])
-            try output.show(json: reply.body, names: [name]) { _ in "image `\(name)` removed\n" }
+            try output.report(reply, name: name, "image `\(name)` removed")
         }
         output.next("image ls")
     }

@@ -124,5 +124,5 @@ private func show(_ answer: Answer<ScannerSettings>, _ output: Output) throws {
     if let variables = settings.environment {
         block.add("environment", variables.map { $0.prefix { $0 != "=" } }.joined(separator: ", "))
     }
-    try output.show(json: answer.body, names: [settings.image ?? ""]) { block.rendered($0) }
+    try output.show(answer, names: [settings.image ?? ""], as: block)
 }

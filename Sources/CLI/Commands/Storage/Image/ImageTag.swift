@@ -27,9 +27,8 @@ struct ImageTag: AsyncParsableCommand {
         let output = try global.result()
         let image = try await owner.client(global).call(
             ImageAPI.tag, body: TagImageRequest(image: source, target: target))
-        try output.show(json: image.body, names: [image.value.name]) { _ in
-            "tagged `\(source.printable)` as `\(image.value.name.printable)`\n"
-        }
+        try output.report(
+            image, name: image.value.name, "tagged `\(source.printable)` as `\(image.value.name.printable)`")
         output.next(PushWay(target) == .registry ? "image push \(target)" : "app deploy NAME --image \(target)")
     }
 }

@@ -19,9 +19,7 @@ struct ModelCancel: AsyncParsableCommand {
         let name = try model.required("model")
         let output = try global.result(scope)
         let reply = try await global.client(scope).send(WeightsAPI.delete, name, query: [("unfinished", "true")])
-        try output.show(json: reply.body, names: [name]) { _ in
-            "download of model `\(name)` cancelled and its volumes deleted\n"
-        }
+        try output.report(reply, name: name, "download of model `\(name)` cancelled and its volumes deleted")
         output.next("model ls")
     }
 }

@@ -29,7 +29,7 @@ struct ModelCollectionList: WatchableVerb {
             }
         }
         let names: [String] = found.value.items.flatMap(\.models).map(\.model)
-        try output.show(json: found.body, names: names) { table.rendered($0) }
+        try output.show(found, names: names, as: table)
         if let first = names.first { output.next("model info \(first)", afterReading: true) }
     }
 }

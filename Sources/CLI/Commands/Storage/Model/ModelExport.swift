@@ -76,7 +76,7 @@ struct ModelExport: AsyncParsableCommand {
                 _ = try await VolumeBackup.copy(volume, path, client, terminal)
             }
         }
-        try output.show(json: Array(try JSON.encode(Exported(name: name, path: absolute))), names: [name]) { _ in
+        try output.show(encoding: Exported(name: name, path: absolute), names: [name]) { _ in
             "model `\(name)` exported to `\(path)`\n"
         }
     }

@@ -114,20 +114,18 @@ struct ModelInfo: WatchableVerb {
                     + "hub model, specify OWNER/NAME, or add --revision main if it has no owner")
         }
         let view = found.value
-        try output.show(json: found.body, names: [name]) { style in
-            var block = Block()
-            block.add("name", view.name)
-            block.add("namespace", view.namespace)
-            block.add("model", view.model)
-            block.add("revision", "\(view.revision), commit \(view.commit.prefix(12))")
-            block.add("hub", view.endpoint)
-            block.add("runtime", view.proposal.map { ModelText.summary($0) })
-            block.add("size", "\(Format.bytes(view.sizeBytes)) in \(plural(view.fileCount, "file"))")
-            block.add("age", Format.age(view.createdAt, now: output.terminal.now()))
-            block.add("volumes", ModelText.volumes(view))
-            block.add("files", ModelText.files(view.files ?? []))
-            return block.rendered(style)
-        }
+        var block = Block()
+        block.add("name", view.name)
+        block.add("namespace", view.namespace)
+        block.add("model", view.model)
+        block.add("revision", "\(view.revision), commit \(view.commit.prefix(12))")
+        block.add("hub", view.endpoint)
+        block.add("runtime", view.proposal.map { ModelText.summary($0) })
+        block.add("size", "\(Format.bytes(view.sizeBytes)) in \(plural(view.fileCount, "file"))")
+        block.add("age", Format.age(view.createdAt, now: output.terminal.now()))
+        block.add("volumes", ModelText.volumes(view))
+        block.add("files", ModelText.files(view.files ?? []))
+        try output.show(found, names: [name], as: block)
         output.next(ModelText.next(view), afterReading: true)
     }
 }

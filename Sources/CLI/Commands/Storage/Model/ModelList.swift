@@ -32,7 +32,7 @@ struct ModelList: WatchableVerb {
                 Cell(Format.age(model.createdAt, now: now)),
             ]
         }
-        try output.show(json: found.body, names: models.map(\.name)) { table.rendered($0) }
+        try output.show(found, name: \.name, as: table)
         output.next(models.first.map { "model info \($0.name)" } ?? "model search WORD", afterReading: true)
     }
 }

@@ -37,8 +37,7 @@ struct ModelPrune: AsyncParsableCommand {
                 ]
             })
         guard !unused.isEmpty, !dryRun else {
-            let answer = Array(try JSON.encode(ItemList(items: unused, index: found.value.index)))
-            try output.show(json: answer, names: unused.map(\.name)) {
+            try output.show(encoding: ItemList(items: unused, index: found.value.index), names: unused.map(\.name)) {
                 unused.isEmpty ? "nothing to remove\n" : table.rendered($0)
             }
             if !unused.isEmpty, !output.format.isForPrograms {
@@ -62,8 +61,7 @@ struct ModelPrune: AsyncParsableCommand {
                 output.note("note: model `\(model.name)` was not removed: \(error.message.printable)")
             }
         }
-        let answer = Array(try JSON.encode(ItemList(items: removed, index: found.value.index)))
-        try output.show(json: answer, names: removed.map(\.name)) { _ in
+        try output.show(encoding: ItemList(items: removed, index: found.value.index), names: removed.map(\.name)) { _ in
             "removed \(plural(removed.count, "model"))\n"
         }
     }

@@ -42,7 +42,7 @@ struct ModelRefresh: AsyncParsableCommand {
                 Cell(Format.age(item.answeredAt, now: now)), Cell(item.reason?.message),
             ])
         }
-        try output.show(json: found.body, names: items.map(\.question)) { table.rendered($0) }
+        try output.show(found, names: items.map(\.question), as: table)
         if items.isEmpty { output.note("note: nothing is cached for this hub yet") }
         let failed = items.filter { $0.reason != nil }
         guard let reason = failed.first?.reason else { return }

@@ -43,7 +43,7 @@ struct ModelRemove: AsyncParsableCommand {
                 hint: "run `hivemind model ls` to list installed models; to delete a served model, use `hivemind "
                     + "model undeploy`")
         }
-        try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` removed\n" }
+        try output.report(reply, name: name, "model `\(name)` removed")
         output.next("model ls")
     }
 }

@@ -55,7 +55,7 @@ struct ModelSearch: AsyncParsableCommand {
                     Cell(model.runtimes?.joined(separator: ", ")),
                 ]
             })
-        try output.show(json: found.body, names: models.map(\.model)) { table.rendered($0) }
+        try output.show(found, names: models.map(\.model), as: table)
         ModelText.note(found.value.answeredAt, output)
         if let first = models.first { output.next("model info \(first.model)", afterReading: true) }
     }

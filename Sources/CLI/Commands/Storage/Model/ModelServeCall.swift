@@ -99,9 +99,7 @@ struct ModelServeCall: AsyncParsableCommand {
                 .general, "model `\(name)` did not return an embedding vector",
                 hint: "add -o json to see the response; for a chat model, remove --embed")
         }
-        try output.show(json: reply.body, names: [name]) { _ in
-            "[\(vector.map { "\($0)" }.joined(separator: ", "))]\n"
-        }
+        try output.report(reply, name: name, "[\(vector.map { "\($0)" }.joined(separator: ", "))]")
     }
 }
 

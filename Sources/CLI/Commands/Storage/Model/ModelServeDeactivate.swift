@@ -39,7 +39,7 @@ struct ModelServeDeactivate: AsyncParsableCommand {
             }
         }
         let result = wait.isNotWaiting ? "is being deactivated" : "deactivated"
-        try output.show(json: answer.body, names: [name]) { _ in "model `\(name)` \(result)\n" }
+        try output.report(answer, name: name, "model `\(name)` \(result)")
         output.next("model activate \(name)")
     }
 }

@@ -41,7 +41,7 @@ struct ModelServeDelete: AsyncParsableCommand {
             }
         }
         let result = wait.isNotWaiting ? "is being deleted" : "deleted"
-        try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` \(result)\n" }
+        try output.report(reply, name: name, "model `\(name)` \(result)")
         if let volume = known.label.volume {
             output.note(
                 "its weights remain in volume \(volume); run `hivemind model uninstall` to remove installed weights")

@@ -36,7 +36,7 @@ struct ModelServeStatus: WatchableVerb {
         guard !definition else { return try showDefinition(of: found.app, output) }
         let rows: [ServedModelView] = try await Self.models(among: [found.app], client)
         guard let row = rows.first else { throw ModelServeApp.noModel(name) }
-        try output.show(json: Array(try JSON.encode(row)), names: [row.name]) { style in
+        try output.show(encoding: row, names: [row.name]) { style in
             var block = Block()
             block.add("model", row.key)
             block.add("state", row.state, row.paint)
@@ -90,7 +90,7 @@ struct ModelServeStatus: WatchableVerb {
                 ]
             })
         let list = ItemList(items: rows, index: apps.value.index)
-        try output.show(json: Array(try JSON.encode(list)), names: rows.map(\.name)) { table.rendered($0) }
+        try output.show(encoding: list, names: rows.map(\.name)) { table.rendered($0) }
         if rows.isEmpty { output.next("model init > chat.yaml", afterReading: true) }
     }
 }

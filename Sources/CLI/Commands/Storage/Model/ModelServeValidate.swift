@@ -28,7 +28,7 @@ struct ModelServeValidate: AsyncParsableCommand {
         let check = ModelServeCheck(
             client: global.client(scope), isSocket: try global.isSocket(terminal))
         let report = try await check.report(of: file)
-        try output.show(json: Array(try JSON.encode(report)), names: report.items.map(\.check)) {
+        try output.show(encoding: report, names: report.items.map(\.check)) {
             report.table.rendered($0)
         }
         for hint in report.items.filter({ $0.verdict != .pass }).compactMap(\.hint) {

@@ -45,9 +45,9 @@ struct ModelVerify: AsyncParsableCommand {
         }
         try Self.check(last.value)
         let checked = last.value.volumes.count { $0.check != nil }
-        try output.show(json: last.body, names: [name]) { _ in
-            "verified \(plural(last.value.fileCount, "file")) of model `\(name)` in \(plural(checked, "volume"))\n"
-        }
+        try output.report(
+            last, name: name,
+            "verified \(plural(last.value.fileCount, "file")) of model `\(name)` in \(plural(checked, "volume"))")
     }
 
     private static func check(_ view: WeightsView) throws {

@@ -43,7 +43,7 @@ struct SecretInfo: AsyncParsableCommand {
                             Cell(version.usedBy.joined(separator: ", ")),
                         ]
                     }))
-            try output.show(json: view.body, names: [name]) { block.rendered($0) }
+            try output.show(view, names: [name], as: block)
             VersionNote.show(output)
             output.next("secret set \(name)", afterReading: true)
         }

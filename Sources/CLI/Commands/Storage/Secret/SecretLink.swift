@@ -77,9 +77,9 @@ struct SecretLink: AsyncParsableCommand {
             output.note("warning: the store uses plain HTTP, so the secret crosses the network unencrypted")
         }
         try await update.follow(answer.value)
-        try output.show(json: answer.body, names: [name]) { _ in
-            "secret `\(name)` linked: it is refreshed every \(answer.value.source?.refresh.printable ?? "")\n"
-        }
+        try output.report(
+            answer, name: name,
+            "secret `\(name)` linked: it is refreshed every \(answer.value.source?.refresh.printable ?? "")")
         output.next("secret info \(name)", "secret refresh \(name)")
     }
 
@@ -92,7 +92,7 @@ struct SecretLink: AsyncParsableCommand {
         }
         try await EachOf.run(names) { name in
             let reply: APIReply = try await client.send(SecretSourceAPI.unlink, name)
-            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` unlinked\n" }
+            try output.report(reply, name: name, "secret `\(name)` unlinked")
         }
         output.next("secret ls")
     }

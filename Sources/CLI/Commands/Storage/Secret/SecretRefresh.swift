@@ -28,9 +28,8 @@ struct SecretRefresh: AsyncParsableCommand {
         let update = try SecretUpdate(client, output, wait)
         let answer: Answer<SecretView> = try await client.call(SecretSourceAPI.refresh, name)
         try await update.follow(answer.value)
-        try output.show(json: answer.body, names: [name]) { _ in
-            "secret `\(name)` \(answer.value.unchanged == true ? "unchanged" : "updated")\n"
-        }
+        try output.report(
+            answer, name: name, "secret `\(name)` \(answer.value.unchanged == true ? "unchanged" : "updated")")
         output.next("secret info \(name)")
     }
 }

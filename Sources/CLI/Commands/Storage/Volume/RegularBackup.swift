@@ -106,10 +106,10 @@ struct RegularBackup: ParsableArguments {
         case .end(let target, let forgets):
             let reply = try await client.send(
                 VolumeAPI.deleteBackupRule, name, query: [("to", target), ("forget", forgets ? "true" : nil)])
-            try output.show(json: reply.body, names: [name]) { _ in
+            try output.report(
+                reply, name: name,
                 "scheduled backups of volume `\(name)`\(target.map { " to `\($0)`" } ?? "") stopped; existing "
-                    + "backups are kept\n"
-            }
+                    + "backups are kept")
         case .rule(let rule, let isFirstNow):
             let view = try await client.call(
                 VolumeAPI.putBackupRule, name, query: [("now", isFirstNow ? "true" : nil)], body: rule,

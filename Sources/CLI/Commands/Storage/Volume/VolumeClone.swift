@@ -58,7 +58,7 @@ struct VolumeClone: AsyncParsableCommand {
         }
         guard code == 0 else { throw faults.error(hint: "no volume was created") }
         let view = try await client.call(VolumeAPI.get, new)
-        try output.show(json: view.body, names: [new]) { _ in "volume `\(new)` created on node `\(view.value.node)`\n" }
+        try output.report(view, name: new, "volume `\(new)` created on node `\(view.value.node)`")
         output.next("app deploy NAME --image IMAGE --volume \(new):/data")
     }
 }

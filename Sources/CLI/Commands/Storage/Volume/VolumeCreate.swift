@@ -35,9 +35,8 @@ struct VolumeCreate: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         try await EachOf.run(names) { name in
             let view = try await client.call(VolumeAPI.put, name)
-            try output.show(json: view.body, names: [name]) { _ in
-                view.status == 201 ? "volume `\(name)` created\n" : "volume `\(name)` already exists\n"
-            }
+            try output.report(
+                view, name: name, view.status == 201 ? "volume `\(name)` created" : "volume `\(name)` already exists")
         }
         output.next("app deploy NAME --image IMAGE --volume \(names[0]):/data", "volume info \(names[0])")
     }

@@ -37,7 +37,7 @@ struct VolumePutFile: AsyncParsableCommand {
         let volume: String = try await VolumeName.resolve(name, client, output.terminal)
         let reply: APIReply = try await client.send(
             VolumeAPI.putFile, volume, query: [("path", path)], body: .file(source), timeout: .seconds(1800))
-        try output.show(json: reply.body, names: [path]) { _ in "wrote `\(path.printable)` in volume `\(volume)`\n" }
+        try output.report(reply, name: path, "wrote `\(path.printable)` in volume `\(volume)`")
     }
 }
 
@@ -60,6 +60,6 @@ struct VolumeDeleteFile: AsyncParsableCommand {
         let volume: String = try await VolumeName.resolve(name, client, output.terminal)
         try output.terminal.confirm("delete `\(path.printable)` in volume `\(volume)`", yes: yes)
         let reply: APIReply = try await client.send(VolumeAPI.deleteFile, volume, query: [("path", path)])
-        try output.show(json: reply.body, names: [path]) { _ in "deleted `\(path.printable)` in volume `\(volume)`\n" }
+        try output.report(reply, name: path, "deleted `\(path.printable)` in volume `\(volume)`")
     }
 }

@@ -82,9 +82,8 @@ struct VolumeImport: AsyncParsableCommand {
         guard let code else { throw CLIError(.interrupted, "the import was interrupted", hint: Self.unchanged) }
         guard code == 0 else { throw faults.error(hint: Self.unchanged) }
         let after = try await client.call(VolumeAPI.get, name)
-        try output.show(json: after.body, names: [name]) { _ in
-            "imported `\(source.printable)` into volume `\(name)` on node `\(after.value.node)`\n"
-        }
+        try output.report(
+            after, name: name, "imported `\(source.printable)` into volume `\(name)` on node `\(after.value.node)`")
         output.next("volume ls-files \(name)")
     }
 

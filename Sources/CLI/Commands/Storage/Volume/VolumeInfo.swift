@@ -51,7 +51,7 @@ package struct VolumeInfo: AsyncParsableCommand {
                             ?? "can be restored: \(BackupNow.text(proof))")
                 })
             block.add("age", Format.age(volume.createdAt, now: output.terminal.now()))
-            try output.show(json: view.body, names: [name]) { block.rendered($0) }
+            try output.show(view, names: [name], as: block)
             output.next(
                 volume.usedBy.first.map { "app info \($0)" } ?? "volume delete \(name)", afterReading: true)
         }

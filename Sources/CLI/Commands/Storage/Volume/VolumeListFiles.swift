@@ -39,7 +39,7 @@ struct VolumeListFiles: AsyncParsableCommand {
                 Cell("\(file.modifiedAt)"),
             ]
         }
-        try output.show(json: answer.body, names: view.items.map(\.name)) { table.rendered($0) }
+        try output.show(answer, names: view.items.map(\.name), as: table)
         if view.count > view.items.count {
             output.note(
                 "note: \(plural(view.count - view.items.count, "more file")) in `\(view.path.printable)` not shown; "

@@ -69,7 +69,7 @@ package struct VolumeMove: AsyncParsableCommand {
                 .general, "the move failed and volume `\(name)` is still on `\(move.from)`: \(reason.message)",
                 hint: reason.hint ?? "hivemind volume info \(name)\(scope.flag)")
         }
-        try output.show(json: view.body, names: [name]) { _ in "\(Self.text(move, name))\n" }
+        try output.report(view, name: name, Self.text(move, name))
         output.next("volume info \(name)")
     }
 

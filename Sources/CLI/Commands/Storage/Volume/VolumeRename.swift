@@ -33,7 +33,7 @@ struct VolumeRename: AsyncParsableCommand {
         }
         let output = try global.result(scope)
         let answer = try await global.client(scope).call(VolumeAPI.rename, name, body: RenameRequest(name: new))
-        try output.show(json: answer.body, names: [new]) { _ in "volume `\(name)` renamed to `\(new)`\n" }
+        try output.report(answer, name: new, "volume `\(name)` renamed to `\(new)`")
         let users = EachOf.list(answer.value.usedBy)
         if name != new, !users.isEmpty {
             output.note("replace `\(name)` with `\(new)` in the files that you use to deploy \(users)")

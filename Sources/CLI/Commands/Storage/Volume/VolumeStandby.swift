@@ -75,7 +75,7 @@ struct VolumeStandby: AsyncParsableCommand {
             }
         }
         let block: Block = Self.block(answer.value)
-        try output.show(json: answer.body, names: [name]) { block.rendered($0) }
+        try output.show(answer, names: [name], as: block)
         // A token for one namespace may not list the nodes.
         if failover == "auto", let nodes = try? await global.client().call(NodeAPI.list), nodes.value.items.count < 3 {
             output.note("warning: automatic failover needs three nodes; with two, losing the leader stops the app")
@@ -108,11 +108,11 @@ struct VolumeStandby: AsyncParsableCommand {
             $0.namespace == old?.namespace && !$0.inherited && $0.group.contains(name)
         }
         .map(\.volume)
-        try output.show(json: reply.body, names: [name]) { _ in
+        try output.report(
+            reply, name: name,
             others.isEmpty
-                ? "the standby of volume `\(name)` is off\n"
-                : "volume `\(name)` is still copied with \(EachOf.list(others)), which the same tasks mount\n"
-        }
+                ? "the standby of volume `\(name)` is off"
+                : "volume `\(name)` is still copied with \(EachOf.list(others)), which the same tasks mount")
         output.next(others.first.map { "volume standby \($0) --off" } ?? "volume ls")
     }
 

@@ -22,7 +22,7 @@ package struct BackupReport: Encodable {
     }
 
     package func show(_ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(self)), names: [file]) { style in
+        try output.show(encoding: self, names: [file]) { style in
             var block = Block()
             block.add("file", "\(file), \(Format.bytes(Int64(clamping: bytes))), intact")
             block.add("cluster", clusterId)

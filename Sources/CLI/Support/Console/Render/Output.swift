@@ -2,6 +2,7 @@
 package import APIClient
 package import APIModel
 internal import ArgumentParser
+internal import FoundationEssentials
 package import Model
 
 package enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
@@ -59,6 +60,14 @@ package enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
     }
 }
 
+/// A reply of the API, decoded or not.
+package protocol JSONReply {
+    var body: [UInt8] { get }
+}
+
+extension Answer: JSONReply {}
+extension APIReply: JSONReply {}
+
 /// Where and how a command shows its result.
 package struct Output: Sendable {
     /// What the caller calls this program.
@@ -111,6 +120,21 @@ package struct Output: Sendable {
             terminal.write(text)
         case .rows(let template): terminal.write(try template.filled(withJSON: json, now: terminal.now()))
         }
+    }
+
+    /// Shows a reply as a table or as labelled lines.
+    package func show(_ reply: any JSONReply, names: [String], as view: @autoclosure () -> any Renderable) throws {
+        try show(json: reply.body, names: names) { view().rendered($0) }
+    }
+
+    /// Shows a result that the CLI has put together.
+    package func show(encoding result: some Encodable, names: [String], text: (Style) -> String) throws {
+        try show(json: Array(try JSON.encode(result)), names: names, text: text)
+    }
+
+    /// Shows the reply about one object. A person gets the line.
+    package func report(_ reply: any JSONReply, name: String, _ line: String) throws {
+        try show(json: reply.body, names: [name]) { _ in line + "\n" }
     }
 
     /// Shows a list from the API. `-o name` prints the `name` of each item.

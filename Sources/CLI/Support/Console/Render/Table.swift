@@ -59,10 +59,14 @@ package struct Style: Sendable, Hashable {
     package static let plain = Style()
 }
 
+package protocol Renderable {
+    func rendered(_ style: Style) -> String
+}
+
 /// The one table: left-aligned columns two spaces apart, no trailing blanks.
 ///
 /// On a terminal, the last column wraps, or moves below its row if it has too little room. `-o wide` and pipes get one line per row.
-package struct Table: Sendable {
+package struct Table: Renderable, Sendable {
     package struct Column: Sendable, ExpressibleByStringLiteral {
         package var title: String
         package var isWide: Bool
@@ -148,7 +152,7 @@ package struct Table: Sendable {
 }
 
 /// One object for a person: labelled lines, then titled tables.
-package struct Block: Sendable {
+package struct Block: Renderable, Sendable {
     package var fields: [(String, Cell)]
     var sections: [(String, Table)]
 

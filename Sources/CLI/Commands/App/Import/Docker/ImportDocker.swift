@@ -80,7 +80,7 @@ struct ImportDocker: AsyncParsableCommand {
         _ = try? await server.run("docker rmi \(CopyTools.image)")
         if !dryRun { _ = try? await client.send(ImageAPI.delete, query: [("name", CopyTools.image)]) }
         if let failure { throw failure }
-        try output.show(json: Array(try JSON.encode(["items": reports])), names: reports.map(\.app)) { _ in "" }
+        try output.show(encoding: ["items": reports], names: reports.map(\.app)) { _ in "" }
         let blocked: [String] = reports.filter { !$0.obstacles.isEmpty }.map { "`\($0.project)`" }
         guard blocked.isEmpty else {
             throw CLIError(
