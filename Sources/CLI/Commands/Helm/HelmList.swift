@@ -28,7 +28,7 @@ struct HelmList: WatchableVerb {
         let rows: [[Cell]] = list.items.map { release in
             [
                 Cell(release.name), Cell(release.namespace), Cell(release.revision),
-                Cell(Format.age(release.updatedAt, now: output.terminal.now())),
+                .age(release.updatedAt, now: output.terminal.now()),
                 Cell(release.status.rawValue, HelmText.paint(release.status)), Cell(release.chart),
                 Cell(release.appVersion),
             ]
@@ -79,7 +79,7 @@ struct HelmHistory: AsyncParsableCommand {
         let history: [HelmRelease.Revision] = try await cluster.release().history
         let rows: [[Cell]] = history.map { revision in
             [
-                Cell(revision.revision), Cell(Format.age(revision.updatedAt, now: cluster.terminal.now())),
+                Cell(revision.revision), .age(revision.updatedAt, now: cluster.terminal.now()),
                 Cell(revision.status.rawValue, HelmText.paint(revision.status)), Cell(revision.chart.text),
                 Cell(revision.chart.appVersion), Cell(revision.updatedBy), Cell(HelmText.description(revision)),
             ]

@@ -68,7 +68,7 @@ struct AppHistory: WatchableVerb {
                 let state = release.state?.rawValue
                 let commit: [Substring] = [release.commit?.prefix(12), release.subject?.prefix(40)].compactMap(\.self)
                 return [
-                    Cell(release.release), Cell(Format.age(release.createdAt, now: now)),
+                    Cell(release.release), .age(release.createdAt, now: now),
                     Cell(commit.joined(separator: " ")), Cell(release.mainImage ?? release.image),
                     state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
                 ]

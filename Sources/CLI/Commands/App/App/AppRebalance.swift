@@ -50,8 +50,7 @@ struct AppRebalance: AsyncParsableCommand {
         }
         try output.show(json: plan.body, names: moves.map(\.task.raw)) { style in
             guard !moves.isEmpty else { return "nothing to move: no replica counts differ by two or more\n" }
-            var table = Table(["TASK", "APP", "SERVICE", "FROM", "TO", "WHY"])
-            table.rows = moves.map {
+            let table = Table(["TASK", "APP", "SERVICE", "FROM", "TO", "WHY"], of: moves) {
                 [Cell($0.task.raw), Cell($0.app), Cell($0.service), Cell($0.from), Cell($0.to), Cell($0.why)]
             }
             return table.rendered(style)

@@ -18,13 +18,12 @@ enum ExternalServiceText {
 
     static func table(_ services: [ExternalServiceView], now: Timestamp) -> Table {
         // Scripts may select columns by their heading.
-        var table = Table(["NAME", .namespace(services.map(\.namespace)), "LEADS TO", "FOUND BY", "AGE"])
-        table.rows = services.map { service in
+        return Table(["NAME", .namespace(services.map(\.namespace)), "LEADS TO", "FOUND BY", "AGE"], of: services) {
+            service in
             [
                 Cell(service.name), Cell(service.namespace), Cell(service.external), Cell(service.hostname),
-                Cell(Format.age(service.createdAt, now: now)),
+                .age(service.createdAt, now: now),
             ]
         }
-        return table
     }
 }

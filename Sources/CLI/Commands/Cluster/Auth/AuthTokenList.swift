@@ -24,7 +24,7 @@ struct AuthTokenList: WatchableVerb {
                 [
                     Cell(token.id), Cell(token.name), Cell(token.role), Cell(token.namespace ?? "all"),
                     Cell(token.expiresAt > now ? token.expiresAt.description : "expired"),
-                    Cell(token.without?.map(\.rawValue).joined(separator: ", ")),
+                    .list(token.without?.map(\.rawValue)),
                     Cell(token.rotate.map { "every \($0)" }), Cell(token.rotatedAt?.description),
                 ]
             })

@@ -95,8 +95,8 @@ struct ClusterBackupReport {
             let parts: [String] = whole.split(separator: "@").map(String.init)
             let name: String = parts.count == 2 ? "\(parts[0])@\(Format.digest(parts[1]))" : whole
             return [
-                Cell(piece.noun), Cell(name), Cell(piece.bytes.map { Format.bytes($0) }),
-                Cell(Format.age(piece.at, now: now)),
+                Cell(piece.noun), Cell(name), .bytes(piece.bytes),
+                .age(piece.at, now: now),
                 Cell(word + (piece.reason.map { ": \($0.message)" } ?? ""), paint),
             ]
         }

@@ -32,8 +32,8 @@ struct ClusterSnapshotList: WatchableVerb {
             list.value.items.map { snapshot in
                 [
                     Cell(snapshot.name), Cell(snapshot.kind.rawValue), Cell(snapshot.index), Cell(snapshot.term),
-                    Cell(Format.bytes(snapshot.bytes)),
-                    Cell(Format.age(snapshot.createdAt, now: now)), Cell(snapshot.sha256), Cell(snapshot.path),
+                    .bytes(snapshot.bytes),
+                    .age(snapshot.createdAt, now: now), Cell(snapshot.sha256), Cell(snapshot.path),
                 ]
             })
         try output.show(list, name: \.name, as: table)

@@ -111,7 +111,7 @@ extension ClusterRestoreView {
 
     /// The time and the age of each piece of data.
     private func details(now: Timestamp, _ style: Style) -> String {
-        func times(_ time: Timestamp?) -> [Cell] { [Cell(time?.description), Cell(Format.age(time, now: now))] }
+        func times(_ time: Timestamp?) -> [Cell] { [Cell(time?.description), .age(time, now: now)] }
         let first: [Cell] = [
             "state", Cell(nil), Cell(backup.id), state == .planned ? "planned" : "restored", Cell(nil),
         ]

@@ -27,7 +27,7 @@ struct QuotaInfo: AsyncParsableCommand {
                     [
                         Cell(service.app), Cell(service.service), Cell("\(service.tasks)"),
                         Cell(service.cpuMillis.map { Format.cpu(millis: $0) }),
-                        Cell(service.memoryBytes.map(Format.bytes)),
+                        .bytes(service.memoryBytes),
                     ]
                 })
             try output.show(json: answer.body, names: [view.namespace]) { style in

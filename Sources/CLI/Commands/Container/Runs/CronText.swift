@@ -10,17 +10,17 @@ enum CronText {
     private static let timesShown: Int = 3
 
     static func table(_ crons: [CronView], now: Timestamp) -> Table {
-        var table = Table([
-            "NAME", .namespace(crons.map(\.namespace)), "SCHEDULE", "ZONE", "NEXT", "LAST", "RESULT", "IMAGE",
-        ])
-        table.rows = crons.map { cron in
+        Table(
+            [
+                "NAME", .namespace(crons.map(\.namespace)), "SCHEDULE", "ZONE", "NEXT", "LAST", "RESULT", "IMAGE",
+            ], of: crons
+        ) { cron in
             [
                 Cell(cron.name), Cell(cron.namespace), Cell(cron.schedule), Cell(cron.zone),
                 Cell(next(cron, now: now)), Cell(Format.age(cron.lastAt, now: now).map { "\($0) ago" }),
                 cron.lastState.map { .state($0.rawValue) } ?? Cell(nil), Cell(cron.spec.service.image),
             ]
         }
-        return table
     }
 
     /// `in 3h`, `paused`, `never`.

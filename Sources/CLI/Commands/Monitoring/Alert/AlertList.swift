@@ -37,7 +37,7 @@ struct AlertList: WatchableVerb {
             let rows = shown.map { alert in
                 [
                     Cell((alert.causedBy == nil ? "" : "  ") + alert.id, alert.endedAt == nil ? .bad : .dim),
-                    Cell(Format.age(alert.since, now: now)),
+                    .age(alert.since, now: now),
                     Cell(Self.state(alert, now: now)), Cell(alert.message),
                 ]
             }

@@ -28,7 +28,7 @@ struct NotifyList: WatchableVerb {
             let trouble = troubles.first { $0.name == target.name }
             return [
                 Cell(target.name), Cell(target.kind.rawValue), Cell(target.host), Cell(events),
-                Cell(Format.age(target.createdAt, now: now)), Cell(trouble?.message.printable),
+                .age(target.createdAt, now: now), Cell(trouble?.message.printable),
             ]
         }
         try output.show(targets, name: \.name, as: Table(["NAME", "KIND", "HOST", "EVENTS", "AGE", "REASON"], rows))

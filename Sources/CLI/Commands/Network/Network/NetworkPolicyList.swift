@@ -52,27 +52,24 @@ struct NetworkPolicyListCommand: WatchableVerb {
     }
 
     private static func table(_ items: [NetworkPolicyView], now: Timestamp) -> Table {
-        var table = Table(["NAME", .namespace(items.map(\.namespace)), "GUARDS", "SERVICES", "LETS IN", "AGE"])
-        table.rows = items.map { policy in
+        Table(["NAME", .namespace(items.map(\.namespace)), "GUARDS", "SERVICES", "LETS IN", "AGE"], of: items) {
+            policy in
             [
                 Cell(policy.name), Cell(policy.namespace), Cell(policy.to),
                 Cell("\(policy.services)", policy.services == 0 ? .bad : .plain),
                 Cell((policy.exception == nil ? "" : "also ") + policy.from.joined(separator: ", ")),
-                Cell(Format.age(policy.createdAt, now: now)),
+                .age(policy.createdAt, now: now),
             ]
         }
-        return table
     }
 
     private static func table(_ items: [EgressPolicyView], now: Timestamp) -> Table {
-        var table = Table(["NAME", .namespace(items.map(\.namespace)), "LIMITS", "SERVICES", "TO", "AGE"])
-        table.rows = items.map { policy in
+        Table(["NAME", .namespace(items.map(\.namespace)), "LIMITS", "SERVICES", "TO", "AGE"], of: items) { policy in
             [
                 Cell(policy.name), Cell(policy.namespace), Cell(policy.from),
                 Cell("\(policy.services)", policy.services == 0 ? .bad : .plain),
-                Cell(policy.to.joined(separator: ", ")), Cell(Format.age(policy.createdAt, now: now)),
+                .list(policy.to), .age(policy.createdAt, now: now),
             ]
         }
-        return table
     }
 }

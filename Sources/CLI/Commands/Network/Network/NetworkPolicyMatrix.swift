@@ -35,19 +35,19 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
 
     private static func table(_ items: [NetworkMatrixView.Item]) -> Table {
         let isLimited = items.contains { $0.limitedBy != nil }
-        var table = Table([
-            .namespace(items.map(\.namespace)), "SERVICE", "CALLED BY", "CLIENTS OUTSIDE", "OTHERS REFUSED BY",
-            .init("CALLS", shown: isLimited), .init("LIMITED BY", shown: isLimited),
-        ])
-        table.rows = items.map { item in
+        return Table(
+            [
+                .namespace(items.map(\.namespace)), "SERVICE", "CALLED BY", "CLIENTS OUTSIDE", "OTHERS REFUSED BY",
+                .init("CALLS", shown: isLimited), .init("LIMITED BY", shown: isLimited),
+            ], of: items
+        ) { item in
             [
                 Cell(item.namespace), Cell("\(item.app)/\(item.service)"), Cell(names(item.callers, item)),
-                Cell(clients(of: item)), Cell(item.refusedBy.joined(separator: ", ")),
+                Cell(clients(of: item)), .list(item.refusedBy),
                 Cell(names(item.calls, item, outside: item.reaches ?? [])),
-                Cell(item.limitedBy?.joined(separator: ", ")),
+                .list(item.limitedBy),
             ]
         }
-        return table
     }
 
     /// - Parameter outside: ranges of addresses, which follow the services.

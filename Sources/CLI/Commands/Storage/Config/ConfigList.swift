@@ -20,11 +20,13 @@ struct ConfigList: WatchableVerb {
     func show() async throws {
         let output = try global.result(scope)
         let configs = try await global.client(scope).call(ConfigAPI.list, query: [("prefix", prefix)] + read.query)
-        var table = Table(["NAME", .namespace(configs.value.items.map(\.namespace)), "VERSION", .right("SIZE")])
-        table.rows = configs.value.items.map { config in
+        let table = Table(
+            ["NAME", .namespace(configs.value.items.map(\.namespace)), "VERSION", .right("SIZE")],
+            of: configs.value.items
+        ) { config in
             [
                 Cell(config.name), Cell(config.namespace), Cell(config.version),
-                Cell(Format.bytes(Int64(config.data.utf8.count))),
+                .bytes(Int64(config.data.utf8.count)),
             ]
         }
         try output.show(configs, name: \.name, as: table)

@@ -24,7 +24,7 @@ struct DatabaseList: WatchableVerb {
             return [
                 Cell(view.name), Cell(view.namespace), Cell(view.engine), Cell(view.status.rawValue, view.paint),
                 Cell("\(ready)/\(view.replicas)"), Cell(view.primary), Cell(view.primaryNode),
-                Cell(Format.age(view.newestBackup, now: output.terminal.now())), Cell(view.image),
+                .age(view.newestBackup, now: output.terminal.now()), Cell(view.image),
             ]
         }
         let table: Table = Table(
@@ -100,7 +100,7 @@ struct DatabaseInfo: AsyncParsableCommand {
         let members: [[Cell]] = view.members.map {
             [
                 Cell($0.name), Cell($0.node), Cell($0.role.rawValue), Cell($0.state),
-                Cell($0.lagBytes.map(Format.bytes)), Cell($0.volume),
+                .bytes($0.lagBytes), Cell($0.volume),
             ]
         }
         block.add("Replicas", Table(["NAME", "NODE", "ROLE", "STATE", "LAG", "VOLUME"], members))
@@ -108,7 +108,7 @@ struct DatabaseInfo: AsyncParsableCommand {
             ("Backups", view.backups), ("Cluster backups", targets.first(where: \.cluster)?.backups ?? []),
         ] {
             let rows: [[Cell]] = files.map {
-                [Cell($0.finishedAt.description), Cell($0.type), Cell(Format.bytes($0.sizeBytes)), Cell($0.name)]
+                [Cell($0.finishedAt.description), Cell($0.type), .bytes($0.sizeBytes), Cell($0.name)]
             }
             block.add(title, Table(["FINISHED", "TYPE", "SIZE", "NAME"], rows))
         }

@@ -34,7 +34,7 @@ struct ImageHistory: AsyncParsableCommand {
             steps.map { step in
                 let words = step.createdBy.split(whereSeparator: \.isWhitespace).joined(separator: " ")
                 return [
-                    Cell(Format.age(step.createdAt, now: now)), Cell(Format.bytes(step.sizeBytes)),
+                    .age(step.createdAt, now: now), .bytes(step.sizeBytes),
                     Cell(words.isEmpty ? step.comment : words),
                 ]
             })

@@ -47,7 +47,7 @@ package struct ImageList: WatchableVerb {
             images.map { image in
                 [
                     Cell(image.name), Cell(isWide ? image.digest : Format.digest(image.digest)),
-                    Cell(Format.bytes(image.sizeBytes)), Cell(Format.age(image.createdAt, now: now)), Cell(image.node),
+                    .bytes(image.sizeBytes), .age(image.createdAt, now: now), Cell(image.node),
                     Cell(image.namespace), Cell(image.isBuilt == true ? "yes" : "no"),
                 ]
             })

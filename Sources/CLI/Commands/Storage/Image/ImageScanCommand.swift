@@ -99,7 +99,7 @@ struct ImageScanList: WatchableVerb {
         let rows: [[Cell]] = list.value.items.map { scan in
             [
                 Cell(scan.image), Cell(scan.digest.map { String($0.dropFirst(7).prefix(12)) }), scan.statusCell,
-                Cell(scan.result?.counts.text()), Cell(Format.age(scan.attemptedAt, now: now)),
+                Cell(scan.result?.counts.text()), .age(scan.attemptedAt, now: now),
                 Cell(scan.usedBy.isEmpty ? nil : scan.usedBy.joined(separator: ", ")),
             ]
         }

@@ -25,7 +25,7 @@ struct ModelCollectionList: WatchableVerb {
         var table: Table = Table(["COLLECTION", "MODEL", "TASK", "RUNTIMES"])
         for collection in found.value.items {
             table.rows += collection.models.map {
-                [Cell(collection.name), Cell($0.model), Cell($0.task), Cell($0.runtimes?.joined(separator: ", "))]
+                [Cell(collection.name), Cell($0.model), Cell($0.task), .list($0.runtimes)]
             }
         }
         let names: [String] = found.value.items.flatMap(\.models).map(\.model)

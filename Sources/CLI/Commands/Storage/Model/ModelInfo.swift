@@ -92,7 +92,7 @@ struct ModelInfo: WatchableVerb {
             let memory: String? = node.gpuMemoryBytes.map { Format.bytes($0) }
             let fits: Cell = node.hasGpuMemory.map { verdict($0) } ?? Cell(nil)
             table.rows.append([
-                Cell(node.node), Cell(Format.bytes(node.freeBytes)), coming, Cell(Format.bytes(node.totalBytes)),
+                Cell(node.node), .bytes(node.freeBytes), coming, .bytes(node.totalBytes),
                 verdict(node.hasRoom ?? true), Cell(node.gpuCount ?? 0), Cell(memory), fits,
             ])
         }

@@ -20,16 +20,17 @@ struct ModelList: WatchableVerb {
         let output = try global.result(scope)
         let found = try await global.client(scope).call(WeightsAPI.list, query: read.query)
         let (models, now) = (found.value.items, output.terminal.now())
-        var table = Table([
-            "NAME", .namespace(models.map(\.namespace)), "MODEL", .wide("COMMIT"), .right("SIZE"), "STATE", "NODES",
-            "USED BY", "AGE",
-        ])
-        table.rows = models.map { model in
+        let table = Table(
+            [
+                "NAME", .namespace(models.map(\.namespace)), "MODEL", .wide("COMMIT"), .right("SIZE"), "STATE", "NODES",
+                "USED BY", "AGE",
+            ], of: models
+        ) { model in
             [
                 Cell(model.name), Cell(model.namespace), Cell(model.model), Cell(String(model.commit.prefix(12))),
-                Cell(Format.bytes(model.sizeBytes)), ModelText.state(model),
-                Cell(model.volumes.map(\.node).joined(separator: ", ")), Cell(model.users.joined(separator: ", ")),
-                Cell(Format.age(model.createdAt, now: now)),
+                .bytes(model.sizeBytes), ModelText.state(model),
+                .list(model.volumes.map(\.node)), .list(model.users),
+                .age(model.createdAt, now: now),
             ]
         }
         try output.show(found, name: \.name, as: table)

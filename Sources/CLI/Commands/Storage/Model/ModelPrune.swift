@@ -32,8 +32,8 @@ struct ModelPrune: AsyncParsableCommand {
             ["NAME", "MODEL", .right("SIZE"), "STATE", "NODES"],
             unused.map { model in
                 [
-                    Cell(model.name), Cell(model.model), Cell(Format.bytes(model.sizeBytes)), ModelText.state(model),
-                    Cell(model.volumes.map(\.node).joined(separator: ", ")),
+                    Cell(model.name), Cell(model.model), .bytes(model.sizeBytes), ModelText.state(model),
+                    .list(model.volumes.map(\.node)),
                 ]
             })
         guard !unused.isEmpty, !dryRun else {

@@ -39,7 +39,7 @@ struct ModelRefresh: AsyncParsableCommand {
             let commit: String? = item.commit.map { String($0.prefix(12)) }
             table.rows.append([
                 Cell(item.question), Cell(item.revision), Cell(commit), Self.answer(item),
-                Cell(Format.age(item.answeredAt, now: now)), Cell(item.reason?.message),
+                .age(item.answeredAt, now: now), Cell(item.reason?.message),
             ])
         }
         try output.show(found, names: items.map(\.question), as: table)

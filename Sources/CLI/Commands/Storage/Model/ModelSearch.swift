@@ -52,7 +52,7 @@ struct ModelSearch: AsyncParsableCommand {
                 [
                     Cell(model.model), Cell(model.task), Cell(model.downloads.map { "\($0)" }),
                     Cell(model.likes.map { "\($0)" }), Cell(model.isGated.map { $0 ? "gated" : "open" }),
-                    Cell(model.runtimes?.joined(separator: ", ")),
+                    .list(model.runtimes),
                 ]
             })
         try output.show(found, names: models.map(\.model), as: table)

@@ -27,9 +27,9 @@ struct ModelUsage: WatchableVerb {
             ],
             rooms.map { room in
                 [
-                    Cell(room.node), Cell(room.volumes), Cell(Format.bytes(room.sizeBytes)),
-                    Cell(Format.bytes(room.unusedBytes)), Cell(Format.bytes(room.comingBytes ?? 0)),
-                    Cell(Format.bytes(room.freeBytes)), Cell(Format.bytes(room.totalBytes)),
+                    Cell(room.node), Cell(room.volumes), .bytes(room.sizeBytes),
+                    .bytes(room.unusedBytes), .bytes(room.comingBytes ?? 0),
+                    .bytes(room.freeBytes), .bytes(room.totalBytes),
                 ]
             })
         try output.show(found, name: \.node, as: table)

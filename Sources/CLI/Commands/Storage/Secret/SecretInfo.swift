@@ -39,8 +39,8 @@ struct SecretInfo: AsyncParsableCommand {
                     ["VERSION", "AGE", "USED BY"],
                     view.value.versions.map { version in
                         [
-                            Cell(version.version), Cell(Format.age(version.createdAt, now: now)),
-                            Cell(version.usedBy.joined(separator: ", ")),
+                            Cell(version.version), .age(version.createdAt, now: now),
+                            .list(version.usedBy),
                         ]
                     }))
             try output.show(view, names: [name], as: block)

@@ -25,7 +25,7 @@ struct SecretList: WatchableVerb {
         table.rows = items.map { secret in
             [
                 Cell(secret.name), Cell(secret.namespace), Cell(secret.version),
-                Cell(Format.age(secret.updatedAt, now: now)), Cell(secret.usedBy.joined(separator: ", ")),
+                .age(secret.updatedAt, now: now), .list(secret.usedBy),
                 Cell(secret.source.map { $0.error == nil ? $0.kind : "\($0.kind) (failing)" }),
             ]
         }

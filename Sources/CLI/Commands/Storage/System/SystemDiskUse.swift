@@ -34,13 +34,13 @@ struct SystemDiskUse: AsyncParsableCommand {
                 if let cache = disk.buildCache { parts.append(("build cache", cache)) }
                 table.rows += parts.map { kind, part in
                     [
-                        Cell(disk.node), Cell(kind), Cell(part.count), Cell(Format.bytes(part.sizeBytes)),
-                        Cell(part.unusedCount), Cell(Format.bytes(part.unusedBytes)),
+                        Cell(disk.node), Cell(kind), Cell(part.count), .bytes(part.sizeBytes),
+                        Cell(part.unusedCount), .bytes(part.unusedBytes),
                     ]
                 }
                 if let free = disk.freeBytes {
                     table.rows.append([
-                        Cell(disk.node), Cell("free"), Cell("-"), Cell(Format.bytes(free)), Cell("-"), Cell("-"),
+                        Cell(disk.node), Cell("free"), Cell("-"), .bytes(free), Cell("-"), Cell("-"),
                     ])
                 }
             }

@@ -116,7 +116,7 @@ struct PruneOptions: ParsableArguments {
                 let isOfDefault = item.namespace ?? ObjectKey.defaultNamespace == ObjectKey.defaultNamespace
                 let origin = item.isImported == true ? "imported" : item.isBuilt == true ? "built" : nil
                 return [
-                    Cell(item.kind.noun), Cell(item.node), Cell(Format.bytes(item.sizeBytes)),
+                    Cell(item.kind.noun), Cell(item.node), .bytes(item.sizeBytes),
                     Cell(isOfDefault || item.kind == .buildCache ? item.name : "\(item.namespace ?? "")/\(item.name)"),
                     Cell(
                         origin == "built" && item.name.contains("@")

@@ -204,8 +204,7 @@ struct RegularBackup: ParsableArguments {
                 if schedule.reason?.hint == nil { blocks[index].add("hint", test.reason?.hint) }
             }
         }
-        var table = Table(["MADE FOR", "SIZE", "NODE", "FILE"])
-        table.rows = view.files.map {
+        let table = Table(["MADE FOR", "SIZE", "NODE", "FILE"], of: view.files) {
             [
                 Cell("\($0.at)"), Cell($0.bytes > 0 ? Format.bytes($0.bytes) : "-"),
                 Cell($0.node), Cell($0.path),

@@ -48,8 +48,8 @@ struct VolumeList: WatchableVerb {
         table.rows = zip(items, users).map { volume, users in
             [
                 Cell(volume.name), Cell(volume.namespace), Cell(volume.driver), Cell(volume.node),
-                Cell(users.joined(separator: ", ")), Cell(Format.age(volume.createdAt, now: now)), Cell(volume.path),
-                Cell(volume.standby?.summary), Cell(volume.usedBytes.map { Format.bytes($0) }),
+                .list(users), .age(volume.createdAt, now: now), Cell(volume.path),
+                Cell(volume.standby?.summary), .bytes(volume.usedBytes),
             ]
         }
         try output.show(volumes, name: \.name, as: table)

@@ -31,8 +31,7 @@ struct VolumeListFiles: AsyncParsableCommand {
         let output = try global.result(scope)
         let answer = try await global.client(scope).call(VolumeAPI.files, name, query: [("path", path)])
         let view = answer.value
-        var table = Table(["NAME", "KIND", .right("SIZE"), "CHANGED"])
-        table.rows = view.items.map { file in
+        let table = Table(["NAME", "KIND", .right("SIZE"), "CHANGED"], of: view.items) { file in
             [
                 Cell(file.name), Cell(file.kind.rawValue),
                 Cell(file.kind == .file ? Format.bytes(file.sizeBytes) : nil),

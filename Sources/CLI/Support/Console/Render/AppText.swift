@@ -67,22 +67,22 @@ package enum AppText {
     }
 
     package static func apps(_ apps: [AppView], now: Timestamp) -> Table {
-        var table = Table([
-            "NAME", .namespace(apps.map(\.namespace)), "STATUS", "REPLICAS", .wide("RELEASE"),
-            .init("DOMAIN", shown: apps.contains { $0.domains != nil }),
-            .init("COMMIT", shown: apps.contains { $0.commit != nil }),
-            Table.Column("IMAGE", wide: !apps.isEmpty && apps.allSatisfy { $0.commit != nil }), .wide("ADDRESS"),
-            "PORTS", "AGE", .wide("REASON"),
-        ])
-        table.rows = apps.map { app in
+        Table(
+            [
+                "NAME", .namespace(apps.map(\.namespace)), "STATUS", "REPLICAS", .wide("RELEASE"),
+                .init("DOMAIN", shown: apps.contains { $0.domains != nil }),
+                .init("COMMIT", shown: apps.contains { $0.commit != nil }),
+                Table.Column("IMAGE", wide: !apps.isEmpty && apps.allSatisfy { $0.commit != nil }), .wide("ADDRESS"),
+                "PORTS", "AGE", .wide("REASON"),
+            ], of: apps
+        ) { app in
             [
                 Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(app.replicas),
                 Cell(app.release), domainCell(of: app), Cell(app.commit.map { String($0.prefix(12)) }),
                 imageCell(of: app), Cell(app.vip?.description), Cell(Format.ports(app.ports)),
-                Cell(Format.age(app.createdAt, now: now)), Cell(Format.reason(app.reason)),
+                .age(app.createdAt, now: now), Cell(Format.reason(app.reason)),
             ]
         }
-        return table
     }
 
     /// Without the namespace, its commands would change another app of the same name.
@@ -117,7 +117,7 @@ package enum AppText {
                 Cell(task.id.raw), Cell(task.namespace), Cell(task.app), Cell(task.service),
                 Cell(task.replica.map { String($0) }), Cell(task.node), .state(task.state),
                 Cell(task.address?.description), restarts(of: task, now: now),
-                Cell(Format.age(task.startedAt ?? task.createdAt, now: now)), Cell(task.release),
+                .age(task.startedAt ?? task.createdAt, now: now), Cell(task.release),
                 Cell(task.pid.map { String($0) }), Cell(task.exitCode.map { String($0) }),
                 Cell(task.containerId?.raw), Cell(task.image), Cell(Format.reason(task.reason)),
             ]
@@ -140,20 +140,20 @@ package enum AppText {
     }
 
     package static func services(_ services: [ServiceView]) -> Table {
-        var table = Table([
-            "NAME", .namespace(services.map(\.namespace)), "APP", "REPLICAS", "IMAGE", "MODE", "ADDRESS", "PORTS",
-            .wide("ENDPOINTS"), .wide("DIGEST"), .wide("REASON"),
-        ])
-        table.rows = services.map { service in
+        Table(
+            [
+                "NAME", .namespace(services.map(\.namespace)), "APP", "REPLICAS", "IMAGE", "MODE", "ADDRESS", "PORTS",
+                .wide("ENDPOINTS"), .wide("DIGEST"), .wide("REASON"),
+            ], of: services
+        ) { service in
             [
                 Cell(service.name), Cell(service.namespace), Cell(service.app), Format.replicas(service.replicas),
                 Cell(service.image), Cell(service.endpointMode.rawValue), Cell(service.vip?.description),
                 Cell(Format.ports(service.ports)),
-                Cell(service.endpoints.map(\.description).joined(separator: ", ")),
+                .list(service.endpoints.map(\.description)),
                 Cell(Format.digest(service.imageDigest)), Cell(Format.reason(service.reason)),
             ]
         }
-        return table
     }
 
     package static func info(_ app: AppView, tasks: [TaskView], now: Timestamp) -> Block {

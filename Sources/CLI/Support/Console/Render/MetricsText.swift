@@ -39,11 +39,12 @@ package struct MetricsText {
     package var names: [String] { series.map { Self.subject($0.labels) } }
 
     package var table: Table {
-        var table = Table([
-            .namespace(series.compactMap { $0.labels["namespace"] }), "OF", .wide("TASK"), .wide("NODE"), "WHAT",
-            .right("LAST"), .right("MEAN"), .right("MOST"), "CHART",
-        ])
-        table.rows = series.map { one in
+        return Table(
+            [
+                .namespace(series.compactMap { $0.labels["namespace"] }), "OF", .wide("TASK"), .wide("NODE"), "WHAT",
+                .right("LAST"), .right("MEAN"), .right("MOST"), "CHART",
+            ], of: series
+        ) { one in
             let name = one.labels[Self.nameLabel] ?? "", values = one.values
             func cell(_ value: Double?) -> Cell { Cell(value.map { Self.text($0, of: name) }) }
             return [
@@ -53,7 +54,6 @@ package struct MetricsText {
                 cell(most[one.labels] ?? values.max()), Cell(chart(one)),
             ]
         }
-        return table
     }
 
     /// As a target names it; what was added up by its labels.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-internal import Model
+package import Model
 
 /// Meaning of a cell, shown as a colour on a terminal.
 package enum Paint: String, Sendable {
@@ -41,6 +41,9 @@ package struct Cell: Sendable, Hashable, ExpressibleByStringLiteral {
     package init(_ number: some BinaryInteger) { self.init(String(number)) }
 
     package static func state(_ state: String) -> Cell { Cell(state, .state(state)) }
+    package static func bytes(_ count: Int64?) -> Cell { Cell(count.map { Format.bytes($0) }) }
+    package static func age(_ time: Timestamp?, now: Timestamp) -> Cell { Cell(Format.age(time, now: now)) }
+    package static func list(_ items: [String]?) -> Cell { Cell(items?.joined(separator: ", ")) }
 }
 
 /// What the output can show: colours, width, all columns.
@@ -97,6 +100,11 @@ package struct Table: Renderable, Sendable {
     package init(_ columns: [Column], _ rows: [[Cell]] = []) {
         self.columns = columns
         self.rows = rows
+    }
+
+    /// One row for each item.
+    package init<Item>(_ columns: [Column], of items: [Item], row: (Item) -> [Cell]) {
+        self.init(columns, items.map(row))
     }
 
     package func rendered(_ style: Style) -> String {

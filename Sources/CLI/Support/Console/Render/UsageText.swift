@@ -14,31 +14,31 @@ package enum UsageText {
         table.rows = tasks.sorted(by: isBefore).map { task in
             [
                 Cell(task.task.raw), Cell(task.namespace), Cell(name(task)), Cell(task.node),
-                Cell(percent(task.cpuPercent)), Cell(Format.bytes(task.memoryBytes)),
-                Cell(Format.bytes(task.memoryLimitBytes)), share(of: task),
-                Cell(task.memoryPeakBytes.map { Format.bytes($0) }), Cell(task.processes), Cell(task.threads),
-                Cell(Format.bytes(task.networkReceivedBytes)), Cell(Format.bytes(task.networkSentBytes)),
-                Cell(Format.bytes(task.diskReadBytes)), Cell(Format.bytes(task.diskWrittenBytes)),
+                Cell(percent(task.cpuPercent)), .bytes(task.memoryBytes),
+                .bytes(task.memoryLimitBytes), share(of: task),
+                .bytes(task.memoryPeakBytes), Cell(task.processes), Cell(task.threads),
+                .bytes(task.networkReceivedBytes), .bytes(task.networkSentBytes),
+                .bytes(task.diskReadBytes), .bytes(task.diskWrittenBytes),
             ]
         }
         return table
     }
 
     package static func sums(_ sums: [UsageSum]) -> Table {
-        var table = Table([
-            .namespace(sums.compactMap(\.namespace)), Table.Column(sums.first?.app == nil ? "NODE" : "APP"),
-            .right("TASKS"), .right("CPU %"), .right("MEMORY"), .right("PIDS"), .right("NET IN"), .right("NET OUT"),
-            .right("READ"), .right("WRITTEN"),
-        ])
-        table.rows = sums.map { sum in
+        Table(
+            [
+                .namespace(sums.compactMap(\.namespace)), Table.Column(sums.first?.app == nil ? "NODE" : "APP"),
+                .right("TASKS"), .right("CPU %"), .right("MEMORY"), .right("PIDS"), .right("NET IN"), .right("NET OUT"),
+                .right("READ"), .right("WRITTEN"),
+            ], of: sums
+        ) { sum in
             [
                 Cell(sum.namespace), Cell(sum.app ?? sum.node), Cell(sum.tasks), Cell(percent(sum.cpuPercent)),
-                Cell(Format.bytes(sum.memoryBytes)), Cell(sum.processes), Cell(Format.bytes(sum.networkReceivedBytes)),
-                Cell(Format.bytes(sum.networkSentBytes)), Cell(Format.bytes(sum.diskReadBytes)),
-                Cell(Format.bytes(sum.diskWrittenBytes)),
+                .bytes(sum.memoryBytes), Cell(sum.processes), .bytes(sum.networkReceivedBytes),
+                .bytes(sum.networkSentBytes), .bytes(sum.diskReadBytes),
+                .bytes(sum.diskWrittenBytes),
             ]
         }
-        return table
     }
 
     /// As a target names it: `web.2`, `shop/api.1`; by its id if it has no number.
