@@ -21,8 +21,7 @@ package struct KillCommand: AsyncParsableCommand {
 
     @Argument(help: "Apps, services, replicas or tasks to signal.", completion: .custom(completeTargets)) var targets:
         [String]
-    @Option(
-        name: .shortAndLong, help: ArgumentHelp("Name or number of the signal.", valueName: "signal"))
+    @Option(name: .shortAndLong, help: "Name or number of the signal.")
     var signal = "KILL"
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption

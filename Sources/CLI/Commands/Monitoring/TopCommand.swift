@@ -21,9 +21,7 @@ package struct TopCommand: AsyncParsableCommand {
               hivemind top web.2 pid user rss args
             """)
 
-    @Argument(
-        help: ArgumentHelp("APP, APP/SERVICE, APP.N (replica N) or a task ID.", valueName: "target"),
-        completion: .custom(completeTargets))
+    @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
     package var target: String?
     @Argument(help: ArgumentHelp("Columns to show for each process.", valueName: "column"))
     package var columns: [String] = []

@@ -36,7 +36,7 @@ struct ResourceDefine: AsyncParsableCommand {
     var plural: String?
     @Option(help: ArgumentHelp("Another name for the kind in commands. Can be repeated.", valueName: "name"))
     var shortName: [String] = []
-    @Option(help: ArgumentHelp("`namespaced` (the default) or `cluster`.", valueName: "scope"))
+    @Option(help: "`namespaced` (the default) or `cluster`.")
     var scope: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

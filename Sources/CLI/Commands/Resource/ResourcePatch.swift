@@ -22,7 +22,7 @@ struct ResourcePatch: AsyncParsableCommand {
     enum PatchType: String, CaseIterable, ExpressibleByArgument { case merge }
 
     @OptionGroup var target: WriteTarget
-    @Option(name: [.customShort("p"), .long], help: ArgumentHelp("The patch, as JSON or YAML.", valueName: "patch"))
+    @Option(name: [.customShort("p"), .long], help: "The patch, as JSON or YAML.")
     var patch: String
     @Option(help: "Change the status instead of the other fields.")
     var subresource: Subresource?
@@ -57,7 +57,7 @@ struct ResourceSetStatus: AsyncParsableCommand {
             """, aliases: ["status"])
 
     @OptionGroup var target: WriteTarget
-    @Option(help: ArgumentHelp("The status, as JSON or YAML.", valueName: "status"))
+    @Option(help: "The status, as JSON or YAML.")
     var status: String?
     @Option(
         name: [.customShort("f"), .customLong("filename"), .customLong("file")],

@@ -52,9 +52,7 @@ struct AppAutoscale: AsyncParsableCommand {
     var memory: Int?
     @Option(help: ArgumentHelp("Target requests per second per replica, counted on the app's domains.", valueName: "n"))
     var requests: Int?
-    @Option(
-        help: ArgumentHelp(
-            "Scale on a custom metric: the number in the last line of this command's output.", valueName: "command"))
+    @Option(help: "Scale on a custom metric: the number in the last line of this command's output.")
     var command: String?
     @Option(help: ArgumentHelp("Target value of the --command metric per replica.", valueName: "n"))
     var perReplica: Int?

@@ -33,9 +33,7 @@ package struct AppDeploy: AsyncParsableCommand {
     @OptionGroup package var app: AppNameArgument
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp(
-            "Deploy a Compose file, like `hivemind up`; later files override earlier ones.", valueName: "file"
-        ),
+        help: "Deploy a Compose file, like `hivemind up`; later files override earlier ones.",
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
     @Option(help: ArgumentHelp("Enable a profile of the Compose file; repeatable.", valueName: "name"))
@@ -63,9 +61,7 @@ package struct AppDeploy: AsyncParsableCommand {
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
+    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     package var command: [String] = []
 
     package init() {}

@@ -44,9 +44,7 @@ struct AppUpdate: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
+    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     var command: [String] = []
 
     /// A write that came after somebody else's is made again on the new version, so many times at most.

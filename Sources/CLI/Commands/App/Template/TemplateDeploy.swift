@@ -25,7 +25,7 @@ struct TemplateDeploy: AsyncParsableCommand {
     @OptionGroup var template: TemplateArgument
     @Option(help: ArgumentHelp("Name of the app.", valueName: "app"))
     var name: String
-    @Option(help: ArgumentHelp("Domain of the app; further addresses get names below it.", valueName: "domain"))
+    @Option(help: "Domain of the app; further addresses get names below it.")
     var domain: String?
     @OptionGroup var route: RouteOption
     @Option(

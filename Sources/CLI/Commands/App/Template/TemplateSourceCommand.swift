@@ -64,7 +64,7 @@ struct TemplateSourceAdd: AsyncParsableCommand {
     var location: String
     @Option(help: ArgumentHelp("Branch of the repository (default: its default branch).", valueName: "name"))
     var branch: String?
-    @Option(help: ArgumentHelp("Folder or file with the templates in the repository.", valueName: "path"))
+    @Option(help: "Folder or file with the templates in the repository.")
     var path: String?
     @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
     var credentials: String?

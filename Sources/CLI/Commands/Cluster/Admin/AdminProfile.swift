@@ -34,7 +34,7 @@ struct AdminProfile: AsyncParsableCommand {
     var node: String?
     @Option(help: ArgumentHelp("How long to sample, from 1s to 2m.", valueName: "time"))
     var duration: String = "\(ProfileRequest.secondsDefault)s"
-    @Option(help: ArgumentHelp("Record only this profile (default: both).", valueName: "type"))
+    @Option(help: "Record only this profile (default: both).")
     var type: Kind?
     @OptionGroup(title: "Common") var global: GlobalOptions
 

@@ -78,9 +78,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
             valueName: "group=role[:ns]"))
     var group: [String] = []
     @Option(
-        help: ArgumentHelp(
-            "Scope to request besides openid, profile and email. Can be repeated. A list with openid is complete.",
-            valueName: "scope"))
+        help: "Scope to request besides openid, profile and email. Can be repeated. A list with openid is complete.")
     var scope: [String] = []
     @Option(
         help: ArgumentHelp(

@@ -33,7 +33,7 @@ struct AuthTokenCreate: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("Name of the token's owner, shown in lists and logs.", valueName: "text")) var name:
         String?
-    @Option(help: ArgumentHelp("Role of the token: viewer, operator or admin (default: viewer).", valueName: "role"))
+    @Option(help: "Role of the token: viewer, operator or admin (default: viewer).")
     var role: String?
     @Option(help: ArgumentHelp("Restrict the token to one namespace (default: all namespaces).", valueName: "ns"))
     var namespace: String?

@@ -35,7 +35,7 @@ struct AuthTrustSet: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Pattern for the `sub` claim.", valueName: "pattern")) var subject: String?
     @Option(help: ArgumentHelp("Pattern for another claim. Can be repeated.", valueName: "name=pattern"))
     var claim: [String] = []
-    @Option(help: ArgumentHelp("Role of the token: viewer, operator or admin.", valueName: "role"))
+    @Option(help: "Role of the token: viewer, operator or admin.")
     var role: String = "viewer"
     @Option(help: ArgumentHelp("Limit the token to this namespace.", valueName: "ns")) var namespace: String?
     @Option(

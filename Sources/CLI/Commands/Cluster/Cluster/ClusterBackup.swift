@@ -64,7 +64,7 @@ package struct ClusterBackup: AsyncParsableCommand {
                 "URL of an S3-compatible service (default: Amazon S3). Use {bucket} if the host name includes the "
                     + "bucket.", valueName: "URL"))
         var endpoint: String?
-        @Option(help: ArgumentHelp("Region of the bucket (default: us-east-1).", valueName: "region"))
+        @Option(help: "Region of the bucket (default: us-east-1).")
         var region: String?
         @Flag(name: .customLong("init"), help: "Also create the missing parents of the directory in --to.")
         var creates = false

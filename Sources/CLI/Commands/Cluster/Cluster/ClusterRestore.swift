@@ -90,7 +90,7 @@ struct ClusterRestore: AsyncParsableCommand {
                 "URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3).", valueName: "URL")
         )
         var endpoint: String?
-        @Option(help: ArgumentHelp("Region of the bucket (default: us-east-1).", valueName: "region"))
+        @Option(help: "Region of the bucket (default: us-east-1).")
         var region: String?
     }
 

@@ -23,7 +23,7 @@ struct ClusterRisks: AsyncParsableCommand {
               hivemind cluster risks --node beta
             """)
 
-    @Option(help: ArgumentHelp("The node that dies, or several with commas.", valueName: "node")) var node: String?
+    @Option(help: "The node that dies, or several with commas.") var node: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 

@@ -2,8 +2,6 @@
 internal import ArgumentParser
 
 struct DevClusterOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp("Directory for the dev cluster's files.", valueName: "dir"),
-        completion: .directory)
+    @Option(help: "Directory for the dev cluster's files.", completion: .directory)
     var dir = DevCluster.standardDirectory
 }

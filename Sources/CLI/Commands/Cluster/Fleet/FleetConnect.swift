@@ -29,11 +29,11 @@ struct FleetConnect: AsyncParsableCommand {
     enum Role: String, CaseIterable, ExpressibleByArgument { case viewer, `operator` }
 
     @Argument(help: "URL of the hub. It must be https://, except for a loopback address.") var url: String
-    @Option(help: ArgumentHelp("Name of this cluster in the hub.", valueName: "name")) var name: String
+    @Option(help: "Name of this cluster in the hub.") var name: String
     @Flag(help: "Read the hub's token for this cluster from standard input.") var tokenStdin = false
     @Option(help: ArgumentHelp("Read that token from a file.", valueName: "file"), completion: .file())
     var tokenFile: String?
-    @Option(help: ArgumentHelp("Role that the hub's commands run with.", valueName: "role")) var role: Role = .viewer
+    @Option(help: "Role that the hub's commands run with.") var role: Role = .viewer
     @Option(help: ArgumentHelp("Limit the hub to this namespace.", valueName: "ns")) var namespace: String?
     @Option(help: ArgumentHelp("Label of this cluster in the hub. Can be repeated.", valueName: "key=value"))
     var label: [String] = []

@@ -44,9 +44,7 @@ struct JobRun: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
-    @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
+    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     var command: [String] = []
 
     func run() async throws {

@@ -44,7 +44,7 @@ package struct ExecCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
-        parsing: .captureForPassthrough, help: ArgumentHelp("The target, followed by the command and its arguments."),
+        parsing: .captureForPassthrough, help: "The target, followed by the command and its arguments.",
         completion: .custom(completeTargets))
     package var words: [String] = []
 

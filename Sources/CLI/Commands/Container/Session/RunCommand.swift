@@ -29,8 +29,7 @@ package struct RunCommand: AsyncParsableCommand {
     var interactive = false
     @Flag(name: [.customShort("t"), .long], help: "Allocate a terminal (TTY).")
     var tty = false
-    @Option(
-        help: ArgumentHelp("Name of the app to create (default: generated from the image name).", valueName: "name"))
+    @Option(help: "Name of the app to create (default: generated from the image name).")
     package var name: String?
     @Option(help: ArgumentHelp("When to pull the image (default: always).", valueName: "when"))
     var pull: PullPolicy?
@@ -42,8 +41,7 @@ package struct RunCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough,
-        help: ArgumentHelp(
-            "The image, followed by an optional command and arguments that override the image's command."))
+        help: "The image, followed by an optional command and arguments that override the image's command.")
     package var words: [String] = []
 
     package init() {}

@@ -33,7 +33,7 @@ struct NotifyAdd: AsyncParsableCommand {
     var kind: NotifyKind
     @Argument(help: "URL of the target, or - to read it from standard input. For mail, the name of the target.")
     var url: String
-    @Option(help: ArgumentHelp("Name of the notification target (default: its type).", valueName: "name"))
+    @Option(help: "Name of the notification target (default: its type).")
     var name: String?
     @Option(
         help: ArgumentHelp(

@@ -22,7 +22,7 @@ struct ImageSBOM: AsyncParsableCommand {
 
     @Argument(help: "Name of the image.") var image: String
     @Option(
-        help: ArgumentHelp("Format of the SBOM: cyclonedx or spdx-json.", valueName: "format"),
+        help: "Format of the SBOM: cyclonedx or spdx-json.",
         completion: .list(SBOMRequest.Format.allCases.map(\.rawValue)))
     var format: String = "cyclonedx"
     @Option(help: ArgumentHelp("When to look up the tag in its registry (default: always).", valueName: "policy"))

@@ -28,14 +28,11 @@ struct HubOptions: ParsableArguments {
 /// Which files of a model are meant.
 struct FileOptions: ParsableArguments {
     @Option(
-        parsing: .singleValue,
         help: ArgumentHelp(
             "Include only files that match this pattern, such as `*.safetensors`. Repeatable.", valueName: "glob"))
     var include: [String] = []
 
-    @Option(
-        parsing: .singleValue,
-        help: ArgumentHelp("Exclude files that match this pattern. Repeatable.", valueName: "glob"))
+    @Option(help: ArgumentHelp("Exclude files that match this pattern. Repeatable.", valueName: "glob"))
     var exclude: [String] = []
 
     var included: [String]? { include.isEmpty ? nil : include }

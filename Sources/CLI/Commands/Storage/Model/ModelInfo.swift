@@ -22,7 +22,7 @@ struct ModelInfo: WatchableVerb {
 
     @Argument(help: "Name of an installed model, or OWNER/NAME of a model on the hub.")
     var model: String?
-    @Option(help: ArgumentHelp("Branch, tag or commit on the hub (default: main).", valueName: "revision"))
+    @Option(help: "Branch, tag or commit on the hub (default: main).")
     var revision: String?
     @OptionGroup var files: FileOptions
     @OptionGroup var hub: HubOptions

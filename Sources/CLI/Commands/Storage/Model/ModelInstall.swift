@@ -33,14 +33,12 @@ struct ModelInstall: AsyncParsableCommand {
 
     @Argument(help: "Model to download, as OWNER/NAME on the hub.")
     var model: String?
-    @Option(help: ArgumentHelp("Branch, tag or commit on the hub (default: main).", valueName: "revision"))
+    @Option(help: "Branch, tag or commit on the hub (default: main).")
     var revision: String?
     @OptionGroup var files: FileOptions
-    @Option(
-        help: ArgumentHelp(
-            "Name of the installed model (default: derived from its name on the hub).", valueName: "name"))
+    @Option(help: "Name of the installed model (default: derived from its name on the hub).")
     var name: String?
-    @Option(parsing: .singleValue, help: ArgumentHelp("Node to install the model on. Repeatable.", valueName: "node"))
+    @Option(help: "Node to install the model on. Repeatable.")
     var node: [String] = []
     @OptionGroup var hub: HubOptions
     @Flag(help: "Do not wait for the download to finish.")

@@ -11,8 +11,7 @@ internal import Projects
 /// The definition a verb is about.
 struct ModelServeFileOption: ParsableArguments {
     @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp("Model definition file, or - for standard input.", valueName: "file"),
+        name: [.customShort("f"), .long], help: "Model definition file, or - for standard input.",
         completion: .file(extensions: ["yaml", "yml"]))
     var file: String
 

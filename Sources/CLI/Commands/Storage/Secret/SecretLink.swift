@@ -32,7 +32,7 @@ struct SecretLink: AsyncParsableCommand {
     var vault: String?
     @Option(help: ArgumentHelp("Read this name or ARN in AWS Secrets Manager.", valueName: "id"))
     var aws: String?
-    @Option(help: ArgumentHelp("Read the body of a GET request to this URL.", valueName: "url"))
+    @Option(help: "Read the body of a GET request to this URL.")
     var url: String?
     @Option(help: ArgumentHelp("Use this field of the secret's JSON. Required with --vault.", valueName: "name"))
     var field: String?

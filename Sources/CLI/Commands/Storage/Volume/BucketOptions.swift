@@ -18,7 +18,7 @@ struct BucketOptions: ParsableArguments {
                 + "host name includes the bucket.",
             valueName: "URL"))
     var endpoint: String?
-    @Option(help: ArgumentHelp("Region of the bucket (default: us-east-1).", valueName: "region"))
+    @Option(help: "Region of the bucket (default: us-east-1).")
     var region: String?
 
     var isEmpty: Bool { credentials == nil && endpoint == nil && region == nil }

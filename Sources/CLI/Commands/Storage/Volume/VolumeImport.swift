@@ -26,7 +26,7 @@ struct VolumeImport: AsyncParsableCommand {
     @OptionGroup var volume: NameArgument
     @Argument(help: "Directory or tar file to import, or - for a tar stream on standard input.", completion: .file())
     var source: String?
-    @Option(help: ArgumentHelp("Node for the volume, if it is not on a node yet.", valueName: "node"))
+    @Option(help: "Node for the volume, if it is not on a node yet.")
     var node: String?
     @Flag(help: "Stop the volume's apps during the import, then start them again.")
     var stop = false

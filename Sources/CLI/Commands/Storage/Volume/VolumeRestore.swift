@@ -37,7 +37,7 @@ struct VolumeRestore: AsyncParsableCommand {
             "Backup to restore instead of a file: `latest`, a backup target, or a backup listed by `volume backup "
                 + "ls`.", valueName: "backup"))
     var from: String?
-    @Option(help: ArgumentHelp("Node to restore to, if the volume is lost or new.", valueName: "node"))
+    @Option(help: "Node to restore to, if the volume is lost or new.")
     var node: String?
     @Flag(help: "Recreate a lost volume as an empty volume.")
     var empty = false

@@ -33,8 +33,7 @@ struct ImportDocker: AsyncParsableCommand {
     @Flag(name: .customLong("switch"), help: "Stop the projects there, and start them here.") var switches: Bool = false
     @Flag(help: "Undo a switch: delete the apps but not their volumes, and start the old containers.") var back: Bool =
         false
-    @Option(help: ArgumentHelp("Route a domain to the project's site; repeatable.", valueName: "domain")) var domain:
-        [String] = []
+    @Option(help: "Route a domain to the project's site; repeatable.") var domain: [String] = []
     @Flag(help: "Show the plan without copying or changing anything.") var dryRun: Bool = false
     @Flag(name: .yes, help: "Do not ask for confirmation.") var yes: Bool = false
     @Option(help: ArgumentHelp("Time for an app to become healthy (default: 5m).", valueName: "duration")) var timeout:
