@@ -66,8 +66,7 @@ struct HelmStatus: AsyncParsableCommand {
 
 struct HelmHistory: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "history", abstract: "List the revisions of a release.",
-        discussion: "Example:\n  hivemind helm history shop")
+        verb: "history", abstract: "List the revisions of a release.", example: "helm history shop")
 
     @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
     var name: String

@@ -7,8 +7,7 @@ package import Model
 
 package struct StatusCommand: WatchableVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the status of this node.",
-        discussion: "Example:\n  hivemind status -o json")
+        verb: "status", abstract: "Show the status of this node.", example: "status -o json")
 
     @OptionGroup package var watch: WatchOption
     @OptionGroup(title: "Common") package var global: GlobalOptions

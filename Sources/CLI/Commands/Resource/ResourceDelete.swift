@@ -11,7 +11,7 @@ internal import ResourceAPI
 
 struct ResourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete resources, and the resources and apps that they own.",
+        verb: "rm", abstract: "Delete resources, and the resources and apps that they own.",
         discussion: """
             A resource with finalizers stays until its operator has removed them.
 
@@ -19,7 +19,7 @@ struct ResourceDelete: AsyncParsableCommand {
               hivemind resource rm website blog --yes
               hivemind resource rm website -l env=test --cascade foreground
               hivemind resource rm -f blog.yaml --cascade orphan
-            """, aliases: ["delete"])
+            """)
 
     private struct Target: Sendable {
         var kind: String

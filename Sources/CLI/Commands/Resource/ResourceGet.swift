@@ -53,9 +53,8 @@ struct ResourceGet: AsyncParsableCommand {
 
 struct ResourceList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the resources of one kind or of all kinds.",
-        discussion: "Examples:\n  hivemind resource ls\n  hivemind resource ls websites -l 'tier in (web,api)'",
-        aliases: ["list"])
+        verb: "ls", abstract: "List the resources of one kind or of all kinds.",
+        discussion: "Examples:\n  hivemind resource ls\n  hivemind resource ls websites -l 'tier in (web,api)'")
 
     @Argument(help: "Name of the kind (default: all kinds).", completion: .custom(completeKinds))
     var kind: String?

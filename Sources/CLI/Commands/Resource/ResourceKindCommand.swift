@@ -14,8 +14,7 @@ struct ResourceKindCommand: ParsableCommand {
 
 struct ResourceKindList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the defined kinds of resources.",
-        discussion: "Example:\n  hivemind resource kind ls", aliases: ["list"])
+        verb: "ls", abstract: "List the defined kinds of resources.", example: "resource kind ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -45,8 +44,7 @@ struct ResourceKindList: WatchableVerb {
 
 struct ResourceExplain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "explain", abstract: "Show the schema of a kind.",
-        discussion: "Example:\n  hivemind resource explain website")
+        verb: "explain", abstract: "Show the schema of a kind.", example: "resource explain website")
 
     @Argument(help: "Name of the kind.", completion: .custom(completeKinds))
     var kind: String
@@ -65,13 +63,13 @@ struct ResourceExplain: AsyncParsableCommand {
 
 struct ResourceUndefine: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete the definition of a kind.",
+        verb: "rm", abstract: "Delete the definition of a kind.",
         discussion: """
             Fails while the kind has resources, unless you add --cascade.
 
             Example:
               hivemind resource kind rm website --cascade --yes
-            """, aliases: ["delete"])
+            """)
 
     @Argument(help: "Name of the kind.", completion: .custom(completeKinds))
     var kind: String

@@ -8,8 +8,7 @@ internal import Model
 
 package struct AppDelete: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Stop and delete apps, but keep their volumes.",
-        discussion: "Example:\n  hivemind app rm web --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Stop and delete apps, but keep their volumes.", example: "app rm web --yes")
 
     @OptionGroup package var apps: AppNamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -8,8 +8,7 @@ internal import Model
 
 package struct AppInfo: WatchableVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show an app, its last rollout and its tasks.",
-        discussion: "Example:\n  hivemind app info web", aliases: ["inspect"])
+        verb: "info", abstract: "Show an app, its last rollout and its tasks.", example: "app info web")
 
     @OptionGroup package var apps: NamesArgument
     @OptionGroup package var watch: WatchOption

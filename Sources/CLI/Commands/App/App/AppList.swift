@@ -7,8 +7,7 @@ internal import Model
 
 struct AppList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List apps.",
-        discussion: "Example:\n  hivemind app ls -o wide", aliases: ["list"])
+        verb: "ls", abstract: "List apps.", example: "app ls -o wide")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,8 +8,7 @@ internal import Model
 
 struct ServiceInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show a service's image, endpoints, settings and tasks.",
-        discussion: "Example:\n  hivemind service info web", aliases: ["inspect"])
+        verb: "info", abstract: "Show a service's image, endpoints, settings and tasks.", example: "service info web")
 
     @OptionGroup var services: NamesArgument
     @Option(

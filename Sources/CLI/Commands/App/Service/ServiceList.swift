@@ -7,14 +7,14 @@ internal import Model
 
 struct ServiceList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List services.",
+        verb: "ls", abstract: "List services.",
         discussion: """
             External services are listed in a separate table. Machine-readable output has
             either the services of apps or, with --external, the external services.
 
             Example:
               hivemind service ls --app web
-            """, aliases: ["list"])
+            """)
 
     @Option(help: ArgumentHelp("List only the services of this app.", valueName: "name"))
     var app: String?

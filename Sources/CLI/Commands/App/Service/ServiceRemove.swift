@@ -7,13 +7,13 @@ internal import Model
 
 struct ServiceRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete external services.",
+        verb: "rm", abstract: "Delete external services.",
         discussion: """
             Does not affect apps. To delete an app, use `hivemind app rm`.
 
             Example:
               hivemind service rm db --yes
-            """, aliases: ["delete"])
+            """)
 
     @OptionGroup var services: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -54,9 +54,8 @@ struct TemplateList: WatchableVerb {
 
 struct TemplateInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show a template's images and variables.",
-        discussion: "With -o json, it includes the Compose file.\n\nExample:\n  hivemind template info ghost",
-        aliases: ["inspect"])
+        verb: "info", abstract: "Show a template's images and variables.",
+        discussion: "With -o json, it includes the Compose file.\n\nExample:\n  hivemind template info ghost")
 
     @OptionGroup var template: TemplateArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

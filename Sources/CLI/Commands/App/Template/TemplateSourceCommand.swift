@@ -91,8 +91,7 @@ struct TemplateSourceAdd: AsyncParsableCommand {
 
 struct TemplateSourceList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the sources of templates.",
-        discussion: "Example:\n  hivemind template source ls", aliases: ["list"])
+        verb: "ls", abstract: "List the sources of templates.", example: "template source ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -148,9 +147,8 @@ struct TemplateSourceUpdate: AsyncParsableCommand {
 
 struct TemplateSourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete a source and its templates.",
-        discussion: "Apps from its templates keep running.\n\nExample:\n  hivemind template source rm coolify",
-        aliases: ["delete"])
+        verb: "rm", abstract: "Delete a source and its templates.",
+        discussion: "Apps from its templates keep running.\n\nExample:\n  hivemind template source rm coolify")
 
     @Argument(help: "Name of the source.")
     var name: String

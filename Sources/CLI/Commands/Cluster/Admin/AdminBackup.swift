@@ -33,8 +33,8 @@ struct ClusterBackupExport: AsyncParsableCommand {
 /// The counterpart of `admin restore`.
 struct AdminBackup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Same as `cluster backup export`.",
-        discussion: "Example:\n  hivemind cluster backup export /backup/cluster.backup")
+        verb: "backup", abstract: "Same as `cluster backup export`.",
+        example: "cluster backup export /backup/cluster.backup")
 
     @OptionGroup var export: StateExport
 

@@ -14,8 +14,7 @@ struct AuthGrantCommand: ParsableCommand {
 
 struct AuthGrantList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List stored work and whose permissions it has.",
-        discussion: "Example:\n  hivemind auth grant ls", aliases: ["list"])
+        verb: "ls", abstract: "List stored work and whose permissions it has.", example: "auth grant ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

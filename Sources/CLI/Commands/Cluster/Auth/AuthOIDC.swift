@@ -171,8 +171,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
 
 struct AuthOIDCShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show the identity provider and its group mappings.",
-        discussion: "Example:\n  hivemind auth oidc info", aliases: ["inspect"])
+        verb: "info", abstract: "Show the identity provider and its group mappings.", example: "auth oidc info")
 
     @OptionGroup(title: "Common") var global: GlobalOptions
 

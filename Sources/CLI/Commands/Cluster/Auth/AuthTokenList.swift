@@ -7,8 +7,7 @@ internal import Model
 
 struct AuthTokenList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List API tokens, without their secret values.",
-        discussion: "Example:\n  hivemind auth token ls", aliases: ["list"])
+        verb: "ls", abstract: "List API tokens, without their secret values.", example: "auth token ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

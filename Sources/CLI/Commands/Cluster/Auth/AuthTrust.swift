@@ -81,8 +81,7 @@ struct AuthTrustSet: AsyncParsableCommand {
 
 struct AuthTrustList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List trust rules.", discussion: "Example:\n  hivemind auth oidc trust ls",
-        aliases: ["list"])
+        verb: "ls", abstract: "List trust rules.", example: "auth oidc trust ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -109,8 +108,7 @@ struct AuthTrustList: WatchableVerb {
 
 struct AuthTrustRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete trust rules and end their sessions.",
-        discussion: "Example:\n  hivemind auth oidc trust rm shop", aliases: ["delete"])
+        verb: "rm", abstract: "Delete trust rules and end their sessions.", example: "auth oidc trust rm shop")
 
     @Argument(help: "Names of the rules.") var names: [String]
     @Flag(name: .yes, help: .skipPrompt) var yes = false

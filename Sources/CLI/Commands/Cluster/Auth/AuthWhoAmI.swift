@@ -7,8 +7,7 @@ internal import Model
 
 struct AuthWhoAmI: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "whoami", abstract: "Show your identity and role in the cluster.",
-        discussion: "Example:\n  hivemind auth whoami --context prod")
+        verb: "whoami", abstract: "Show your identity and role in the cluster.", example: "auth whoami --context prod")
 
     @OptionGroup(title: "Common") var global: GlobalOptions
 

@@ -8,8 +8,7 @@ internal import Model
 
 struct ClusterBackupList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the cluster's backups.",
-        discussion: "Example:\n  hivemind cluster backup ls", aliases: ["list"])
+        verb: "ls", abstract: "List the cluster's backups.", example: "cluster backup ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -23,8 +22,8 @@ struct ClusterBackupList: WatchableVerb {
 
 struct ClusterBackupExclude: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exclude", abstract: "Leave a volume or host path out of the cluster's backups.",
-        discussion: "Example:\n  hivemind cluster backup exclude cache")
+        verb: "exclude", abstract: "Leave a volume or host path out of the cluster's backups.",
+        example: "cluster backup exclude cache")
 
     @OptionGroup var volume: BackupExclusion
 
@@ -33,8 +32,8 @@ struct ClusterBackupExclude: AsyncParsableCommand {
 
 struct ClusterBackupInclude: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "include", abstract: "Add a host path, or an excluded volume, to the cluster's backups.",
-        discussion: "Example:\n  hivemind cluster backup include /srv/uploads")
+        verb: "include", abstract: "Add a host path, or an excluded volume, to the cluster's backups.",
+        example: "cluster backup include /srv/uploads")
 
     @OptionGroup var volume: BackupExclusion
 

@@ -81,11 +81,8 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
 
 struct ClusterDiscoveryStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show which nodes answer mDNS, and their zones and regions.",
-        discussion: """
-            Example:
-              hivemind cluster discovery status
-            """)
+        verb: "status", abstract: "Show which nodes answer mDNS, and their zones and regions.",
+        example: "cluster discovery status")
 
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption

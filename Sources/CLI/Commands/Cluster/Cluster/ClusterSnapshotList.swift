@@ -7,7 +7,7 @@ internal import Model
 
 struct ClusterSnapshotList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the snapshots on the connected node.",
+        verb: "ls", abstract: "List the snapshots on the connected node.",
         discussion: """
             KIND shows why a snapshot was taken. `scheduled` snapshots are taken daily, and
             seven are kept. `manual` snapshots come from `cluster backup snapshot create`.
@@ -15,7 +15,7 @@ struct ClusterSnapshotList: WatchableVerb {
 
             Example:
               hivemind cluster backup snapshot ls
-            """, aliases: ["list"])
+            """)
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

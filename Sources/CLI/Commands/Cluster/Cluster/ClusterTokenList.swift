@@ -7,8 +7,7 @@ internal import Model
 
 struct ClusterTokenList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List valid join tokens, without their secret values.",
-        discussion: "Example:\n  hivemind cluster token ls", aliases: ["list"])
+        verb: "ls", abstract: "List valid join tokens, without their secret values.", example: "cluster token ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

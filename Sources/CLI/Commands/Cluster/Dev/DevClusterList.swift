@@ -7,8 +7,7 @@ internal import Model
 
 struct DevClusterList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the nodes of the dev cluster.",
-        discussion: "Example:\n  hivemind dev cluster ls", aliases: ["list"])
+        verb: "ls", abstract: "List the nodes of the dev cluster.", example: "dev cluster ls")
 
     @OptionGroup var options: DevClusterOptions
     @OptionGroup var watch: WatchOption

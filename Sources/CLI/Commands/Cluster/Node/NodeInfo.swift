@@ -9,8 +9,8 @@ internal import MonitoringCommands
 
 package struct NodeInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show details of a node.",
-        discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info", aliases: ["inspect"])
+        verb: "info", abstract: "Show details of a node.",
+        discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info")
 
     @OptionGroup package var nodes: NamesArgument
     @OptionGroup(title: "Common") package var global: GlobalOptions

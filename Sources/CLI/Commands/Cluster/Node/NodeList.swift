@@ -7,8 +7,7 @@ internal import Model
 
 struct NodeList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List nodes.",
-        discussion: "Example:\n  hivemind node ls", aliases: ["list"])
+        verb: "ls", abstract: "List nodes.", example: "node ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

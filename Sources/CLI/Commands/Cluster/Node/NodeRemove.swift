@@ -9,7 +9,7 @@ internal import Model
 
 struct NodeRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Permanently remove a node from the cluster.",
+        verb: "rm", abstract: "Permanently remove a node from the cluster.",
         discussion: """
             This also works for a node that is down. Its tasks are started on other nodes,
             and its IDs are never reused. If the node comes back, it is notified that it
@@ -21,7 +21,7 @@ struct NodeRemove: AsyncParsableCommand {
 
             Example:
               hivemind node rm beta --yes
-            """, aliases: ["delete"])
+            """)
 
     @OptionGroup var nodes: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

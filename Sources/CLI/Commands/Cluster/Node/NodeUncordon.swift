@@ -5,8 +5,7 @@ internal import Console
 
 struct NodeUncordon: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "uncordon", abstract: "Resume scheduling on a cordoned or drained node.",
-        discussion: "Example:\n  hivemind node uncordon beta")
+        verb: "uncordon", abstract: "Resume scheduling on a cordoned or drained node.", example: "node uncordon beta")
 
     @OptionGroup var nodes: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,8 +8,7 @@ internal import Model
 
 struct QuotaDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete the quota of a namespace.",
-        discussion: "Example:\n  hivemind quota rm team --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete the quota of a namespace.", example: "quota rm team --yes")
 
     @OptionGroup var quota: QuotaArguments
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -8,9 +8,8 @@ internal import Model
 
 struct QuotaInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show the quota and usage of a namespace, by service.",
-        discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team",
-        aliases: ["inspect"])
+        verb: "info", abstract: "Show the quota and usage of a namespace, by service.",
+        discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team")
 
     @OptionGroup var quota: QuotaArguments
     @OptionGroup(title: "Common") var global: GlobalOptions

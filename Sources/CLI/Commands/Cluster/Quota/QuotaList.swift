@@ -7,8 +7,7 @@ internal import Model
 
 struct QuotaList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List quotas and their usage.",
-        discussion: "Example:\n  hivemind quota ls", aliases: ["list"])
+        verb: "ls", abstract: "List quotas and their usage.", example: "quota ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -7,8 +7,7 @@ internal import Model
 
 struct CronDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete a schedule and keep its jobs.",
-        discussion: "Example:\n  hivemind cron rm backup --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete a schedule and keep its jobs.", example: "cron rm backup --yes")
 
     @OptionGroup var crons: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

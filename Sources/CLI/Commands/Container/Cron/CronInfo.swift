@@ -8,8 +8,7 @@ internal import Model
 
 struct CronInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show the details of a schedule.",
-        discussion: "Example:\n  hivemind cron info backup", aliases: ["inspect"])
+        verb: "info", abstract: "Show the details of a schedule.", example: "cron info backup")
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -7,8 +7,7 @@ internal import Model
 
 struct CronList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List schedules with their next run and last result.",
-        discussion: "Example:\n  hivemind cron ls", aliases: ["list"])
+        verb: "ls", abstract: "List schedules with their next run and last result.", example: "cron ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

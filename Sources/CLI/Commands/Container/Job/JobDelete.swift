@@ -8,8 +8,7 @@ internal import Model
 
 struct JobDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete a finished job and its output.",
-        discussion: "Example:\n  hivemind job rm import-512 --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete a finished job and its output.", example: "job rm import-512 --yes")
 
     @OptionGroup var jobs: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -8,14 +8,14 @@ internal import Model
 
 struct JobInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show the status and details of a job.",
+        verb: "info", abstract: "Show the status and details of a job.",
         discussion: """
             Shows the job's progress, how it finished, or why it is waiting. A name instead
             of an ID selects the newest job with that name.
 
             Example:
               hivemind job info migrate
-            """, aliases: ["inspect"])
+            """)
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

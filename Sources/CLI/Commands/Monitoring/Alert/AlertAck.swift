@@ -8,8 +8,7 @@ internal import Model
 
 struct AlertAck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ack", abstract: "Acknowledge an alert.",
-        discussion: "Example:\n  hivemind alert ack node_down/node-2")
+        verb: "ack", abstract: "Acknowledge an alert.", example: "alert ack node_down/node-2")
 
     @Argument(help: "One or more alert IDs, as shown by `hivemind alert ls`.", completion: .custom(completeNames))
     var ids: [String]

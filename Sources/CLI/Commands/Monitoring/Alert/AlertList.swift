@@ -7,7 +7,7 @@ internal import Model
 
 struct AlertList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List alerts.",
+        verb: "ls", abstract: "List alerts.",
         discussion: """
             Alerts fire for apps that have too few replicas, crash repeatedly or run out of
             memory, and for unreachable nodes, disks that are filling up, expiring
@@ -18,7 +18,7 @@ struct AlertList: WatchableVerb {
 
             Example:
               hivemind alert ls
-            """, aliases: ["list"])
+            """)
 
     @Flag(help: "Include resolved alerts.")
     var all = false

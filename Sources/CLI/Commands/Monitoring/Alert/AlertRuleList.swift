@@ -7,8 +7,7 @@ internal import Model
 
 struct AlertRuleList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List alert rules.",
-        discussion: "Example:\n  hivemind alert rule ls", aliases: ["list"])
+        verb: "ls", abstract: "List alert rules.", example: "alert rule ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -9,8 +9,8 @@ internal import Parse
 
 struct AlertSilence: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "silence", abstract: "Silence an alert for a limited time.",
-        discussion: "Example:\n  hivemind alert silence app_short/default/web --for 2h")
+        verb: "silence", abstract: "Silence an alert for a limited time.",
+        example: "alert silence app_short/default/web --for 2h")
 
     @Argument(help: "One or more alert IDs, as shown by `hivemind alert ls`.", completion: .custom(completeNames))
     var ids: [String]

@@ -7,8 +7,7 @@ internal import Model
 
 struct NotifyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete a notification target.",
-        discussion: "Example:\n  hivemind notify rm team", aliases: ["delete"])
+        verb: "rm", abstract: "Delete a notification target.", example: "notify rm team")
 
     @OptionGroup var targets: NamesArgument
     /// Nothing is asked; scripts say it to every verb that deletes.

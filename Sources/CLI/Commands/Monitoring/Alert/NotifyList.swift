@@ -7,8 +7,7 @@ internal import Model
 
 struct NotifyList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List notification targets.", discussion: "Example:\n  hivemind notify ls",
-        aliases: ["list"])
+        verb: "ls", abstract: "List notification targets.", example: "notify ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -16,7 +16,7 @@ package struct AuditCommand: ParsableCommand {
 
 struct AuditList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List audit log entries (admins only).",
+        verb: "ls", abstract: "List audit log entries (admins only).",
         discussion: """
             The audit log records every change made through the API or CLI, and every
             command run or file copied in a container. It keeps up to 100,000 entries, and
@@ -26,7 +26,7 @@ struct AuditList: WatchableVerb {
 
             Example:
               hivemind audit ls --since 24h
-            """, aliases: ["list"])
+            """)
 
     @Option(help: ArgumentHelp("Show entries since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
     var since: String?

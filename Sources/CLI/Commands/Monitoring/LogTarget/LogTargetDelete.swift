@@ -7,8 +7,7 @@ internal import Model
 
 struct LogTargetDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete a log target.",
-        discussion: "Example:\n  hivemind log-target rm loki", aliases: ["delete"])
+        verb: "rm", abstract: "Delete a log target.", example: "log-target rm loki")
 
     @OptionGroup var targets: NamesArgument
     /// Nothing is asked; scripts say it to every verb that deletes.

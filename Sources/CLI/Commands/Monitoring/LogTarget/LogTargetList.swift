@@ -7,7 +7,7 @@ internal import Model
 
 struct LogTargetList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List log targets and each node's progress.",
+        verb: "ls", abstract: "List log targets and each node's progress.",
         discussion: """
             LAG is the age of the oldest unsent line. LOST counts lines that log rotation
             deleted before they were sent. REFUSED counts lines that the target permanently
@@ -15,7 +15,7 @@ struct LogTargetList: WatchableVerb {
 
             Example:
               hivemind log-target ls
-            """, aliases: ["list"])
+            """)
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,8 +8,7 @@ internal import Model
 
 struct NetworkInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show a network and each node's subnet in it.",
-        discussion: "Example:\n  hivemind network info containers", aliases: ["inspect"])
+        verb: "info", abstract: "Show a network and each node's subnet in it.", example: "network info containers")
 
     @OptionGroup var networks: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -7,8 +7,7 @@ internal import Model
 
 struct NetworkList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List networks and their address ranges.",
-        discussion: "Example:\n  hivemind network ls", aliases: ["list"])
+        verb: "ls", abstract: "List networks and their address ranges.", example: "network ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

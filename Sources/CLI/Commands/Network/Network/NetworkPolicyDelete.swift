@@ -7,14 +7,14 @@ internal import Model
 
 struct NetworkPolicyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete network policies.",
+        verb: "rm", abstract: "Delete network policies.",
         discussion: """
             If an app has no other policy, the default of its namespace applies again.
             Deleting an exception blocks new connections from its callers.
 
             Example:
               hivemind network policy rm db --yes
-            """, aliases: ["delete"])
+            """)
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -7,14 +7,14 @@ internal import Model
 
 struct NetworkPolicyListCommand: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List network policies.",
+        verb: "ls", abstract: "List network policies.",
         discussion: """
             Egress policies are shown in a separate table. Machine-readable output contains
             only ingress policies, or only egress policies with --egress.
 
             Example:
               hivemind network policy ls
-            """, aliases: ["list"])
+            """)
 
     @Flag(help: "List only egress policies.")
     var egress = false

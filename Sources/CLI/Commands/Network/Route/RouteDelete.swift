@@ -8,8 +8,7 @@ internal import Model
 
 struct RouteDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete routes.",
-        discussion: "Example:\n  hivemind route rm shop.example.com/api --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete routes.", example: "route rm shop.example.com/api --yes")
 
     @OptionGroup var targets: RoutesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -7,8 +7,8 @@ internal import Model
 
 struct SecurityCertsStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show each node's certificate and its renewal time.",
-        discussion: "Example:\n  hivemind security certs status")
+        verb: "status", abstract: "Show each node's certificate and its renewal time.", example: "security certs status"
+    )
 
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption

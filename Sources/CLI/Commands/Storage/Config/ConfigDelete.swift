@@ -7,8 +7,7 @@ internal import Model
 
 struct ConfigDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete configs.",
-        discussion: "Example:\n  hivemind config rm greeting --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete configs.", example: "config rm greeting --yes")
 
     @OptionGroup var configs: NamesArgument
     @Option(

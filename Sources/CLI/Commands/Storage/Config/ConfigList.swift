@@ -7,8 +7,7 @@ internal import Model
 
 struct ConfigList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List configs.",
-        discussion: "Example:\n  hivemind config ls --prefix nginx/", aliases: ["list"])
+        verb: "ls", abstract: "List configs.", example: "config ls --prefix nginx/")
 
     @Option(help: ArgumentHelp("List only configs whose names start with this prefix.", valueName: "text"))
     var prefix: String?

@@ -10,14 +10,14 @@ internal import Model
 
 struct DatabaseDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete a database, but keep its data.",
+        verb: "rm", abstract: "Delete a database, but keep its data.",
         discussion: """
             Creating a database with the same name brings the data back. Backups always
             stay in their bucket. --volumes also works after the database was deleted.
 
             Example:
               hivemind database rm db --volumes --yes
-            """, aliases: ["delete"])
+            """)
 
     @OptionGroup var name: NameArgument
     @Flag(name: [.customShort("v"), .long], help: "Also delete its volumes with all data, and its secrets.")

@@ -9,8 +9,7 @@ internal import Model
 
 struct DatabaseList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List databases.", discussion: "Example:\n  hivemind database ls",
-        aliases: ["list"])
+        verb: "ls", abstract: "List databases.", example: "database ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -37,8 +36,7 @@ struct DatabaseList: WatchableVerb {
 
 struct DatabaseInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show the replicas and backups of a database.",
-        discussion: "Example:\n  hivemind database info db", aliases: ["inspect"])
+        verb: "info", abstract: "Show the replicas and backups of a database.", example: "database info db")
 
     @OptionGroup var name: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

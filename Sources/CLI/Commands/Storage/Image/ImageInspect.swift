@@ -8,12 +8,12 @@ internal import Model
 
 struct ImageInspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show details of an image on this node.",
+        verb: "info", abstract: "Show details of an image on this node.",
         discussion: """
             Examples:
               hivemind image info nginx:1.27
               hivemind image info nginx:1.27 -o jsonpath='{.labels}'
-            """, aliases: ["inspect"])
+            """)
 
     @OptionGroup var images: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

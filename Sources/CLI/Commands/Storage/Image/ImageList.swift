@@ -8,8 +8,7 @@ package import Model
 
 package struct ImageList: WatchableVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the images on this node.",
-        discussion: "Example:\n  hivemind image ls", aliases: ["list"])
+        verb: "ls", abstract: "List the images on this node.", example: "image ls")
 
     /// Of Docker, which hides some.
     @Flag(name: .shortAndLong, help: .hidden) var all = false

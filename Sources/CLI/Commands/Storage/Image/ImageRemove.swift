@@ -8,10 +8,10 @@ internal import Model
 
 struct ImageRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Remove images from this node.",
+        verb: "rm", abstract: "Remove images from this node.",
         discussion:
             "Does not ask for confirmation, because an image can be pulled again.\n\nExample:\n  hivemind image "
-            + "rm nginx:1.27", aliases: ["delete"])
+            + "rm nginx:1.27")
 
     @OptionGroup var images: NamesArgument
     @Flag(name: .yes, help: .hidden)

@@ -72,7 +72,7 @@ package struct ImageScanCommand: AsyncParsableCommand {
 
 struct ImageScanList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "ls", abstract: "List the results of image scans.",
+        verb: "ls", abstract: "List the results of image scans.",
         discussion: """
             Also lists the images in use that have no scan. With an image or a digest,
             shows the findings of its last scan.
@@ -80,7 +80,7 @@ struct ImageScanList: WatchableVerb {
             Examples:
               hivemind image scan ls
               hivemind image scan ls nginx:1.27
-            """, aliases: ["list"])
+            """)
 
     @Argument(help: "Name or digest of an image.") var image: String?
     @OptionGroup var watch: WatchOption

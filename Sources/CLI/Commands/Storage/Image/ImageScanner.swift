@@ -102,8 +102,7 @@ struct ImageScannerSet: AsyncParsableCommand {
 
 struct ImageScannerInfo: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "info", abstract: "Show the scanner's settings.",
-        discussion: "Example:\n  hivemind image scanner info", aliases: ["inspect"])
+        verb: "info", abstract: "Show the scanner's settings.", example: "image scanner info")
 
     @OptionGroup(title: "Common") var global: GlobalOptions
 

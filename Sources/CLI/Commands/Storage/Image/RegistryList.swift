@@ -7,8 +7,7 @@ internal import Model
 
 struct RegistryList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List registry logins, without their passwords.",
-        discussion: "Example:\n  hivemind registry ls", aliases: ["list"])
+        verb: "ls", abstract: "List registry logins, without their passwords.", example: "registry ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,8 +8,7 @@ internal import Model
 
 struct ModelCancel: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cancel", abstract: "Cancel a model download and delete its files.",
-        discussion: "Example:\n  hivemind model cancel qwen3-0-6b")
+        verb: "cancel", abstract: "Cancel a model download and delete its files.", example: "model cancel qwen3-0-6b")
 
     @OptionGroup var model: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -13,8 +13,7 @@ struct ModelCollectionCommand: ParsableCommand {
 
 struct ModelCollectionList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "ls", abstract: "List curated collections of hub models.",
-        discussion: "Example:\n  hivemind model collection ls", aliases: ["list"])
+        verb: "ls", abstract: "List curated collections of hub models.", example: "model collection ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,7 +8,7 @@ internal import Model
 
 struct ModelInfo: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show details of an installed model or a hub model.",
+        verb: "info", abstract: "Show details of an installed model or a hub model.",
         discussion: """
             Specify NAME for an installed model, or OWNER/NAME for a model on the hub. For
             a hub model, the output also shows which nodes have enough disk space and GPU
@@ -18,7 +18,7 @@ struct ModelInfo: WatchableVerb {
             Examples:
               hivemind model info Qwen/Qwen3-0.6B
               hivemind model info qwen3-0-6b
-            """, aliases: ["inspect"])
+            """)
 
     @Argument(help: "Name of an installed model, or OWNER/NAME of a model on the hub.")
     var model: String?

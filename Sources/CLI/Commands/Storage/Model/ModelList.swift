@@ -8,8 +8,7 @@ internal import Model
 
 struct ModelList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List installed models.",
-        discussion: "Example:\n  hivemind model ls", aliases: ["list"])
+        verb: "ls", abstract: "List installed models.", example: "model ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,8 +8,7 @@ internal import Model
 
 struct ModelServeActivate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "activate", abstract: "Start a deactivated model.",
-        discussion: "Example:\n  hivemind model activate chat")
+        verb: "activate", abstract: "Start a deactivated model.", example: "model activate chat")
 
     @OptionGroup var model: NameArgument
     @OptionGroup(title: "Waiting") var wait: WaitOptions

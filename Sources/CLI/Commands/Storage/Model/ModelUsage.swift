@@ -7,11 +7,7 @@ internal import Model
 
 struct ModelUsage: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "usage", abstract: "Show the disk usage of installed models on each node.",
-        discussion: """
-            Example:
-              hivemind model usage
-            """)
+        verb: "usage", abstract: "Show the disk usage of installed models on each node.", example: "model usage")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -7,8 +7,7 @@ internal import Model
 
 struct SecretDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete unused secrets with all their versions.",
-        discussion: "Example:\n  hivemind secret rm db-password --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete unused secrets with all their versions.", example: "secret rm db-password --yes")
 
     @OptionGroup var secrets: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -8,8 +8,8 @@ internal import Model
 
 struct SecretInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show a secret's versions and the apps that use them.",
-        discussion: "Example:\n  hivemind secret info db-password", aliases: ["inspect"])
+        verb: "info", abstract: "Show a secret's versions and the apps that use them.",
+        example: "secret info db-password")
 
     @OptionGroup var secrets: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -7,8 +7,7 @@ internal import Model
 
 struct SecretList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List secrets, without their values.",
-        discussion: "Example:\n  hivemind secret ls", aliases: ["list"])
+        verb: "ls", abstract: "List secrets, without their values.", example: "secret ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

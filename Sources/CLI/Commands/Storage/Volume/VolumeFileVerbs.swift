@@ -43,11 +43,8 @@ struct VolumePutFile: AsyncParsableCommand {
 
 struct VolumeDeleteFile: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm-file", abstract: "Delete one file or empty directory in a volume.",
-        discussion: """
-            Example:
-              hivemind volume rm-file data conf/old.ini --yes
-            """)
+        verb: "rm-file", abstract: "Delete one file or empty directory in a volume.",
+        example: "volume rm-file data conf/old.ini --yes")
 
     @Argument(help: "Name of the volume.") var name: String
     @Argument(help: "Path of the file, relative to the volume's root.") var path: String

@@ -8,9 +8,9 @@ internal import Model
 
 package struct VolumeInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show details of a volume.",
+        verb: "info", abstract: "Show details of a volume.",
         discussion: "Shows the volume's node, size and apps, and the result of its last restore\ntest.\n\nExample:\n  "
-            + "hivemind volume info data", aliases: ["inspect"])
+            + "hivemind volume info data")
 
     @OptionGroup package var volumes: NamesArgument
     @OptionGroup(title: "Common") package var global: GlobalOptions

@@ -9,12 +9,12 @@ internal import Model
 
 struct VolumeList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List volumes.",
+        verb: "ls", abstract: "List volumes.",
         discussion: """
             Examples:
               hivemind volume ls
               hivemind volume ls --size              list the largest first
-            """, aliases: ["list"])
+            """)
 
     @Flag(help: "Measure and show the size of each volume.")
     var size = false

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package import ArgumentParser
+
+extension CommandConfiguration {
+    private static let usualAliases: [String: [String]] = ["ls": ["list"], "rm": ["delete"], "info": ["inspect"]]
+
+    /// The verbs `ls`, `rm` and `info` get their usual aliases.
+    package init(verb: String, abstract: String, discussion: String) {
+        self.init(commandName: verb, abstract: abstract, discussion: discussion, aliases: Self.usualAliases[verb] ?? [])
+    }
+
+    /// - Parameter example: a command without the leading `hivemind`. It is the whole discussion.
+    package init(verb: String, abstract: String, example: String) {
+        self.init(verb: verb, abstract: abstract, discussion: "Example:\n  hivemind \(example)")
+    }
+}
