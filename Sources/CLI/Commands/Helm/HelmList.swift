@@ -76,14 +76,15 @@ struct HelmHistory: AsyncParsableCommand {
     func run() async throws {
         let cluster: HelmCluster = try HelmCluster(name, global, scope)
         let history: [HelmRelease.Revision] = try await cluster.release().history
-        let rows: [[Cell]] = history.map { revision in
+        let table = Table(
+            ["REVISION", "UPDATED", "STATUS", "CHART", "APP VERSION", "BY", "DESCRIPTION"], of: history
+        ) { revision in
             [
                 Cell(revision.revision), .age(revision.updatedAt, now: cluster.terminal.now()),
                 Cell(revision.status.rawValue, HelmText.paint(revision.status)), Cell(revision.chart.text),
                 Cell(revision.chart.appVersion), Cell(revision.updatedBy), Cell(HelmText.description(revision)),
             ]
         }
-        let table: Table = Table(["REVISION", "UPDATED", "STATUS", "CHART", "APP VERSION", "BY", "DESCRIPTION"], rows)
         try cluster.output.show(encoding: ["items": history], names: history.map { String($0.revision) }) {
             table.rendered($0)
         }

@@ -25,7 +25,9 @@ struct ResourceKindList: WatchableVerb {
         let answer: Answer<ItemList<ResourceDefinition>> = try await global.client().call(
             ResourceAPI.definitions, query: read.query)
         let kinds: [ResourceDefinition] = answer.value.items
-        let rows: [[Cell]] = kinds.map { kind in
+        let table = Table(
+            ["NAME", "KIND", "API VERSION", "SCOPE", "SHORT NAMES", "STATE", .wide("WARNINGS")], of: kinds
+        ) { kind in
             [
                 Cell(kind.name), Cell(kind.kind), Cell(kind.versions.map(kind.apiVersion).joined(separator: ",")),
                 Cell(kind.scope.rawValue), Cell(kind.shortNames.joined(separator: ",")),
@@ -33,8 +35,6 @@ struct ResourceKindList: WatchableVerb {
                 Cell(kind.warnings.joined(separator: "; ")),
             ]
         }
-        let table: Table = Table(
-            ["NAME", "KIND", "API VERSION", "SCOPE", "SHORT NAMES", "STATE", .wide("WARNINGS")], rows)
         try output.show(answer, name: \.name, as: table)
         output.next(
             kinds.first.map { "resource ls \($0.name)" } ?? "resource kind create KIND --schema FILE",

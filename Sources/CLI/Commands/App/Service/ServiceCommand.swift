@@ -18,8 +18,9 @@ enum ExternalServiceText {
 
     static func table(_ services: [ExternalServiceView], now: Timestamp) -> Table {
         // Scripts may select columns by their heading.
-        return Table(["NAME", .namespace(services.map(\.namespace)), "LEADS TO", "FOUND BY", "AGE"], of: services) {
-            service in
+        return Table(
+            ["NAME", .namespace(services.map(\.namespace)), "LEADS TO", "FOUND BY", "AGE"], of: services
+        ) { service in
             [
                 Cell(service.name), Cell(service.namespace), Cell(service.external), Cell(service.hostname),
                 .age(service.createdAt, now: now),

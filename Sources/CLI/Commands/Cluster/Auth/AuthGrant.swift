@@ -25,14 +25,15 @@ struct AuthGrantList: WatchableVerb {
         let output = try global.result(scope)
         let list = try await global.client(scope).call(GrantAPI.list, query: read.query)
         let items = list.value.items
-        let rows: [[Cell]] = items.map { item in
+        let table = Table(
+            ["NAMESPACE", "WORK", "PART", "STORED BY", "STATE", .wide("REASON")], of: items
+        ) { item in
             [
                 Cell(item.namespace), Cell("\(item.kind)/\(item.name)"), Cell(item.part?.printable),
                 Cell(item.storedBy?.printable), Cell(item.state.rawValue, item.state == .paused ? .bad : .plain),
                 Cell(item.reason?.message.printable),
             ]
         }
-        let table = Table(["NAMESPACE", "WORK", "PART", "STORED BY", "STATE", .wide("REASON")], rows)
         try output.show(list, names: items.map { "\($0.kind)/\($0.name)" }, as: table)
     }
 }

@@ -94,7 +94,9 @@ struct AuthTrustList: WatchableVerb {
     }
 
     static func table(_ rules: [TrustRule]) -> Table {
-        let rows: [[Cell]] = rules.map { rule -> [Cell] in
+        Table(
+            ["NAME", "ISSUER", "AUDIENCE", "ROLE", "NAMESPACE", "TTL", .wide("WITHOUT"), "CONDITIONS"], of: rules
+        ) { rule -> [Cell] in
             let conditions: String = rule.conditions.map { "\($0.claim)=\($0.pattern)" }.joined(separator: ", ")
             let without: String? = rule.without?.map(\.rawValue).joined(separator: ", ")
             return [
@@ -102,7 +104,6 @@ struct AuthTrustList: WatchableVerb {
                 Cell(rule.namespace ?? "all"), Cell(rule.ttl), Cell(without), Cell(conditions),
             ]
         }
-        return Table(["NAME", "ISSUER", "AUDIENCE", "ROLE", "NAMESPACE", "TTL", .wide("WITHOUT"), "CONDITIONS"], rows)
     }
 }
 

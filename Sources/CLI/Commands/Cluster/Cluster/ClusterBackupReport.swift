@@ -85,7 +85,9 @@ struct ClusterBackupReport {
 
     private func table(_ pieces: [ClusterBackupPiece], done: String) -> Table {
         let now: Timestamp = output.terminal.now()
-        let rows: [[Cell]] = pieces.map { piece in
+        return Table(
+            ["KIND", "NAME", .right("SIZE"), "AGE", "STATUS"], of: pieces
+        ) { piece in
             let word: String = piece.status == .done ? done : piece.status.rawValue
             let paint: Paint = piece.status == .done ? .good : piece.status == .failed ? .bad : .plain
             // Like the names of volumes, that of an image leaves out the default namespace.
@@ -100,6 +102,5 @@ struct ClusterBackupReport {
                 Cell(word + (piece.reason.map { ": \($0.message)" } ?? ""), paint),
             ]
         }
-        return Table(["KIND", "NAME", .right("SIZE"), "AGE", "STATUS"], rows)
     }
 }

@@ -20,10 +20,11 @@ struct QuotaList: WatchableVerb {
         let items = quotas.value.items
         let kinds = QuotaText.listedKinds(items)
         let stored = kinds.map { Table.Column(stringLiteral: QuotaText.name($0).uppercased()) }
-        let rows: [[Cell]] = items.map { quota in
+        let table = Table(
+            ["NAMESPACE"] + QuotaText.columns + stored, of: items
+        ) { quota in
             [Cell(quota.namespace)] + QuotaText.cells(quota) + kinds.map { QuotaText.cell($0, of: quota) }
         }
-        let table = Table(["NAMESPACE"] + QuotaText.columns + stored, rows)
         try output.show(quotas, name: \.namespace, as: table)
         guard let first = items.first else { return output.next("quota set NAMESPACE --cpus 8 --memory 16Gi") }
         output.next("quota info \(first.namespace)", afterReading: true)

@@ -34,7 +34,7 @@ struct AlertList: WatchableVerb {
         let shown = alerts.value.items
         try output.show(json: alerts.body, names: shown.map(\.id)) { style in
             guard !shown.isEmpty else { return "no active alerts\n" }
-            let rows = shown.map { alert in
+            let rows: [[Cell]] = shown.map { alert in
                 [
                     Cell((alert.causedBy == nil ? "" : "  ") + alert.id, alert.endedAt == nil ? .bad : .dim),
                     .age(alert.since, now: now),

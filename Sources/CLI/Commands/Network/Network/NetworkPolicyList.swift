@@ -52,8 +52,9 @@ struct NetworkPolicyListCommand: WatchableVerb {
     }
 
     private static func table(_ items: [NetworkPolicyView], now: Timestamp) -> Table {
-        Table(["NAME", .namespace(items.map(\.namespace)), "GUARDS", "SERVICES", "LETS IN", "AGE"], of: items) {
-            policy in
+        Table(
+            ["NAME", .namespace(items.map(\.namespace)), "GUARDS", "SERVICES", "LETS IN", "AGE"], of: items
+        ) { policy in
             [
                 Cell(policy.name), Cell(policy.namespace), Cell(policy.to),
                 Cell("\(policy.services)", policy.services == 0 ? .bad : .plain),

@@ -18,7 +18,10 @@ struct DatabaseList: WatchableVerb {
     func show() async throws {
         let output: Output = try global.result(scope)
         let list: Answer<ItemList<DatabaseView>> = try await global.client(scope).call(DatabaseAPI.list)
-        let rows: [[Cell]] = list.value.items.map { view in
+        let table = Table(
+            ["NAME", "NAMESPACE", "ENGINE", "STATUS", "READY", "PRIMARY", "NODE", "BACKUP", .wide("IMAGE")],
+            of: list.value.items
+        ) { view in
             let ready: Int = view.members.count { $0.role == .primary || $0.state == "streaming" }
             return [
                 Cell(view.name), Cell(view.namespace), Cell(view.engine), Cell(view.status.rawValue, view.paint),
@@ -26,8 +29,6 @@ struct DatabaseList: WatchableVerb {
                 .age(view.newestBackup, now: output.terminal.now()), Cell(view.image),
             ]
         }
-        let table: Table = Table(
-            ["NAME", "NAMESPACE", "ENGINE", "STATUS", "READY", "PRIMARY", "NODE", "BACKUP", .wide("IMAGE")], rows)
         try output.show(list, name: \.name, as: table)
         output.next(
             list.value.items.first.map { "database info \($0.name)" } ?? "database create NAME", afterReading: true)

@@ -142,13 +142,13 @@ extension ImageScan {
 
     fileprivate func show(json: [UInt8], _ output: Output) throws {
         let now: Timestamp = output.terminal.now()
-        var fields: [(String, Cell)] = [("image", Cell(image)), ("digest", Cell(digest)), ("status", statusCell)]
-        if let error { fields.append(("error", Cell(error))) }
+        var block = Block(fields: [("image", Cell(image)), ("digest", Cell(digest)), ("status", statusCell)])
+        if let error { block.fields.append(("error", Cell(error))) }
         if let result {
-            fields.append(("scanned", Cell("\(Format.age(result.scannedAt, now: now) ?? "") ago")))
-            fields.append(("database", Cell("updated \(Format.age(result.databaseUpdatedAt, now: now) ?? "") ago")))
-            fields.append(("packages", Cell("\(result.packages)" + (result.os.map { ", \($0)" } ?? ""))))
-            if let text = result.counts.text() { fields.append(("findings", Cell(text))) }
+            block.add("scanned", "\(Format.age(result.scannedAt, now: now) ?? "") ago")
+            block.add("database", "updated \(Format.age(result.databaseUpdatedAt, now: now) ?? "") ago")
+            block.add("packages", "\(result.packages)" + (result.os.map { ", \($0)" } ?? ""))
+            block.add("findings", result.counts.text())
         }
         let rows: [[Cell]] = (findings ?? []).map { finding in
             [
@@ -159,7 +159,7 @@ extension ImageScan {
         }
         let table: Table = Table(["SEVERITY", "ID", "PACKAGE", "INSTALLED", "FIXED", "TITLE"], rows)
         try output.show(json: json, names: [image]) { style in
-            Block(fields: fields).rendered(style) + (rows.isEmpty ? "" : "\n" + table.rendered(style))
+            block.rendered(style) + (rows.isEmpty ? "" : "\n" + table.rendered(style))
         }
         if rows.count == ScanFinding.countMax { output.note("note: only the \(rows.count) most severe are listed") }
         if result?.isEmpty == true { output.note("warning: the scanner recognised no packages in this image") }
