@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
 
+extension ArgumentHelp {
+    static var release: Self { Self("Name of the release.", valueName: "release") }
+}
+
 package struct HelmCommand: ParsableCommand {
     package init() {}
 

@@ -80,7 +80,7 @@ struct HelmUpgrade: AsyncParsableCommand {
 struct ChartArguments: ParsableArguments {
     enum Reuse { case nothing, values, valuesAndDefaults }
 
-    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    @Argument(help: .release)
     var name: String
     @Argument(help: "Directory, archive, REPOSITORY/NAME, URL or oci:// reference of the chart.", completion: .file())
     var chart: String

@@ -44,7 +44,7 @@ struct HelmStatus: AsyncParsableCommand {
         commandName: "status", abstract: "Show a release with its objects and notes.",
         discussion: "Example:\n  hivemind helm status shop", aliases: ["info", "inspect"])
 
-    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    @Argument(help: .release)
     var name: String
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -68,7 +68,7 @@ struct HelmHistory: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         verb: "history", abstract: "List the revisions of a release.", example: "helm history shop")
 
-    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    @Argument(help: .release)
     var name: String
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -106,7 +106,7 @@ struct HelmGet: AsyncParsableCommand {
 
     @Argument(help: "Part to print.")
     var part: Part
-    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    @Argument(help: .release)
     var name: String
     @Option(help: ArgumentHelp("Revision to read (default: the latest).", valueName: "n"))
     var revision: Int?

@@ -20,7 +20,7 @@ struct HelmRollback: AsyncParsableCommand {
               hivemind helm rollback shop 2
             """)
 
-    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    @Argument(help: .release)
     var name: String
     @Argument(help: "Revision to return to (default: the last successful one before the latest).")
     var revision: Int?

@@ -21,7 +21,7 @@ struct HelmUninstall: AsyncParsableCommand {
               hivemind helm uninstall shop
             """, aliases: ["delete", "rm"])
 
-    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    @Argument(help: .release)
     var name: String
     @Flag(help: "Keep the history, so that the release can be rolled back.")
     var keepHistory: Bool = false

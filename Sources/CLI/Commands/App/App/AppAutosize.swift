@@ -73,7 +73,7 @@ struct AppAutosize: AsyncParsableCommand {
                 rule[max: resource] = given[max: resource] ?? old?.rule[max: resource]
             }
             rule.windowSeconds = given.windowSeconds ?? old?.rule.windowSeconds
-            do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+            try checkingUsage { try rule.validate() }
             return rule
         }
         try output.report(
@@ -85,9 +85,7 @@ struct AppAutosize: AsyncParsableCommand {
 
     static func windowSeconds(_ text: String) throws -> Int64 {
         let seconds: Int64 = try DurationParser.milliseconds(text, flag: "--window") / 1000
-        do throws(Problem) { try AutosizeRule.validate(window: seconds) } catch {
-            throw CLIError.usage(error.detail, hint: error.hint)
-        }
+        try checkingUsage { try AutosizeRule.validate(window: seconds) }
         return seconds
     }
 

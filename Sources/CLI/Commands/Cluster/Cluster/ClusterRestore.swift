@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import FeatureAPI
 internal import Model
@@ -96,8 +97,8 @@ struct ClusterRestore: AsyncParsableCommand {
 
     /// A restore takes as long as its data needs, so it has no default timeout.
     struct Wait: ParsableArguments {
-        @Flag(name: .customLong("no-wait"), help: "Return when the state is restored, without waiting for the data.")
-        var isNotWaiting: Bool = false
+        @Flag(help: "Return when the state is restored, without waiting for the data.")
+        var noWait: Bool = false
         @Option(help: ArgumentHelp("Stop waiting after this time (default: no limit).", valueName: "duration"))
         var timeout: String?
     }
@@ -126,7 +127,7 @@ struct ClusterRestore: AsyncParsableCommand {
         if let end = answer.value.finishedAt {
             terminal.note("note: this restore already finished at \(end); nothing was changed")
         }
-        if !wait.isNotWaiting {
+        if !wait.noWait {
             let watch = RestoreWatch(client: client, output: output, limit: limit.map { .milliseconds($0) })
             answer = try await watch.follow(answer)
         }
@@ -184,10 +185,9 @@ struct ClusterRestore: AsyncParsableCommand {
                 "cannot read both the recovery code and the keys from standard input", hint: "put one of them in a file"
             )
         }
-        let time: Int64?
-        do throws(Problem) {
-            time = try DatabaseRestoreRequest(toTime: toTime, repository: nil, source: nil).microseconds()
-        } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        let time: Int64? = try checkingUsage {
+            try DatabaseRestoreRequest(toTime: toTime, repository: nil, source: nil).microseconds()
+        }
         var request: ClusterRestoreRequest = ClusterRestoreRequest(from: from, recoveryCode: try recoveryCode(terminal))
         request.keys = try bucket.credentialsFile.map { try Self.read("keys", from: $0, terminal, isMultiline: true) }
         (request.credentials, request.endpoint, request.region) = (bucket.credentials, bucket.endpoint, bucket.region)

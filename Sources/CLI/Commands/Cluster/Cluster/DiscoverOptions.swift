@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import FeatureAPI
 internal import Model
@@ -35,8 +36,7 @@ struct DiscoverOptions: ParsableArguments {
             }
             return text
         }
-        let token: JoinToken
-        do { token = try JoinToken(text) } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        let token: JoinToken = try checkingUsage { try JoinToken(text) }
         var request: DiscoverRequest = DiscoverRequest(caDigest: Hexadecimal.text(token.digest))
         request.method = discoverMethod
         request.domain = discoverDomain

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import FeatureAPI
 internal import Model
@@ -82,7 +83,7 @@ struct FleetConnect: AsyncParsableCommand {
         request.allowHttp = allowHttp ? true : nil
         request.labels = label.isEmpty ? nil : try labels()
         if let ca { request.ca = try TextFile.text(try terminal.readFile(.file(ca)), name: ca) }
-        do throws(Problem) { try request.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        try checkingUsage { try request.validate() }
         return request
     }
 

@@ -17,8 +17,8 @@ struct CronTrigger: AsyncParsableCommand {
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup var parameters: ParameterOption
-    @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
-    var isNotWaiting = false
+    @Flag(help: "Print the job ID and return immediately.")
+    var noWait = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -28,6 +28,6 @@ struct CronTrigger: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let body = try parameters.body(output.terminal)
         try await JobWatch(client: client, output: output).begin(
-            names, isWaiting: !isNotWaiting, body: body, at: CronAPI.trigger)
+            names, isWaiting: !noWait, body: body, at: CronAPI.trigger)
     }
 }

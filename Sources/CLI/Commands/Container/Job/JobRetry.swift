@@ -18,8 +18,8 @@ struct JobRetry: AsyncParsableCommand {
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup var parameters: ParameterOption
-    @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
-    var isNotWaiting = false
+    @Flag(help: "Print the job ID and return immediately.")
+    var noWait = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -29,6 +29,6 @@ struct JobRetry: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let body = try parameters.body(output.terminal)
         try await JobWatch(client: client, output: output).begin(
-            names, isWaiting: !isNotWaiting, body: body, at: JobAPI.retry)
+            names, isWaiting: !noWait, body: body, at: JobAPI.retry)
     }
 }

@@ -37,8 +37,8 @@ struct JobRun: AsyncParsableCommand {
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") var health: HealthOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
-    @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
-    var isNotWaiting = false
+    @Flag(help: "Print the job ID and return immediately.")
+    var noWait = false
     @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -65,7 +65,7 @@ struct JobRun: AsyncParsableCommand {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
         let id = made.value.id
-        if isNotWaiting || docker.detach {
+        if noWait || docker.detach {
             try output.report(made, name: id, id)
             return output.next("job wait \(id)", "job info \(id)")
         }

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import Model
 internal import Parse
@@ -43,10 +44,9 @@ struct MailOptions: ParsableArguments {
         }
         guard user != nil || passwordFile == nil else { throw CLIError.usage("an SMTP password requires --user NAME") }
         let secret = try user.map { try password(of: $0, at: smtp, terminal) }
-        do throws(Problem) {
-            return try MailTarget(
-                server: smtp, encryption: tls, to: to, from: from, user: user, password: secret)
-        } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        return try checkingUsage {
+            try MailTarget(server: smtp, encryption: tls, to: to, from: from, user: user, password: secret)
+        }
     }
 
     /// - Throws: when there is an option that only mail has.

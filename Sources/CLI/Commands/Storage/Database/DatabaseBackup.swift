@@ -55,9 +55,7 @@ struct DatabaseBackup: AsyncParsableCommand {
         (request.schedule, request.zone) = (schedule == "off" ? nil : schedule, zone)
         request.testSchedule = testSchedule
         if off || schedule == "off" {
-            guard to == nil, every == nil, request.schedule == nil, zone == nil, keep == nil, testSchedule == nil else {
-                throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
-            }
+            try refuseBesideOff([to, every, request.schedule, zone, keep?.description, testSchedule])
             let reply: APIReply = try await watch.client.send(DatabaseAPI.endBackups, name)
             return try watch.output.report(reply, name: name, "backups of database `\(name)` are off")
         }

@@ -48,10 +48,7 @@ struct DatabaseRestore: AsyncParsableCommand {
         let watch: DatabaseWatch = try DatabaseWatch(global, scope, wait)
         var request: DatabaseRestoreRequest = DatabaseRestoreRequest(
             toTime: toTime, repository: nil, source: source.map { NameArgument.database($0) })
-        let time: Int64?
-        do throws(Problem) { time = try request.microseconds() } catch {
-            throw CLIError.usage(error.detail, hint: error.hint)
-        }
+        let time: Int64? = try checkingUsage { try request.microseconds() }
         let current: DatabaseView = try await watch.client.call(DatabaseAPI.get, try name.database()).value
         let name: String = current.name
         if empty { return try await startEmpty(name, watch) }

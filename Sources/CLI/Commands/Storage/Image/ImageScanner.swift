@@ -88,12 +88,9 @@ struct ImageScannerSet: AsyncParsableCommand {
     }
 
     private func turnOff(_ client: Client, _ output: Output) async throws {
-        let settings: [String?] = [
+        try refuseBesideOff([
             image, database, javaDatabase, maxDatabaseAge, every, alertOn, timeout, memory, env.first,
-        ]
-        guard settings.allSatisfy({ $0 == nil }) else {
-            throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
-        }
+        ])
         try output.terminal.confirm("turn image scanning off and delete its results", yes: yes)
         let reply: APIReply = try await client.send(ScanAPI.deleteScanner)
         try output.show(json: reply.body, names: []) { _ in "image scanning is off\n" }

@@ -84,12 +84,9 @@ struct SecretLink: AsyncParsableCommand {
     }
 
     private func unlink(_ names: [String], _ client: Client, _ output: Output) async throws {
-        let settings: [String?] = [
+        try refuseBesideOff([
             vault, aws, url, field, storeAddress, vaultNamespace, region, credentialsFile, caFile, every,
-        ]
-        guard settings.allSatisfy({ $0 == nil }) else {
-            throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
-        }
+        ])
         try await EachOf.run(names) { name in
             let reply: APIReply = try await client.send(SecretSourceAPI.unlink, name)
             try output.report(reply, name: name, "secret `\(name)` unlinked")

@@ -97,7 +97,7 @@ struct VolumeStandby: AsyncParsableCommand {
             everySeconds: try every.map { try DurationParser.milliseconds($0, flag: "--every") / 1000 }
                 ?? old.everySeconds,
             failover: mode, node: anyNode ? nil : node ?? old.node)
-        do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        try checkingUsage { try rule.validate() }
         return rule
     }
 
