@@ -23,8 +23,8 @@ package struct KillCommand: AsyncParsableCommand {
         [String]
     @Option(name: .shortAndLong, help: "Name or number of the signal.")
     var signal = "KILL"
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -21,8 +21,8 @@ package struct PauseCommand: AsyncParsableCommand {
     @Argument(help: "Apps, services, replicas or tasks to pause.", completion: .custom(completeTargets)) var targets:
         [String]
     @Flag(help: "Do not wait until the containers are paused.") var noWait = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

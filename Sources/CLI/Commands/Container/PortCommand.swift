@@ -24,8 +24,8 @@ package struct PortCommand: AsyncParsableCommand {
     /// Of `docker compose port`; every replica has the same ports.
     @Option(name: .customLong("protocol"), help: .hidden) var kind = PortProtocol.tcp.rawValue
     @Option(help: .hidden) var index: Int?
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -32,9 +32,9 @@ package struct PsCommand: WatchableVerb {
     /// Of `docker compose ps`: names of services, and nothing else.
     @Flag(help: .hidden) var services = false
     @OptionGroup package var watch: WatchOption
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var read: ReadOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var read: ReadOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

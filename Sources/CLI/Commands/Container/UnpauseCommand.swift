@@ -16,8 +16,8 @@ package struct UnpauseCommand: AsyncParsableCommand {
     @Argument(help: "Apps, services, replicas or tasks to resume.", completion: .custom(completeTargets)) var targets:
         [String]
     @Flag(help: "Do not wait until the containers have resumed.") var noWait = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -22,8 +22,8 @@ package struct WaitCommand: AsyncParsableCommand {
 
     @Argument(help: "Apps, services, replicas or tasks to wait for.", completion: .custom(completeTargets)) var targets:
         [String]
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -90,9 +90,9 @@ struct ChartArguments: ParsableArguments {
     var all: Bool = false
     @OptionGroup var options: DeployOptions
     @OptionGroup(title: "Chart and values") var chartOptions: ChartOptions
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func cluster() async throws -> HelmCluster {
         _ = try wait.deadline()

@@ -15,9 +15,9 @@ struct HelmList: WatchableVerb {
     /// Helm's flag for what happens anyway.
     @Flag(name: [.customShort("A"), .long], help: .hidden) var allNamespaces: Bool = false
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output: Output = try global.result(scope)
@@ -46,8 +46,8 @@ struct HelmStatus: AsyncParsableCommand {
 
     @Argument(help: .release)
     var name: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let cluster: HelmCluster = try HelmCluster(name, global, scope)
@@ -70,8 +70,8 @@ struct HelmHistory: AsyncParsableCommand {
 
     @Argument(help: .release)
     var name: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let cluster: HelmCluster = try HelmCluster(name, global, scope)
@@ -112,8 +112,8 @@ struct HelmGet: AsyncParsableCommand {
     var revision: Int?
     @Flag(name: [.customShort("a"), .long], help: "Include the chart's default values.")
     var all: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let cluster: HelmCluster = try HelmCluster(name, global, scope)

@@ -25,9 +25,9 @@ struct HelmRollback: AsyncParsableCommand {
     @Argument(help: "Revision to return to (default: the last successful one before the latest).")
     var revision: Int?
     @OptionGroup var options: DeployOptions
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let timeout = try wait.deadline()

@@ -36,8 +36,8 @@ struct HelmUninstall: AsyncParsableCommand {
     @Flag(name: .customLong("wait"), help: .hidden) var isWaiting: Bool = false
     @Option(help: ArgumentHelp("Time that each hook and each app may take.", valueName: "duration"))
     var timeout: String = "5m"
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let wait = WaitSettings(timeoutMilliseconds: try DurationParser.milliseconds(timeout, flag: "--timeout"))

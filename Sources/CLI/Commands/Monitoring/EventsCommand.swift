@@ -42,9 +42,9 @@ package struct EventsCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Stop streaming events at this time.", valueName: "time"))
     package var until: String?
     @OptionGroup package var part: ProjectServices
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
-    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
+    @OptionGroup package var read: ReadOption
 
     package init() {}
 

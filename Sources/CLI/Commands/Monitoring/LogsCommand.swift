@@ -53,8 +53,8 @@ package struct LogsCommand: AsyncParsableCommand {
     /// Of `docker compose logs`.
     @Flag(help: .hidden) var noLogPrefix = false
     @Flag(help: .hidden) var noColor = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

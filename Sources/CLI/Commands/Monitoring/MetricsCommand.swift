@@ -39,8 +39,8 @@ package struct MetricsCommand: AsyncParsableCommand {
     package var since: String?
     @Flag(name: [.customShort("a"), .long], help: "Include tasks that have exited.")
     var all = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -19,8 +19,8 @@ package struct QueryCommand: AsyncParsableCommand {
 
     @Argument(help: "A SELECT statement, or - to read it from standard input.")
     var sql: String
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var read: ReadOption
 
     package init() {}
 

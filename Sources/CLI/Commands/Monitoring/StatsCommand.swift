@@ -33,8 +33,8 @@ package struct StatsCommand: AsyncParsableCommand {
     var isOnce = false
     @Option(name: .customLong("by"), help: ArgumentHelp("Show total usage per app or per node.", valueName: "group"))
     var grouping: Grouping?
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -10,7 +10,7 @@ package struct StatusCommand: WatchableVerb {
         verb: "status", abstract: "Show the status of this node.", example: "status -o json")
 
     @OptionGroup package var watch: WatchOption
-    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup package var global: GlobalOptions
 
     package init() {}
 

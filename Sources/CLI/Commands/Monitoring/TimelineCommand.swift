@@ -34,9 +34,9 @@ package struct TimelineCommand: AsyncParsableCommand {
         name: [.customShort("n"), .long],
         help: ArgumentHelp("Show at most this many of the most recent events.", valueName: "n"))
     package var limit: Int = 200
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var read: ReadOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var read: ReadOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

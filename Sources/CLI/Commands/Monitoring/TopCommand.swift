@@ -25,8 +25,8 @@ package struct TopCommand: AsyncParsableCommand {
     package var target: String?
     @Argument(help: ArgumentHelp("Columns to show for each process.", valueName: "column"))
     package var columns: [String] = []
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

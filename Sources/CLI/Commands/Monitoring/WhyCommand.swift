@@ -42,8 +42,8 @@ package struct WhyCommand: AsyncParsableCommand {
     package var kind: String
     @Argument(help: "Name of the object; for a task, its ID or an ID prefix.", completion: .custom(completeWhy))
     package var name: String?
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

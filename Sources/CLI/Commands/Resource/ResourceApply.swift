@@ -28,9 +28,9 @@ struct ResourceApply: AsyncParsableCommand {
     var filename: [String] = []
     @Argument(help: "Files, as with -f.", completion: .file())
     var files: [String] = []
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result(scope)

@@ -38,8 +38,8 @@ struct ResourceDefine: AsyncParsableCommand {
     var shortName: [String] = []
     @Option(help: "`namespaced` (the default) or `cluster`.")
     var scope: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result()

@@ -51,10 +51,10 @@ struct ResourceDelete: AsyncParsableCommand {
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     /// `--wait=false`, as people type it for kubectl.
     @Option(name: .customLong("wait"), help: .hidden) var waits: Bool = true
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result(scope), limit: Duration = try wait.deadline()

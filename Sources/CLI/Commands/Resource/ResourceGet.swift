@@ -25,9 +25,9 @@ struct ResourceGet: AsyncParsableCommand {
     @OptionGroup var selection: SelectionOptions
     @Flag(name: [.customShort("w"), .long], help: "Print each change, as `resource watch` does.")
     var watch: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope),
@@ -60,9 +60,9 @@ struct ResourceList: WatchableVerb {
     var kind: String?
     @OptionGroup var selection: SelectionOptions
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output: Output = try global.result(scope),

@@ -17,8 +17,8 @@ struct ResourceKindList: WatchableVerb {
         verb: "ls", abstract: "List the defined kinds of resources.", example: "resource kind ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func show() async throws {
         let output: Output = try global.result()
@@ -50,7 +50,7 @@ struct ResourceExplain: AsyncParsableCommand {
     var kind: String
     @Option(help: ArgumentHelp("API version, such as v1 (default: the storage version).", valueName: "version"))
     var apiVersion: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output: Output = try global.result()
@@ -76,9 +76,9 @@ struct ResourceUndefine: AsyncParsableCommand {
     @Flag(help: "Also delete its resources in all namespaces, and their dependents. Finalizers still apply.")
     var cascade: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result(), client: Client = global.client(),

@@ -25,9 +25,9 @@ struct ResourceOwn: AsyncParsableCommand {
     var app: String?
     @Flag(help: "End the ownership, and keep the app.")
     var remove: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result(scope),

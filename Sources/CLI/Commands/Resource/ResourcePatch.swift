@@ -28,9 +28,9 @@ struct ResourcePatch: AsyncParsableCommand {
     var subresource: Subresource?
     /// As people type it for kubectl.
     @Option(help: .hidden) var type: PatchType?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result(scope)
@@ -63,9 +63,9 @@ struct ResourceSetStatus: AsyncParsableCommand {
         name: [.customShort("f"), .customLong("filename"), .customLong("file")],
         help: ArgumentHelp("File with the status, or - for standard input.", valueName: "file"), completion: .file())
     var filename: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result(scope)

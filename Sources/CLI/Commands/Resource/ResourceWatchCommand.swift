@@ -32,8 +32,8 @@ struct ResourceWatchCommand: AsyncParsableCommand {
         name: [.long, .customLong("resource-version")],
         help: ArgumentHelp("Print the changes after this index of a list or an event.", valueName: "index"))
     var after: UInt64?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let printer: ChangePrinter = ChangePrinter(

@@ -45,9 +45,9 @@ struct AppAutosize: AsyncParsableCommand {
         help: ArgumentHelp(
             "Service to size (default: the only service, or the one with the app's name).", valueName: "name"))
     var service: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try app.required()

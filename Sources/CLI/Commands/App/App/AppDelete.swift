@@ -16,10 +16,10 @@ package struct AppDelete: AsyncParsableCommand {
         name: [.customShort("v"), .customLong("volumes")],
         help: "Also delete the volumes that the app's images declare, with all their data.")
     var deletesVolumes = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -57,9 +57,9 @@ package struct AppDeploy: AsyncParsableCommand {
     var dryRun = false
     @Option(help: ArgumentHelp("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id"))
     var plan: String?
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     package var command: [String] = []

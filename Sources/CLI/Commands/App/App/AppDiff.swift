@@ -24,8 +24,8 @@ struct AppDiff: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Release to compare to (default: the current release).", valueName: "n"))
     var to: Int?
     @Flag(help: "Show the values of environment variables.") var showEnv = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     /// What `-o json` shows.
     struct Result: Codable, Sendable {

@@ -12,9 +12,9 @@ package struct AppInfo: WatchableVerb {
 
     @OptionGroup package var apps: NamesArgument
     @OptionGroup package var watch: WatchOption
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var read: ReadOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var read: ReadOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

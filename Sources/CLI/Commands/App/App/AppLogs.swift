@@ -45,8 +45,8 @@ struct AppLogs: AsyncParsableCommand {
     var task: String?
     @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     var timestamps = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try app.required()

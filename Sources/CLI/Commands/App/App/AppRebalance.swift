@@ -22,9 +22,9 @@ struct AppRebalance: AsyncParsableCommand {
 
     @OptionGroup var app: AppNameArgument
     @Flag(help: "Show which tasks would move and why, without moving them.") var dryRun = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

@@ -31,8 +31,8 @@ struct AppRecommend: AsyncParsableCommand {
         help: ArgumentHelp(
             "How far back metrics count (default: 24h, or the window of `app autosize`).", valueName: "time"))
     var window: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try app.required()

@@ -22,9 +22,9 @@ package struct AppRename: AsyncParsableCommand {
     package var name: String
     @Argument(help: ArgumentHelp("New name of the app.", valueName: "new-name"))
     var newName: String
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

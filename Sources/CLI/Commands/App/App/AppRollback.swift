@@ -28,10 +28,10 @@ package struct AppRollback: AsyncParsableCommand {
     var to: Int?
     @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -30,10 +30,10 @@ struct AppScale: AsyncParsableCommand {
     var service: String?
     @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let terminal = Terminal.current

@@ -16,7 +16,7 @@ struct AppSchema: AsyncParsableCommand {
               hivemind app schema > app.schema.json
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

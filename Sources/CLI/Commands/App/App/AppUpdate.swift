@@ -40,9 +40,9 @@ struct AppUpdate: AsyncParsableCommand {
     var yes = false
     @Flag(help: "Show the changes without applying them, like `hivemind app plan`.")
     var dryRun = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     var command: [String] = []

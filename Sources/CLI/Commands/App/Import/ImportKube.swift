@@ -50,9 +50,9 @@ struct ImportKube: AsyncParsableCommand {
         name: .yes,
         help: "Do not ask for confirmation before replacing apps that were not imported.")
     var yes = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let terminal = Terminal.current

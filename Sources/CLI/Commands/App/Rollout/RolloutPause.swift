@@ -16,9 +16,9 @@ struct RolloutPause: AsyncParsableCommand {
             """)
 
     @OptionGroup var apps: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         try await RolloutSteps(apps: apps, global: global, scope: scope).take(.pause, verb: "pause")

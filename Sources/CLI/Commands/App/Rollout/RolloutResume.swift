@@ -16,10 +16,10 @@ struct RolloutResume: AsyncParsableCommand {
             """)
 
     @OptionGroup var apps: NamesArgument
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         try await RolloutSteps(apps: apps, global: global, scope: scope).take(.resume, verb: "release", wait)

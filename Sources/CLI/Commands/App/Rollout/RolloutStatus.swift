@@ -20,9 +20,9 @@ struct RolloutStatus: AsyncParsableCommand {
 
     @Argument(help: "Name of the app or served model.", completion: .custom(completeAppNames))
     var names: [String] = []
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let started: Duration = Terminal.current.elapsed()

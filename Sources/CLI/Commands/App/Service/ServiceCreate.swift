@@ -29,9 +29,9 @@ struct ServiceCreate: AsyncParsableCommand {
         help: ArgumentHelp(
             "Host name or IP address of the external service, with an optional port.", valueName: "host[:port[/udp]]"))
     var external: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try service.required("service")

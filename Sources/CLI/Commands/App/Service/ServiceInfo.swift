@@ -14,9 +14,9 @@ struct ServiceInfo: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp("App that the service belongs to (default: the app with the same name).", valueName: "name"))
     var app: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try services.required("service")

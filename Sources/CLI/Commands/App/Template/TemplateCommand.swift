@@ -32,8 +32,8 @@ struct TemplateList: WatchableVerb {
     @Option(help: ArgumentHelp("List only the templates of this source.", valueName: "name"))
     var source: String?
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func show() async throws {
         let output: Output = try global.result()
@@ -58,8 +58,8 @@ struct TemplateInfo: AsyncParsableCommand {
         discussion: "With -o json, it includes the Compose file.\n\nExample:\n  hivemind template info ghost")
 
     @OptionGroup var template: TemplateArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let output: Output = try global.result()

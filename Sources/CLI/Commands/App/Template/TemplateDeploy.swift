@@ -42,9 +42,9 @@ struct TemplateDeploy: AsyncParsableCommand {
     var plan: String?
     @Flag(name: .yes, help: "Do not ask before granting privileges or removing something.")
     var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope)

@@ -68,8 +68,8 @@ struct TemplateSourceAdd: AsyncParsableCommand {
     var path: String?
     @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
     var credentials: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope)
@@ -94,8 +94,8 @@ struct TemplateSourceList: WatchableVerb {
         verb: "ls", abstract: "List the sources of templates.", example: "template source ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func show() async throws {
         let output: Output = try global.result()
@@ -126,7 +126,7 @@ struct TemplateSourceUpdate: AsyncParsableCommand {
 
     @Argument(help: "Name of the source.")
     var name: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()
@@ -153,8 +153,8 @@ struct TemplateSourceDelete: AsyncParsableCommand {
     @Argument(help: "Name of the source.")
     var name: String
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output: Output = try global.result()

@@ -46,8 +46,8 @@ struct StateExport: ParsableArguments {
     var file: String
     @Flag(help: "Overwrite the file if it exists.")
     var force = false
-    @OptionGroup var read: ReadOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

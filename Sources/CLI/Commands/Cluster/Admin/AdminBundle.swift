@@ -26,7 +26,7 @@ struct AdminBundle: AsyncParsableCommand {
     var file: String?
     @Flag(help: "Overwrite the file if it exists.")
     var force = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     private static let happeningsMax = "1000"
 

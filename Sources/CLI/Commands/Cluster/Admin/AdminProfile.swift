@@ -36,7 +36,7 @@ struct AdminProfile: AsyncParsableCommand {
     var duration: String = "\(ProfileRequest.secondsDefault)s"
     @Option(help: "Record only this profile (default: both).")
     var type: Kind?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     private struct Written: Encodable {
         struct Graph: Encodable {

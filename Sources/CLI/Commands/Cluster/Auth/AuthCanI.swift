@@ -19,8 +19,8 @@ struct AuthCanI: AsyncParsableCommand {
     @Argument(help: "Action to check: read, write, or a command name such as deploy, scale, delete or drain.") var verb:
         String
     @Argument(help: "Object type, such as app, task, volume, config, image, node, token or snapshot.") var kind: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output = try global.result(scope)

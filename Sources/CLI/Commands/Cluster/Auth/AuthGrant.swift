@@ -17,9 +17,9 @@ struct AuthGrantList: WatchableVerb {
         verb: "ls", abstract: "List stored work and whose permissions it has.", example: "auth grant ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output = try global.result(scope)
@@ -53,9 +53,9 @@ struct AuthGrantTake: AsyncParsableCommand {
     var work: [String]
     @Option(help: "Take only the work of this service or backup target.")
     var part: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

@@ -16,7 +16,7 @@ struct AuthLogout: AsyncParsableCommand {
               hivemind auth logout --context prod
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

@@ -90,7 +90,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
     var ttl: String?
     @Flag(help: "Remove the provider and end its sessions. API tokens and trust rules stay.") var off: Bool = false
     @Flag(name: .yes, help: "With --off, do not ask for confirmation.") var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     mutating func validate() throws {
         clientSecretFile = try SecretFlags.path("client-secret", file: clientSecretFile, stdin: clientSecretStdin)
@@ -173,7 +173,7 @@ struct AuthOIDCShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         verb: "info", abstract: "Show the identity provider and its group mappings.", example: "auth oidc info")
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output: Output = try global.result()

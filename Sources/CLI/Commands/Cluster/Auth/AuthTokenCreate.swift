@@ -43,7 +43,7 @@ struct AuthTokenCreate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Time until the token expires (default: 90d).", valueName: "duration")) var ttl: String?
     @Option(help: ArgumentHelp("Rotate the token's secret this often (default: never).", valueName: "duration"))
     var rotate: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

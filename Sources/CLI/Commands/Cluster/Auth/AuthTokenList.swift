@@ -10,7 +10,7 @@ struct AuthTokenList: WatchableVerb {
         verb: "ls", abstract: "List API tokens, without their secret values.", example: "auth token ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output = try global.result()

@@ -26,7 +26,7 @@ struct AuthTokenRotate: AsyncParsableCommand {
     var id: String?
     @Option(help: ArgumentHelp("How long the previous token keeps working (default: 1h).", valueName: "duration"))
     var grace: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output: Output = try global.result()

@@ -43,7 +43,7 @@ struct AuthTrustSet: AsyncParsableCommand {
     var without: [String] = []
     @Option(help: ArgumentHelp("Lifetime of the token, at most 12h (default 15m).", valueName: "duration"))
     var ttl: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output: Output = try global.result()
@@ -84,7 +84,7 @@ struct AuthTrustList: WatchableVerb {
         verb: "ls", abstract: "List trust rules.", example: "auth oidc trust ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output: Output = try global.result()
@@ -113,7 +113,7 @@ struct AuthTrustRemove: AsyncParsableCommand {
 
     @Argument(help: "Names of the rules.") var names: [String]
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

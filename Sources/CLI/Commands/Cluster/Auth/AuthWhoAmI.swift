@@ -9,7 +9,7 @@ struct AuthWhoAmI: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         verb: "whoami", abstract: "Show your identity and role in the cluster.", example: "auth whoami --context prod")
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

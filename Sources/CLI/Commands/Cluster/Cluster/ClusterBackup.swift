@@ -99,8 +99,8 @@ package struct ClusterBackup: AsyncParsableCommand {
     @Flag(help: "Return when the backup or test has started.")
     var noWait = false
     @OptionGroup(title: "Targets and schedules") var options: Options
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     package func run() async throws {
         let (client, output) = try global.connect(scope)

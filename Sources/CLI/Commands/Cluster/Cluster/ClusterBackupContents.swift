@@ -11,8 +11,8 @@ struct ClusterBackupList: WatchableVerb {
         verb: "ls", abstract: "List the cluster's backups.", example: "cluster backup ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output = try global.result(scope)
@@ -42,8 +42,8 @@ struct ClusterBackupInclude: AsyncParsableCommand {
 
 struct BackupExclusion: ParsableArguments {
     @Argument(help: "Name of the volume, or a host path such as ./data.") var volume: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func set(isExcluded: Bool) async throws {
         let (client, output) = try global.connect(scope)

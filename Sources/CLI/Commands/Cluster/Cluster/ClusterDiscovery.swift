@@ -43,7 +43,7 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
     var node: String?
     @Flag(help: "Do not wait until the nodes have applied the settings.")
     var noWait: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()
@@ -84,8 +84,8 @@ struct ClusterDiscoveryStatus: AsyncParsableCommand {
         verb: "status", abstract: "Show which nodes answer mDNS, and their zones and regions.",
         example: "cluster discovery status")
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let output: Output = try global.result()

@@ -28,7 +28,7 @@ struct ClusterInit: AsyncParsableCommand {
         help: "Encrypt container traffic between nodes, or not (default: only on a public address).")
     var encrypt: Bool?
     @OptionGroup var address: AdvertiseOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

@@ -38,7 +38,7 @@ struct ClusterJoin: AsyncParsableCommand {
     @OptionGroup var address: AdvertiseOptions
     @OptionGroup var encryption: NoEncryptOption
     @OptionGroup(title: "Discovery") var discovery: DiscoverOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     mutating func validate() throws {
         tokenFile = try SecretFlags.path("token", file: tokenFile, stdin: tokenStdin)

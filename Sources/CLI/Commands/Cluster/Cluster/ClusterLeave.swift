@@ -17,7 +17,7 @@ struct ClusterLeave: AsyncParsableCommand {
             """)
 
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

@@ -26,7 +26,7 @@ struct RecoveryCodeShow: AsyncParsableCommand {
               hivemind cluster recovery-code show
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output: Output = try global.result()
@@ -58,7 +58,7 @@ struct RecoveryCodeConfirm: AsyncParsableCommand {
     var recoveryCodeFile: String?
     @Flag(help: "Read the recovery code from standard input.")
     var recoveryCodeStdin: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     mutating func validate() throws {
         recoveryCodeFile = try SecretFlags.path("recovery-code", file: recoveryCodeFile, stdin: recoveryCodeStdin)

@@ -72,8 +72,8 @@ struct ClusterRestore: AsyncParsableCommand {
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Buckets") var bucket: Bucket
     @OptionGroup(title: "Waiting") var wait: Wait
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     /// Unlike other verbs, this one may run on a cluster that has no secrets yet.
     struct Bucket: ParsableArguments {

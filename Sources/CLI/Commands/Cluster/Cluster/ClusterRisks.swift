@@ -24,8 +24,8 @@ struct ClusterRisks: AsyncParsableCommand {
             """)
 
     @Option(help: "The node that dies, or several with commas.") var node: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope)

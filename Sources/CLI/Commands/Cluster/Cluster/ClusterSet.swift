@@ -49,7 +49,7 @@ struct ClusterSet: AsyncParsableCommand {
     @Flag(help: "Return once encryption has started, without waiting for it.")
     var noWait: Bool = false
     @OptionGroup var domain: DomainOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

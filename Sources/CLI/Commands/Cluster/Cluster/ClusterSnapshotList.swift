@@ -18,7 +18,7 @@ struct ClusterSnapshotList: WatchableVerb {
             """)
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output = try global.result()

@@ -18,7 +18,7 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
               hivemind cluster backup snapshot create
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

@@ -17,8 +17,8 @@ struct ClusterStatus: AsyncParsableCommand {
               hivemind cluster status
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let (client, output) = try global.connect()

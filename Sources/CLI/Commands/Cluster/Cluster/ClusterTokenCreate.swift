@@ -19,7 +19,7 @@ struct ClusterTokenCreate: AsyncParsableCommand {
     @Option(help: "Role of the nodes that join: voter or observer (default: chosen by the cluster).") var role: String?
     @Option(help: "Time until the token expires (default: 24h).") var ttl: String?
     @Option(help: "Number of machines that can join with the token (default: unlimited).") var uses: Int?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

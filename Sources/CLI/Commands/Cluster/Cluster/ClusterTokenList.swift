@@ -10,7 +10,7 @@ struct ClusterTokenList: WatchableVerb {
         verb: "ls", abstract: "List valid join tokens, without their secret values.", example: "cluster token ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output = try global.result()

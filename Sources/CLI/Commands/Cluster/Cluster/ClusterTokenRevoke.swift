@@ -15,8 +15,8 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
 
     @Argument(help: "Token IDs, as shown by `cluster token ls`.", completion: .custom(completeNames))
     var ids: [String]
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let (client, output) = try global.connect()

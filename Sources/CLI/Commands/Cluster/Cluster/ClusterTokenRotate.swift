@@ -21,7 +21,7 @@ struct ClusterTokenRotate: AsyncParsableCommand {
 
     @Argument(help: "Token ID, as shown by `cluster token ls`.", completion: .custom(completeNames))
     var id: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

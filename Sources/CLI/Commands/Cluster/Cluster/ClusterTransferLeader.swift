@@ -21,7 +21,7 @@ struct ClusterTransferLeader: AsyncParsableCommand {
     var name: String?
     @Option(name: .customLong("name"), help: .hidden)
     var nameOption: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

@@ -10,7 +10,7 @@ struct DevClusterDown: AsyncParsableCommand {
         discussion: "Example:\n  sudo hivemind dev cluster down")
 
     @OptionGroup var options: DevClusterOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

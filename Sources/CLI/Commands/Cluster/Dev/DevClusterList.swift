@@ -11,7 +11,7 @@ struct DevClusterList: WatchableVerb {
 
     @OptionGroup var options: DevClusterOptions
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output = try global.result()

@@ -29,7 +29,7 @@ struct DevClusterUp: AsyncParsableCommand {
     var network = "10.209.0"
     @Flag(help: "Encrypt container traffic between nodes, like `cluster init --encrypt`.") var encrypt = false
     @OptionGroup var options: DevClusterOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

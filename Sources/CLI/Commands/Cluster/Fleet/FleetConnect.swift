@@ -43,7 +43,7 @@ struct FleetConnect: AsyncParsableCommand {
         help: ArgumentHelp("CA certificate to trust for the hub, in PEM format.", valueName: "file"))
     var ca: String?
     @Flag(help: "Accept an http:// URL of another machine. Only for a trusted network.") var allowHttp = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     mutating func validate() throws {
         tokenFile = try SecretFlags.path("token", file: tokenFile, stdin: tokenStdin)

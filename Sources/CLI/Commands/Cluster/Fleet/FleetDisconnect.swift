@@ -18,7 +18,7 @@ struct FleetDisconnect: AsyncParsableCommand {
             """)
 
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

@@ -17,8 +17,8 @@ struct FleetStatus: AsyncParsableCommand {
               hivemind fleet status -o json
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let output: Output = try global.result()

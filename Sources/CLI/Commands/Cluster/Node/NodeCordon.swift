@@ -9,8 +9,8 @@ struct NodeCordon: AsyncParsableCommand {
         discussion: "Tasks that are already on the node keep running.\n\nExample:\n  hivemind node cordon beta")
 
     @OptionGroup var nodes: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws { try await NodeAvailability.set("cordoned", of: nodes, global) }
 }

@@ -37,8 +37,8 @@ struct NodeDrain: AsyncParsableCommand {
     var moveVolumes = false
     @Flag(help: "Do not wait for the tasks to move.") var noWait = false
     @Option(help: ArgumentHelp("Maximum time to wait for the tasks to move.", valueName: "time")) var timeout = "10m"
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let names = try nodes.required("node")

@@ -13,8 +13,8 @@ package struct NodeInfo: AsyncParsableCommand {
         discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info")
 
     @OptionGroup package var nodes: NamesArgument
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var read: ReadOption
 
     package init() {}
 

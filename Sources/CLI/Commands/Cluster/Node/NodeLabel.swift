@@ -19,8 +19,8 @@ struct NodeLabel: AsyncParsableCommand {
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var name: String
     @Argument(help: "Labels to change: `name=value` sets a label, and `name-` removes it.") var labels: [String]
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -25,8 +25,8 @@ struct NodeRemove: AsyncParsableCommand {
 
     @OptionGroup var nodes: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let names = try nodes.required("node")

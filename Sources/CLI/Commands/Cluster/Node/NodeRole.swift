@@ -24,8 +24,8 @@ struct NodeRole: AsyncParsableCommand {
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
     @Argument(help: "New role of the node.") var role: Role
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -35,7 +35,7 @@ struct NodeSetAddress: AsyncParsableCommand {
     @Flag(help: "Do not wait until the cluster has recorded the address.")
     var noWait = false
     @OptionGroup var encryption: NoEncryptOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

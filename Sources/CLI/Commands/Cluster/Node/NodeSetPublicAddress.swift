@@ -24,8 +24,8 @@ struct NodeSetPublicAddress: AsyncParsableCommand {
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
     @Argument(help: ArgumentHelp("IPv4 or IPv6 addresses.", valueName: "address")) var addresses: [String] = []
     @Flag(help: "Let the node detect its public addresses again.") var auto: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func validate() throws {
         guard addresses.isEmpty == auto else { throw ValidationError("specify either <address> or --auto") }

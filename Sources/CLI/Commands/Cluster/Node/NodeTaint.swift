@@ -22,8 +22,8 @@ struct NodeTaint: AsyncParsableCommand {
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
     @Argument(help: ArgumentHelp("Taints to add. Append - to a taint to remove it.", valueName: "taint"))
     var taints: [String]
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let gone = taints.filter { $0.hasSuffix("-") && $0.count > 1 }.map { String($0.dropLast()) }

@@ -8,8 +8,8 @@ struct NodeUncordon: AsyncParsableCommand {
         verb: "uncordon", abstract: "Resume scheduling on a cordoned or drained node.", example: "node uncordon beta")
 
     @OptionGroup var nodes: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws { try await NodeAvailability.set("active", of: nodes, global) }
 }

@@ -12,8 +12,8 @@ struct QuotaDelete: AsyncParsableCommand {
 
     @OptionGroup var quota: QuotaArguments
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -12,7 +12,7 @@ struct QuotaInfo: AsyncParsableCommand {
         discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team")
 
     @OptionGroup var quota: QuotaArguments
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

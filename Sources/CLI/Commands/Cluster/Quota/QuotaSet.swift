@@ -48,8 +48,8 @@ struct QuotaSet: AsyncParsableCommand {
     )
     var reset = false
     @OptionGroup(title: "Stored objects") var storage: StorageLimitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

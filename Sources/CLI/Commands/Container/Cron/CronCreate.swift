@@ -46,9 +46,9 @@ struct CronCreate: AsyncParsableCommand {
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") var health: HealthOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
     @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     var command: [String] = []
 

@@ -12,9 +12,9 @@ struct CronHistory: AsyncParsableCommand {
         discussion: "Also lists skipped runs and why they were skipped.\n\nExample:\n  hivemind cron history backup")
 
     @OptionGroup var cron: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try cron.required("schedule")

@@ -11,9 +11,9 @@ struct CronInfo: AsyncParsableCommand {
         verb: "info", abstract: "Show the details of a schedule.", example: "cron info backup")
 
     @OptionGroup var crons: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try crons.required("schedule")

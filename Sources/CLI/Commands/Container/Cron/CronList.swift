@@ -10,9 +10,9 @@ struct CronList: WatchableVerb {
         verb: "ls", abstract: "List schedules with their next run and last result.", example: "cron ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let (client, output) = try global.connect(scope)

@@ -12,9 +12,9 @@ struct CronResume: AsyncParsableCommand {
         discussion: "Runs that were missed during the pause are skipped.\n\nExample:\n  hivemind cron resume backup")
 
     @OptionGroup var crons: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try crons.required("schedule")

@@ -19,9 +19,9 @@ struct CronTrigger: AsyncParsableCommand {
     @OptionGroup var parameters: ParameterOption
     @Flag(help: "Print the job ID and return immediately.")
     var noWait = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try crons.required("schedule")

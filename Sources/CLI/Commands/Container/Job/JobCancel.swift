@@ -17,9 +17,9 @@ struct JobCancel: AsyncParsableCommand {
             """, aliases: ["stop"])
 
     @OptionGroup var jobs: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try jobs.required("job")

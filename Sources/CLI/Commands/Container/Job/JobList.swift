@@ -27,9 +27,9 @@ struct JobList: WatchableVerb {
     @Option(help: ArgumentHelp("Maximum number of jobs to show, newest first (default: all).", valueName: "n"))
     var limit: Int?
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output = try global.result(scope)

@@ -27,8 +27,8 @@ struct JobLogs: AsyncParsableCommand {
     var follow = false
     @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     var timestamps = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try job.required("job")

@@ -20,8 +20,8 @@ struct JobResult: AsyncParsableCommand {
             """, aliases: ["results"])
 
     @OptionGroup var job: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try job.required("job")

@@ -41,9 +41,9 @@ struct JobRun: AsyncParsableCommand {
     var noWait = false
     @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
     var timeout: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
     @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
     var command: [String] = []
 

@@ -22,8 +22,8 @@ struct JobWait: AsyncParsableCommand {
     @OptionGroup var jobs: NamesArgument
     @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
     var timeout: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try jobs.required("job")

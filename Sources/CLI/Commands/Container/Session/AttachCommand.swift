@@ -30,8 +30,8 @@ package struct AttachCommand: AsyncParsableCommand {
             "Forward signals to the container; if false, a signal stops only this command.", valueName: "true|false"))
     var passesSignals = true
     @Flag(help: "Do not attach standard input.") var noStdin = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -41,8 +41,8 @@ package struct ExecCommand: AsyncParsableCommand {
     var workdir: String?
     /// Of `docker compose exec`, which gives a program the input, and a terminal where there is one, unless told not to.
     @Flag(name: [.customShort("T"), .customLong("no-tty"), .customLong("no-TTY")], help: .hidden) var noTerminal = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough, help: "The target, followed by the command and its arguments.",
         completion: .custom(completeTargets))

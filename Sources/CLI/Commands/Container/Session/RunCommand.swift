@@ -37,8 +37,8 @@ package struct RunCommand: AsyncParsableCommand {
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") package var health: HealthOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough,
         help: "The image, followed by an optional command and arguments that override the image's command.")

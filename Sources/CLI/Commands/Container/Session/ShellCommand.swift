@@ -21,8 +21,8 @@ package struct ShellCommand: AsyncParsableCommand {
     @Option(
         name: [.customShort("u"), .long], help: ArgumentHelp("User to run the shell as.", valueName: "user[:group]"))
     var user: String?
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

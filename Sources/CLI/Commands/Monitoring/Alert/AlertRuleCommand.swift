@@ -35,8 +35,8 @@ struct AlertRuleSet: AsyncParsableCommand {
         completion: .list(AlertRule.allCases.map(\.rawValue)))
     var names: [String]
     @Flag var state: State = .on
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let enabled: Bool = state == .on

@@ -10,8 +10,8 @@ struct AlertRuleList: WatchableVerb {
         verb: "ls", abstract: "List alert rules.", example: "alert rule ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func show() async throws {
         let output = try global.result()

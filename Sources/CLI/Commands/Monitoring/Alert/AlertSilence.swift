@@ -18,8 +18,8 @@ struct AlertSilence: AsyncParsableCommand {
         name: [.customLong("for"), .long],
         help: ArgumentHelp("Duration of the silence.", valueName: "duration"))
     var duration: String = "1h"
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let (client, output) = try global.connect()

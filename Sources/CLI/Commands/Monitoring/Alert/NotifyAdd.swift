@@ -40,7 +40,7 @@ struct NotifyAdd: AsyncParsableCommand {
             "Events to send: alerts, jobs or alerts,jobs (default: alerts).", valueName: "event,…"))
     var events: [String] = []
     @OptionGroup(title: "Mail") var mail: MailOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

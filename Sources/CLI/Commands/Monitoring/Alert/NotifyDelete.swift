@@ -13,8 +13,8 @@ struct NotifyDelete: AsyncParsableCommand {
     /// Nothing is asked; scripts say it to every verb that deletes.
     @Flag(name: .yes, help: .hidden)
     var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let deletion = try Deletion(of: targets.required("target"), "notification target", global)

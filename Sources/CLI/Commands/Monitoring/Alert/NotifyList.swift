@@ -10,8 +10,8 @@ struct NotifyList: WatchableVerb {
         verb: "ls", abstract: "List notification targets.", example: "notify ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func show() async throws {
         let output = try global.result()

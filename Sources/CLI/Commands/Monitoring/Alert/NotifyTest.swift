@@ -12,7 +12,7 @@ struct NotifyTest: AsyncParsableCommand {
         discussion: "Prints the target's response.\n\nExample:\n  hivemind notify test slack")
 
     @OptionGroup var target: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let name = try target.required("target")

@@ -35,9 +35,9 @@ struct AuditList: WatchableVerb {
         help: ArgumentHelp("Show at most this many of the most recent entries.", valueName: "n"))
     var limit: Int = 200
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output = try global.result(scope)

@@ -34,8 +34,8 @@ struct AuditExport: AsyncParsableCommand {
     var until: String?
     @Option(name: .shortAndLong, help: ArgumentHelp("Export only the entries of this namespace.", valueName: "ns"))
     var namespace: String?
-    @OptionGroup(title: "Common") var connection: ConnectionOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let terminal: Terminal = Terminal.current

@@ -44,8 +44,8 @@ struct ComplianceReportCommand: AsyncParsableCommand {
     var failOn: ComplianceReport.Severity?
     @Flag(help: "With --fail-on, count only failed findings.")
     var ignoreUnknown: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let output: Output = try global.result()

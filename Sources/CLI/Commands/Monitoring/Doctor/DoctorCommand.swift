@@ -18,7 +18,7 @@ package struct DoctorCommand: AsyncParsableCommand {
               hivemind doctor
             """)
 
-    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup package var global: GlobalOptions
 
     package init() {}
 

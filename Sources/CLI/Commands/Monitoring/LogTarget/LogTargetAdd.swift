@@ -54,7 +54,7 @@ struct LogTargetAdd: AsyncParsableCommand {
     var headersStdin: Bool = false
     @Flag(help: "Send traces of routes, API requests and deploys instead of logs (OTLP only).") var traces = false
     @Flag(help: "Send the audit log instead of container logs.") var audit: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     mutating func validate() throws {
         headersFile = try SecretFlags.path("headers", file: headersFile, stdin: headersStdin)

@@ -18,8 +18,8 @@ struct LogTargetList: WatchableVerb {
             """)
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func show() async throws {
         let output = try global.result()

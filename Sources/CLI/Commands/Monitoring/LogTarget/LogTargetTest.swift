@@ -12,7 +12,7 @@ struct LogTargetTest: AsyncParsableCommand {
         discussion: "Exits with code 1 if any node fails.\n\nExample:\n  hivemind log-target test loki")
 
     @OptionGroup var target: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let name = try target.required("log target")

@@ -19,7 +19,7 @@ struct NetworkDoctor: AsyncParsableCommand {
               hivemind network doctor
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

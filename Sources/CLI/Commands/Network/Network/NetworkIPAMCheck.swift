@@ -17,7 +17,7 @@ struct NetworkIPAMCheck: AsyncParsableCommand {
               hivemind network ipam check
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

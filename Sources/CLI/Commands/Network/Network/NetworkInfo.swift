@@ -11,8 +11,8 @@ struct NetworkInfo: AsyncParsableCommand {
         verb: "info", abstract: "Show a network and each node's subnet in it.", example: "network info containers")
 
     @OptionGroup var networks: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let output = try global.result()

@@ -60,9 +60,9 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
             "Allowed callers: APP, APP/SERVICE, namespace:NAME or an address range. With --egress, the app or "
                 + "service to restrict.", valueName: "caller"))
     var from: [String]
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try policy.required("policy")

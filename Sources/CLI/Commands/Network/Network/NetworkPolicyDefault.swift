@@ -28,9 +28,9 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
     @Argument(help: "Default action: private, allow or deny.") var rule: NetworkDefaultRequest.Default
     @Flag(help: "Set the default for outgoing connections.")
     var egress = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output = try global.result(scope)

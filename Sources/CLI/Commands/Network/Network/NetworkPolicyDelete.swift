@@ -18,9 +18,9 @@ struct NetworkPolicyDelete: AsyncParsableCommand {
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let deletion = try Deletion(of: policies.required("policy"), "network policy", global, scope)

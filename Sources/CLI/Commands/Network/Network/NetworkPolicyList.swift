@@ -19,9 +19,9 @@ struct NetworkPolicyListCommand: WatchableVerb {
     @Flag(help: "List only egress policies.")
     var egress = false
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let (client, output) = try global.connect(scope)

@@ -18,9 +18,9 @@ struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
               hivemind network policy matrix -o json
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output = try global.result(scope)

@@ -65,8 +65,8 @@ struct RouteAuthority: AsyncParsableCommand {
     var off = false
     @Flag(help: "Print the certificate of the cluster's own CA for domains.")
     var pem = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let (client, output) = try global.connect()

@@ -17,8 +17,8 @@ struct RouteCheck: AsyncParsableCommand {
             """)
 
     @OptionGroup var targets: RoutesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (names, addresses) = try targets.addresses()

@@ -12,9 +12,9 @@ struct RouteDelete: AsyncParsableCommand {
 
     @OptionGroup var targets: RoutesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (names, addresses) = try targets.addresses()

@@ -32,8 +32,8 @@ struct RouteFronts: AsyncParsableCommand {
     var proxyProtocol: [String] = []
     @Flag(help: "Remove all trusted proxies.")
     var off = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let (client, output) = try global.connect()

@@ -43,8 +43,8 @@ struct RouteLogs: AsyncParsableCommand {
         help: ArgumentHelp(
             "Show only lines that match this regular expression. Start it with (?i) to ignore case.", valueName: "re"))
     var grep: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

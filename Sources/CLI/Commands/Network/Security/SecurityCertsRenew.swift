@@ -22,7 +22,7 @@ struct SecurityCertsRenew: AsyncParsableCommand {
     @Argument(help: "Names of the nodes (default: all nodes).", completion: .custom(completeNodeNames))
     var nodes: [String] = []
     @OptionGroup var waiting: CertificateWaiting
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

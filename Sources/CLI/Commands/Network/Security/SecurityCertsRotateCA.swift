@@ -20,7 +20,7 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
 
     @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup var waiting: CertificateWaiting
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()

@@ -10,8 +10,8 @@ struct SecurityCertsStatus: AsyncParsableCommand {
         verb: "status", abstract: "Show each node's certificate and its renewal time.", example: "security certs status"
     )
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
 
     func run() async throws {
         let output = try global.result()

@@ -15,9 +15,9 @@ struct ConfigDelete: AsyncParsableCommand {
             "Delete the config only if its version ID still has this value (see `config ls`).", valueName: "version"))
     var ifVersion: UInt64?
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let deletion = try Deletion(of: configs.required("config"), "config", global, scope)

@@ -17,9 +17,9 @@ struct ConfigGet: AsyncParsableCommand {
             """, aliases: ["info", "inspect"])
 
     @OptionGroup var configs: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try configs.required("config")

@@ -12,9 +12,9 @@ struct ConfigList: WatchableVerb {
     @Option(help: ArgumentHelp("List only configs whose names start with this prefix.", valueName: "text"))
     var prefix: String?
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output = try global.result(scope)

@@ -39,10 +39,10 @@ struct ConfigSet: AsyncParsableCommand {
     var ifVersion: UInt64?
     @Flag(help: "Fail if the config already exists.")
     var createOnly = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let started = Terminal.current.elapsed(), timeout = try wait.limit()

@@ -41,10 +41,10 @@ struct DatabaseBackup: AsyncParsableCommand {
     var testSchedule: String?
     @Flag(help: "Turn off backups and archiving. The files stay in the bucket.") var off: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try name.database()

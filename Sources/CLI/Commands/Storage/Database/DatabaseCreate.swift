@@ -40,10 +40,10 @@ struct DatabaseCreate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("CPU limit of each replica.", valueName: "cores")) var cpu: String?
     @Option(help: "Run only on nodes that match, such as node.labels.disk==ssd; repeatable.") var constraint: [String] =
         []
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try name.required("database")

@@ -23,10 +23,10 @@ struct DatabaseDelete: AsyncParsableCommand {
     @Flag(name: [.customShort("v"), .long], help: "Also delete its volumes with all data, and its secrets.")
     var volumes: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

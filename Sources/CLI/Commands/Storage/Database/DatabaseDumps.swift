@@ -25,8 +25,8 @@ struct DatabaseImport: AsyncParsableCommand {
     @OptionGroup var name: NameArgument
     @Argument(help: "Dump to read, or - for standard input.", completion: .file()) var file: String = "-"
     @Option(help: "SQL database to load into (default: the one for apps).") var database: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope)
@@ -79,8 +79,8 @@ struct DatabaseExport: AsyncParsableCommand {
     @Option(help: "SQL database to dump (default: the one for apps).") var database: String?
     @Flag(help: "Dump all SQL databases and the roles, as pg_dumpall does.") var all: Bool = false
     @Flag(help: "Overwrite the file if it exists.") var force: Bool = false
-    @OptionGroup(title: "Common") var connection: ConnectionOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (name, terminal): (String, Terminal) = (try name.database(), Terminal.current)

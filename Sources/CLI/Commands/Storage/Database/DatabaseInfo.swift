@@ -12,8 +12,8 @@ struct DatabaseList: WatchableVerb {
         verb: "ls", abstract: "List databases.", example: "database ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output: Output = try global.result(scope)
@@ -40,8 +40,8 @@ struct DatabaseInfo: AsyncParsableCommand {
         verb: "info", abstract: "Show the replicas and backups of a database.", example: "database info db")
 
     @OptionGroup var name: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope)

@@ -39,10 +39,10 @@ struct DatabaseRestore: AsyncParsableCommand {
     @Flag(help: "Give up the data of a lost database, and start it empty. Its backups stay.") var empty: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let watch: DatabaseWatch = try DatabaseWatch(global, scope, wait)

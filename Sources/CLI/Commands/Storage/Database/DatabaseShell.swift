@@ -24,8 +24,8 @@ struct DatabaseShell: AsyncParsableCommand {
         name: [.customShort("c"), .long], help: ArgumentHelp("Run this SQL and exit; repeatable.", valueName: "sql"))
     var command: [String] = []
     @Option(help: "Connect to this replica (name, number or node) instead.") var replica: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
     @Argument(parsing: .postTerminator, help: "Arguments for psql.") var arguments: [String] = []
 
     func run() async throws {

@@ -24,10 +24,10 @@ struct DatabaseSwitchover: AsyncParsableCommand {
     var to: String?
     @Flag(help: "If there is no primary, promote the replica even if it lacks commits.") var force: Bool = false
     @Flag(name: .yes, help: "Do not ask for confirmation of --force.") var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try name.database()

@@ -29,9 +29,9 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
     @Flag(help: "Delete the old data. The upgrade can then no longer be undone.") var deleteOld: Bool = false
     @Flag(help: "Run the checks, and change nothing.") var dryRun: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         guard [image != nil, undo, deleteOld].count(where: { $0 }) == 1 else {

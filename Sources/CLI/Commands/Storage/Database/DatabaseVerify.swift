@@ -19,10 +19,10 @@ struct DatabaseVerify: AsyncParsableCommand {
             """)
 
     @OptionGroup var name: NameArgument
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let watch: DatabaseWatch = try DatabaseWatch(global, scope, wait)

@@ -52,8 +52,8 @@ package struct BuildCommand: AsyncParsableCommand {
     @Argument(
         help: "Build context: the directory with the Dockerfile and the files that it copies.", completion: .directory)
     package var context: String = "."
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     package init() {}
 

@@ -15,8 +15,8 @@ struct ImageHistory: AsyncParsableCommand {
     )
 
     @OptionGroup var image: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func run() async throws {
         let name = try image.required("image")

@@ -49,8 +49,8 @@ struct ImageImport: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Timeout of the import (default: 30m).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Root file systems") var system: FileSystemOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     /// Problems that are about the archive itself.
     private static let archiveCodes: [String] = [Problem.Code.imageInvalid.rawValue, Problem.Code.noSpace.rawValue]

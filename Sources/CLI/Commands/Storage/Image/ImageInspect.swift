@@ -16,8 +16,8 @@ struct ImageInspect: AsyncParsableCommand {
             """)
 
     @OptionGroup var images: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func run() async throws {
         let names = try images.required("image")

@@ -14,7 +14,7 @@ package struct ImageList: WatchableVerb {
     @Flag(name: .shortAndLong, help: .hidden) var all = false
     @OptionGroup package var part: ProjectServices
     @OptionGroup package var watch: WatchOption
-    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup package var global: GlobalOptions
 
     package init() {}
 

@@ -32,8 +32,8 @@ struct ImageLogin: AsyncParsableCommand {
     var passwordFile: String?
     /// As Docker takes it.
     @Option(name: [.customShort("p"), .long], help: .hidden) var password: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     mutating func validate() throws {
         passwordFile = try SecretFlags.path("password", file: passwordFile, stdin: passwordStdin)

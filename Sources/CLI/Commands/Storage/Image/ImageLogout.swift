@@ -17,9 +17,9 @@ struct ImageLogout: AsyncParsableCommand {
             """)
 
     @OptionGroup var argument: RegistryArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let registry = try argument.name()

@@ -21,8 +21,8 @@ struct ImageOutdated: AsyncParsableCommand {
             """)
 
     @Argument(help: "Check only this app.") var app: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output = try global.result(scope)

@@ -5,7 +5,7 @@ internal import Console
 internal import Model
 
 /// On verbs about images and registry logins.
-struct ImageOwnerOption: ParsableArguments {
+struct ImageOwnerOption: CommonOptions {
     @Option(
         help: ArgumentHelp(
             "Namespace that owns the image or login (default: the current one; an import is cluster-wide).",

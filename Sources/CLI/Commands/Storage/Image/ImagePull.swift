@@ -21,8 +21,8 @@ struct ImagePull: AsyncParsableCommand {
     @Option(name: .customLong("name"), help: .hidden) var name: String?
     @Option(help: ArgumentHelp("Timeout of each pull (default: none while it makes progress).", valueName: "duration"))
     var timeout: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func run() async throws {
         let output = try global.result()

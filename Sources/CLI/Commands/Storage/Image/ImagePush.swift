@@ -42,8 +42,8 @@ struct ImagePush: AsyncParsableCommand {
     var from: ImageBuild.Builder?
     @Option(help: ArgumentHelp("Timeout of the push (default: 30m).", valueName: "duration"))
     var timeout: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func run() async throws {
         if from != nil || (target == nil && PushWay(image) != .registry) { return try await bringIn() }

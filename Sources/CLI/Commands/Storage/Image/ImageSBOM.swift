@@ -27,8 +27,8 @@ struct ImageSBOM: AsyncParsableCommand {
     var format: String = "cyclonedx"
     @Option(help: ArgumentHelp("When to look up the tag in its registry (default: always).", valueName: "policy"))
     var pull: PullPolicy?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let output: Output = try global.result(scope)

@@ -26,8 +26,8 @@ struct ImageSave: AsyncParsableCommand {
         help: ArgumentHelp("File to write, or - for standard output.", valueName: "file"), completion: .file())
     var output = "-"
     @Flag(help: "Overwrite the file if it exists.") var force = false
-    @OptionGroup(title: "Common") var connection: ConnectionOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func run() async throws {
         let terminal = Terminal.current

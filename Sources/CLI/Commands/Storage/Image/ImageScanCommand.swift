@@ -34,8 +34,8 @@ package struct ImageScanCommand: AsyncParsableCommand {
     @Flag(help: "With --fail-on, count only the findings that have a fixed version.") var ignoreUnfixed: Bool = false
     @Option(help: ArgumentHelp("When to look up the tag in its registry (default: always).", valueName: "policy"))
     var pull: PullPolicy?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     package func run() async throws {
         let output: Output = try global.result(scope)
@@ -84,9 +84,9 @@ struct ImageScanList: WatchableVerb {
 
     @Argument(help: "Name or digest of an image.") var image: String?
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let (client, output) = try global.connect(scope)

@@ -63,7 +63,7 @@ struct ImageScannerSet: AsyncParsableCommand {
     @Flag(help: "Turn scanning off and delete its results. Policies then treat every image as not scanned.")
     var off: Bool = false
     @Flag(name: .yes, help: "With --off, do not ask for confirmation.") var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let (client, output) = try global.connect()
@@ -101,7 +101,7 @@ struct ImageScannerInfo: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         verb: "info", abstract: "Show the scanner's settings.", example: "image scanner info")
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws { try show(try await global.client().call(ScanAPI.scanner), try global.result()) }
 }

@@ -20,8 +20,8 @@ struct ImageTag: AsyncParsableCommand {
 
     @Argument(help: "Existing name of the image.", completion: .custom(completeNames)) var source: String
     @Argument(help: "New name for the image.") var target: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func run() async throws {
         let output = try global.result()

@@ -10,8 +10,8 @@ struct RegistryList: WatchableVerb {
         verb: "ls", abstract: "List registry logins, without their passwords.", example: "registry ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var owner: ImageOwnerOption
 
     func show() async throws {
         let output = try global.result()

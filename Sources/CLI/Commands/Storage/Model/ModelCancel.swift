@@ -11,8 +11,8 @@ struct ModelCancel: AsyncParsableCommand {
         verb: "cancel", abstract: "Cancel a model download and delete its files.", example: "model cancel qwen3-0-6b")
 
     @OptionGroup var model: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try model.required("model")

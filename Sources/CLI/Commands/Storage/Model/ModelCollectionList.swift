@@ -16,7 +16,7 @@ struct ModelCollectionList: WatchableVerb {
         verb: "ls", abstract: "List curated collections of hub models.", example: "model collection ls")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output: Output = try global.result()

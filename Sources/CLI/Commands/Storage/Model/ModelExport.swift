@@ -32,8 +32,8 @@ struct ModelExport: AsyncParsableCommand {
     var unpack: Bool = false
     @Flag(help: "Overwrite the tar file if it exists.")
     var force: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     private struct Exported: Encodable {
         var name: String

@@ -27,8 +27,8 @@ struct ModelInfo: WatchableVerb {
     @OptionGroup var files: FileOptions
     @OptionGroup var hub: HubOptions
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         guard let model, !model.isEmpty else {

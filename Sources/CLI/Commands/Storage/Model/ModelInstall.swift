@@ -45,8 +45,8 @@ struct ModelInstall: AsyncParsableCommand {
     var noWait = false
     @Flag(help: "Deactivate the namespace's served models during the download, then activate them again.")
     var preemptActive: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         guard let model, !model.isEmpty else {

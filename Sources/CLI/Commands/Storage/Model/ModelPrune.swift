@@ -21,8 +21,8 @@ struct ModelPrune: AsyncParsableCommand {
     @Flag(help: "List the models that would be removed, without removing them.")
     var dryRun = false
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

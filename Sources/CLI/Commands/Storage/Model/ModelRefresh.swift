@@ -23,7 +23,7 @@ struct ModelRefresh: AsyncParsableCommand {
     @Flag(help: "Also fetch the hub's lists of the most downloaded models.")
     var top: Bool = false
     @OptionGroup var hub: HubOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

@@ -19,8 +19,8 @@ struct ModelRemove: AsyncParsableCommand {
 
     @OptionGroup var model: NameArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try model.required("model")

@@ -25,7 +25,7 @@ struct ModelSearch: AsyncParsableCommand {
     @Flag(help: "Show only models that a built-in runtime can serve.")
     var compatible: Bool = false
     @OptionGroup var hub: HubOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         guard !query.isEmpty else {

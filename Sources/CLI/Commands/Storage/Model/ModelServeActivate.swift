@@ -11,9 +11,9 @@ struct ModelServeActivate: AsyncParsableCommand {
         verb: "activate", abstract: "Start a deactivated model.", example: "model activate chat")
 
     @OptionGroup var model: NameArgument
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let started = Terminal.current.elapsed()

@@ -24,8 +24,8 @@ struct ModelServeCall: AsyncParsableCommand {
     @Argument(help: "Prompt to send, or - for standard input.") var text: String
     @Option(help: ArgumentHelp("System prompt.", valueName: "text")) var system: String?
     @Flag(help: "Print the embedding vector of the text. Requires an embedding model.") var embed = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     struct Request: Codable, Sendable {
         struct Message: Codable, Sendable {

@@ -17,9 +17,9 @@ struct ModelServeDeactivate: AsyncParsableCommand {
             """)
 
     @OptionGroup var model: NameArgument
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let terminal = Terminal.current

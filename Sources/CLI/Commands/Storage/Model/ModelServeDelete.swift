@@ -18,9 +18,9 @@ struct ModelServeDelete: AsyncParsableCommand {
 
     @OptionGroup var model: NameArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let terminal = Terminal.current

@@ -19,8 +19,8 @@ struct ModelServeDiff: AsyncParsableCommand {
             """)
 
     @OptionGroup var source: ModelServeFileOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

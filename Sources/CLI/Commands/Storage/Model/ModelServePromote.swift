@@ -28,9 +28,9 @@ struct ModelServePromote: AsyncParsableCommand {
     @OptionGroup var model: NameArgument
     @Option(help: "How to replace the running version; blue-green switches all traffic in one step.")
     var strategy: ModelStrategy = .rolling
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let started = Terminal.current.elapsed()

@@ -25,8 +25,8 @@ struct ModelServeStatus: WatchableVerb {
     @Flag(help: "Print the model's definition, which `model apply` accepts, instead of its status.")
     var definition: Bool = false
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let (client, output) = try global.connect(scope)

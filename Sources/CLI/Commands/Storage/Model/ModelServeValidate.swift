@@ -18,8 +18,8 @@ struct ModelServeValidate: AsyncParsableCommand {
             """)
 
     @OptionGroup var source: ModelServeFileOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let terminal = Terminal.current

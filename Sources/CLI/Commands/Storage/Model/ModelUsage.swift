@@ -10,7 +10,7 @@ struct ModelUsage: WatchableVerb {
         verb: "usage", abstract: "Show the disk usage of installed models on each node.", example: "model usage")
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func show() async throws {
         let output = try global.result()

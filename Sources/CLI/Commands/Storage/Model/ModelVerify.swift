@@ -18,8 +18,8 @@ struct ModelVerify: AsyncParsableCommand {
             """)
 
     @OptionGroup var model: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try model.required("model")

@@ -11,9 +11,9 @@ struct SecretDelete: AsyncParsableCommand {
 
     @OptionGroup var secrets: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let deletion = try Deletion(of: secrets.required("secret"), "secret", global, scope)

@@ -12,9 +12,9 @@ struct SecretInfo: AsyncParsableCommand {
         example: "secret info db-password")
 
     @OptionGroup var secrets: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try secrets.required("secret")

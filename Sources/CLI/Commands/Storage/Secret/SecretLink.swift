@@ -53,9 +53,9 @@ struct SecretLink: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Time between two refreshes (default: 5m).", valueName: "duration"))
     var every: String?
     @Flag(help: "Stop refreshing one or more secrets, and keep their values.") var off: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     mutating func validate() throws {
         credentialsFile = try SecretFlags.path("credentials", file: credentialsFile, stdin: credentialsStdin)

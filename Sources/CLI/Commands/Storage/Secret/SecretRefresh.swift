@@ -18,9 +18,9 @@ struct SecretRefresh: AsyncParsableCommand {
             """)
 
     @OptionGroup var secret: NameArgument
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try secret.required("secret")

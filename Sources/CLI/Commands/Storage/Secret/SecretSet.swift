@@ -45,10 +45,10 @@ struct SecretSet: AsyncParsableCommand {
 
     @Flag(help: "Read lines of NAME:PASSWORD, and store them with hashed passwords for `route create --users`.")
     var hashPasswords: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let started = Terminal.current.elapsed()

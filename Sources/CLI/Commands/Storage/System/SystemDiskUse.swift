@@ -17,7 +17,7 @@ struct SystemDiskUse: AsyncParsableCommand {
               hivemind system df
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

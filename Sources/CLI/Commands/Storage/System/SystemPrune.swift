@@ -23,7 +23,7 @@ struct SystemPrune: AsyncParsableCommand {
     @Flag(help: "Also delete anonymous volumes that no app mounts, including their data.")
     var volumes = false
     @OptionGroup var prune: PruneOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws { try await prune.run(global, withVolumes: volumes, withCaches: true) }
 }
@@ -40,7 +40,7 @@ struct ImagePrune: AsyncParsableCommand {
             """)
 
     @OptionGroup var prune: PruneOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws { try await prune.run(global, withVolumes: false) }
 }

@@ -69,8 +69,8 @@ struct VolumeBackup: AsyncParsableCommand {
     var yes = false
     @OptionGroup(title: "Targets and schedules") var regular: RegularBackup
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let given = try volume.required("volume")

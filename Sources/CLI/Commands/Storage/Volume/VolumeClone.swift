@@ -28,8 +28,8 @@ struct VolumeClone: AsyncParsableCommand {
     var stop = false
     @Flag(inversion: .prefixedNo, help: "Freeze running apps briefly for a consistent copy (default: --freeze).")
     var freeze: Bool?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try await VolumeName.resolve(

@@ -17,9 +17,9 @@ struct VolumeCreate: AsyncParsableCommand {
     /// Docker's, to say what takes their place.
     @Option(help: .hidden) var opt: [String] = []
     @Option(help: .hidden) var driver: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let names = try volumes.required("volume")

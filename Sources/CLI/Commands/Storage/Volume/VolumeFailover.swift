@@ -24,9 +24,9 @@ struct VolumeFailover: AsyncParsableCommand {
     @OptionGroup var volume: NameArgument
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @Flag(help: "Do not wait for the failover to finish.") var noWait: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let given: String = try volume.required("volume")

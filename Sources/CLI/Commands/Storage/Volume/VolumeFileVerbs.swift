@@ -22,8 +22,8 @@ struct VolumePutFile: AsyncParsableCommand {
     @Argument(help: "Name of the volume.") var name: String
     @Argument(help: "Path of the file, relative to the volume's root.") var path: String
     @Argument(help: "Local file to upload.", completion: .file()) var file: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)
@@ -49,8 +49,8 @@ struct VolumeDeleteFile: AsyncParsableCommand {
     @Argument(help: "Name of the volume.") var name: String
     @Argument(help: "Path of the file, relative to the volume's root.") var path: String
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let (client, output) = try global.connect(scope)

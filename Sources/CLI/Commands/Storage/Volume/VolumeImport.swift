@@ -32,8 +32,8 @@ struct VolumeImport: AsyncParsableCommand {
     var stop = false
     @Flag(name: .yes, help: "Replace the files without asking for confirmation.")
     var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     private static let unchanged = "the volume was not changed"
 

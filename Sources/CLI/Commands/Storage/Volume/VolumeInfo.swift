@@ -13,9 +13,9 @@ package struct VolumeInfo: AsyncParsableCommand {
             + "hivemind volume info data")
 
     @OptionGroup package var volumes: NamesArgument
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var read: ReadOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var read: ReadOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -22,8 +22,8 @@ struct VolumeListFiles: AsyncParsableCommand {
     @OptionGroup var volume: NameArgument
     @Argument(help: "Directory or file to list, relative to the volume's root.")
     var path: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try await VolumeName.resolve(

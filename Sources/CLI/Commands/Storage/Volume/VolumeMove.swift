@@ -30,9 +30,9 @@ package struct VolumeMove: AsyncParsableCommand {
     @Flag(help: "Cancel the move in progress and keep the volume on its current node.")
     var cancel = false
     @Flag(help: "Do not wait for the move to finish.") var noWait = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

@@ -20,8 +20,8 @@ struct VolumePrune: AsyncParsableCommand {
             """)
 
     @OptionGroup var prune: PruneOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let namespace: String? = global.client(scope).namespace

@@ -21,9 +21,9 @@ struct VolumeRename: AsyncParsableCommand {
     @OptionGroup var volume: NameArgument
     @Argument(help: ArgumentHelp("New name of the volume.", valueName: "new-name"))
     var new: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name = try volume.required("volume")

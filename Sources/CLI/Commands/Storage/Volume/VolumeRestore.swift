@@ -46,8 +46,8 @@ struct VolumeRestore: AsyncParsableCommand {
     @Flag(name: .yes, help: "Replace the files without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     /// The cluster calls a silent node down after seconds, and later when the leader has changed.
     private static let verdictLimit = Duration.seconds(45)

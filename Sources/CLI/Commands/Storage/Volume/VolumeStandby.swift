@@ -39,10 +39,10 @@ struct VolumeStandby: AsyncParsableCommand {
     @Flag(help: "Update the copy now.") var now: Bool = false
     @Flag(help: "Turn off the standby and delete the copy.") var off: Bool = false
     @Flag(help: "Do not wait for the copy.") var noWait: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     private var changesRule: Bool { every != nil || failover != nil || node != nil || anyNode }
 

@@ -14,3 +14,16 @@ extension CommandConfiguration {
         self.init(verb: verb, abstract: abstract, discussion: "Example:\n  hivemind \(example)")
     }
 }
+
+/// Options that many verbs have. An `@OptionGroup` without arguments lists them under the heading "Common".
+package protocol CommonOptions: ParsableArguments {}
+
+extension GlobalOptions: CommonOptions {}
+extension ConnectionOptions: CommonOptions {}
+extension ReadOption: CommonOptions {}
+extension NamespaceOption: CommonOptions {}
+extension DryRunOption: CommonOptions {}
+
+extension OptionGroup where Value: CommonOptions {
+    package init() { self.init(title: "Common") }
+}

@@ -38,8 +38,8 @@ struct ImportDocker: AsyncParsableCommand {
     @Flag(name: .yes, help: "Do not ask for confirmation.") var yes: Bool = false
     @Option(help: ArgumentHelp("Time for an app to become healthy (default: 5m).", valueName: "duration")) var timeout:
         String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func validate() throws {
         if back, switches || dryRun { throw ValidationError("--back cannot be used with --switch or --dry-run") }
