@@ -44,8 +44,8 @@ struct QuotaInfo: AsyncParsableCommand {
             }
             if open > 0 {
                 output.note(
-                    "note: \(plural(open, "service has", "services have")) no CPU or memory reservation, which the quota "
-                        + "requires; existing tasks keep running, but no tasks can be added")
+                    "note: \(plural(open, "service has", "services have")) no CPU or memory reservation, which the "
+                        + "quota requires; existing tasks keep running, but no tasks can be added")
                 output.next("app update NAME --namespace \(view.namespace) --reserve-cpu 0.25 --reserve-memory 256m")
             }
         }
