@@ -2,9 +2,10 @@
 import APIModel
 import Expectations
 import Model
-import ModelWeights
 import Projects
 import Testing
+
+@testable import ModelWeights
 
 struct RuntimePlanTests {
     private static let gibibyte: Int64 = 1 << 30

@@ -23,12 +23,6 @@ package struct ModelTraits: Hashable, Codable, Sendable {
     package var library: String?
     /// `Qwen3ForCausalLM`
     package var architecture: String?
-
-    package init(task: String? = nil, library: String? = nil, architecture: String? = nil) {
-        self.task = task
-        self.library = library
-        self.architecture = architecture
-    }
 }
 
 /// Reads what hubs answer. Pure.

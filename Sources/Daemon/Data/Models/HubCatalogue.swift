@@ -45,13 +45,6 @@ package struct HubCatalogue: Sendable {
         /// Of a search.
         package var found: [HubModelSummary]?
         package var model: HubModel?
-
-        package init(question: Question, at: Timestamp, found: [HubModelSummary]? = nil, model: HubModel? = nil) {
-            self.question = question
-            self.at = at
-            self.found = found
-            self.model = model
-        }
     }
 
     /// Nil where nothing is kept.

@@ -20,18 +20,8 @@ package struct HubFault: ReasonError, Hashable, Sendable {
     package var message: String
     package var hint: String?
     /// The same may go well later.
-    var isTransient: Bool
+    var isTransient: Bool = false
     var retryAfterSeconds: Int?
-
-    package init(
-        kind: Kind, message: String, hint: String? = nil, isTransient: Bool = false, retryAfterSeconds: Int? = nil
-    ) {
-        self.kind = kind
-        self.message = message
-        self.hint = hint
-        self.isTransient = isTransient
-        self.retryAfterSeconds = retryAfterSeconds
-    }
 
     /// It says neither yes nor no: what it said last may still be true.
     var isSilence: Bool { kind == .busy || kind == .unreachable }

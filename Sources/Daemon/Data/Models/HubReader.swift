@@ -20,27 +20,11 @@ package struct HubReader: Sendable {
     let others: @Sendable (HubCatalogue.Question) async -> [HubCatalogue.Answer]
     package let log: Logger
 
-    package init(
-        hub: HubAddress, token: Secret?, client: HubClient, catalogue: HubCatalogue,
-        others: @escaping @Sendable (HubCatalogue.Question) async -> [HubCatalogue.Answer], log: Logger
-    ) {
-        self.hub = hub
-        self.token = token
-        self.client = client
-        self.catalogue = catalogue
-        self.others = others
-        self.log = log
-    }
-
     package struct Found: Sendable {
         package var answer: HubCatalogue.Answer
         /// The hub said it before, and nothing now.
         var isOld: Bool
 
-        package init(answer: HubCatalogue.Answer, isOld: Bool) {
-            self.answer = answer
-            self.isOld = isOld
-        }
         package var answeredAt: Timestamp? { isOld ? answer.at : nil }
     }
 

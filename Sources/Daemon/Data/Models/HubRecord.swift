@@ -43,11 +43,6 @@ package struct HubTopModels: Hashable, Codable, Sendable {
 
     package var endpoint: String
     package var models: [HubModelSummary]
-
-    package init(endpoint: String, models: [HubModelSummary]) {
-        self.endpoint = endpoint
-        self.models = models
-    }
 }
 
 extension ClusterSeal {

@@ -15,12 +15,6 @@ package enum ModelCall: NodeCall {
         package var session: UInt64?
         package var secret: SecretBytes?
         package var weights: WeightsAnswer?
-
-        package init(session: UInt64? = nil, secret: SecretBytes? = nil, weights: WeightsAnswer? = nil) {
-            self.session = session
-            self.secret = secret
-            self.weights = weights
-        }
     }
 }
 

@@ -34,17 +34,6 @@ package enum VolumeCall: NodeCall {
         package var backups: [SeenBackups]?
         package var files: VolumeFilesView?
         package var file: VolumeFileContent?
-
-        package init(
-            session: UInt64? = nil, volumes: [VolumeFacts]? = nil, backups: [SeenBackups]? = nil,
-            files: VolumeFilesView? = nil, file: VolumeFileContent? = nil
-        ) {
-            self.session = session
-            self.volumes = volumes
-            self.backups = backups
-            self.files = files
-            self.file = file
-        }
     }
 }
 
@@ -52,11 +41,6 @@ package struct VolumesCall: Codable, Sendable {
     /// Volumes of that node alone.
     package var keys: [ObjectKey]
     var isMeasured: Bool
-
-    package init(keys: [ObjectKey], isMeasured: Bool) {
-        self.keys = keys
-        self.isMeasured = isMeasured
-    }
 }
 
 package struct VolumeFacts: Codable, Sendable {

@@ -25,18 +25,6 @@ package enum NetworkCall: NodeCall {
         package var trial: TrafficTrial?
         package var ports: [PublishedPort]?
         package var connected: [IPv4Address]?
-
-        package init(
-            addresses: [TaskID: IPv4Address]? = nil, paths: [PathDiagnosis]? = nil, obstacles: [Reason]? = nil,
-            trial: TrafficTrial? = nil, ports: [PublishedPort]? = nil, connected: [IPv4Address]? = nil
-        ) {
-            self.addresses = addresses
-            self.paths = paths
-            self.obstacles = obstacles
-            self.trial = trial
-            self.ports = ports
-            self.connected = connected
-        }
     }
 }
 

@@ -20,16 +20,6 @@ package enum TaskCall: NodeCall {
         package var isSignalled: Bool?
         package var usage: [TaskUsage]?
         package var processes: [TaskProcess]?
-
-        package init(
-            obstacles: [Reason]? = nil, isSignalled: Bool? = nil, usage: [TaskUsage]? = nil,
-            processes: [TaskProcess]? = nil
-        ) {
-            self.obstacles = obstacles
-            self.isSignalled = isSignalled
-            self.usage = usage
-            self.processes = processes
-        }
     }
 }
 

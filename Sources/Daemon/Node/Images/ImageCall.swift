@@ -28,16 +28,6 @@ package enum ImageCall: NodeCall {
         package var pulls: [PullProgress]?
         package var disk: NodeDiskView?
         package var leftovers: [LeftoverView]?
-
-        package init(
-            image: HeldImage? = nil, pulls: [PullProgress]? = nil, disk: NodeDiskView? = nil,
-            leftovers: [LeftoverView]? = nil
-        ) {
-            self.image = image
-            self.pulls = pulls
-            self.disk = disk
-            self.leftovers = leftovers
-        }
     }
 }
 

@@ -14,10 +14,6 @@ package enum SessionCall: NodeCall {
 
     package struct Answer: SessionAnswer {
         package var session: UInt64?
-
-        package init(session: UInt64? = nil) {
-            self.session = session
-        }
     }
 }
 

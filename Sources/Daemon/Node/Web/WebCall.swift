@@ -23,12 +23,6 @@ package enum WebCall: NodeCall {
         package var webIndex: UInt64?
         package var forwarded: [ForwardedCount]?
         package var errors: [RouteErrors.Count]?
-
-        package init(secret: SecretBytes? = nil, web: [WebObstacle]? = nil, forwarded: [ForwardedCount]? = nil) {
-            self.secret = secret
-            self.web = web
-            self.forwarded = forwarded
-        }
     }
 }
 
@@ -46,9 +40,7 @@ extension WebCall {
             switch call {
             case .webState:
                 let index: UInt64 = obstacles.index
-                var answer = Answer(web: obstacles.all)
-                answer.webIndex = index
-                return answer
+                return Answer(web: obstacles.all, webIndex: index)
             case .webCertificate(let domain): return Answer(secret: try await certificate(of: domain, state, files))
             case .forwarded(let routes):
                 let traffic: [WebTraffic] = await networking.webTraffic()
@@ -58,13 +50,12 @@ extension WebCall {
                 return Answer(forwarded: counts)
             case .routeErrors:
                 let traffic: [WebTraffic] = await networking.webTraffic().filter { $0.requests > 0 }
-                var answer = Answer()
-                answer.errors = Dictionary(grouping: traffic, by: \.address).map { address, goals in
+                let counts: [RouteErrors.Count] = Dictionary(grouping: traffic, by: \.address).map { address, goals in
                     RouteErrors.Count(
                         address: address, requests: goals.reduce(0) { $0 + $1.requests },
                         errors: goals.reduce(0) { $0 + $1.errors })
                 }
-                return answer
+                return Answer(errors: counts)
             }
         }
     }
