@@ -65,17 +65,13 @@ extension WeightsFetch {
 
     private func receive(_ part: WeightsPart, from copy: WeightsCopy) async throws {
         let session = try await copy.open(part.count)
-        do {
+        try await session.closing {
             if part.count == 0, let here = session as? WeightsFileSession, try await part.clone(here.content) {
                 count(part.count, true)
             } else {
                 try await receive(part, from: session, copy.place)
             }
-        } catch {
-            await session.close()
-            throw error
         }
-        await session.close()
     }
 
     /// When something came last.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Store
 internal import Synchronization
+internal import VolumeData
 
 /// Something this node does with a volume until it is over or somebody ends it.
 final class WeightsWork: Sendable {
@@ -17,8 +18,7 @@ final class WeightsWork: Sendable {
     init(for row: WeightsVolumeRow, _ body: @escaping @Sendable () async throws -> Void) {
         self.row = row
         let task = Task { [self] in
-            let outcome: Result<Void, any Error>
-            do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
+            let outcome: Result<Void, any Error> = await Result.catching(body)
             state.withLock { $0.outcome = outcome }
         }
         state.withLock { $0.task = task }

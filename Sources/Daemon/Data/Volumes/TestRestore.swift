@@ -24,8 +24,7 @@ struct TestRestore: Sendable {
         open: @Sendable () async throws -> BackupContent
     ) async throws -> VolumeProof {
         let scratch: ObjectKey = ScratchVolumes.newKey(for: .test)
-        let result: Result<VolumeProof, any Error>
-        do {
+        let result: Result<VolumeProof, any Error> = await Result.catching {
             let directory = try await volumes.ensure(scratch).path
             var size = file.bytes
             if size == 0 { size = try await guessedBytes(of: key) }
@@ -35,8 +34,8 @@ struct TestRestore: Sendable {
                     "\((size >> 20) + (Self.spareBytes >> 20)) MiB are needed, and \(room.freeBytes >> 20) MiB are "
                         + "free")
             }
-            result = .success(try await prove(file, of: key, in: directory, count: count, open: open))
-        } catch { result = .failure(error) }
+            return try await prove(file, of: key, in: directory, count: count, open: open)
+        }
         await ScratchVolumes(volumes: volumes, log: log).remove(scratch)
         return try result.get()
     }
@@ -98,12 +97,7 @@ struct TestRestore: Sendable {
 
     private func readBack(_ directory: String, of key: ObjectKey, complaint: String) async throws -> SummarizedSession {
         let session = SummarizedSession(try await runtime.openFiles(of: key, below: directory, .read))
-        let result: Result<VolumeStream.Outcome, any Error>
-        do {
-            result = .success(try await VolumeStream.outcome(of: session))
-        } catch { result = .failure(error) }
-        await session.close()
-        let outcome = try result.get()
+        let outcome = try await session.closing { try await VolumeStream.outcome(of: session) }
         guard outcome.code == 0 else { throw Problem(.conflict, "\(complaint): \(outcome.text)") }
         return session
     }

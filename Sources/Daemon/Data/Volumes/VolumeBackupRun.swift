@@ -144,12 +144,9 @@ struct VolumeBackupRun: Sendable {
             try await file.restart()
             try await permit()
             let session = try await shared.snapshots.open(source)
-            let result: Result<Written, any Error>
-            do { result = .success(try await write(session, to: file, count: count)) } catch {
-                result = .failure(error)
-            }
-            await session.close()
-            do { return try result.get() } catch let unread as Unread { text = unread.text }
+            do {
+                return try await session.closing { try await write(session, to: file, count: count) }
+            } catch let unread as Unread { text = unread.text }
         }
         _ = try await shared.snapshots.review(source)
         throw Problem(
@@ -223,23 +220,20 @@ struct VolumeBackupRun: Sendable {
                 container: container, pid: pid, address: task.address,
                 purpose: .run(ProgramSpec(command: ["/bin/sh", "-c", command]))))
         let shown: Substring = HiddenValues.program(of: command).prefix(60)
-        let result: Result<VolumeStream.Outcome?, any Error>
-        do {
-            result = .success(
-                try await withThrowingTaskGroup(of: VolumeStream.Outcome?.self) { group in
-                    defer { group.cancelAll() }
-                    group.addTask { try await VolumeStream.outcome(of: session) }
-                    group.addTask {
-                        // Cancelled, it is closed at once: whoever reads it waits for nothing else.
-                        try? await Timeout.sleep(for: Self.commandLimit)
-                        await session.close()
-                        return nil
-                    }
-                    return try await group.next() ?? nil
-                })
-        } catch { result = .failure(error) }
-        await session.close()
-        guard let outcome = try result.get() else {
+        let ended: VolumeStream.Outcome? = try await session.closing { () -> VolumeStream.Outcome? in
+            try await withThrowingTaskGroup(of: VolumeStream.Outcome?.self) { group in
+                defer { group.cancelAll() }
+                group.addTask { try await VolumeStream.outcome(of: session) }
+                group.addTask {
+                    // Cancelled, it is closed at once: whoever reads it waits for nothing else.
+                    try? await Timeout.sleep(for: Self.commandLimit)
+                    await session.close()
+                    return nil
+                }
+                return try await group.next() ?? nil
+            }
+        }
+        guard let outcome = ended else {
             try Task.checkCancellation()
             throw Problem(
                 .timeout, "`\(shown)` timed out after 1 hour",

@@ -86,9 +86,8 @@ package struct VolumeStream: Sendable {
     ) async throws -> Outcome {
         let complaint = complaint ?? "cannot write the files of volume `\(key)`"
         let traffic = Traffic()
-        let result: Result<Outcome, any Error>
-        do {
-            let outcome = try await withThrowingTaskGroup(of: Outcome?.self) { group in
+        let result: Result<Outcome, any Error> = await Result.catching {
+            try await withThrowingTaskGroup(of: Outcome?.self) { group -> Outcome in
                 defer { group.cancelAll() }
                 group.addTask {
                     try await pass(key, source, to: sink, from: origin, complaint, isFirst: isFirst) { bytes in
@@ -111,8 +110,7 @@ package struct VolumeStream: Sendable {
                     .timeout, "received no data from \(origin) for \(silenceMax.components.seconds) s",
                     hint: "check the disk at the source and the network connection to it")
             }
-            result = .success(outcome)
-        } catch { result = .failure(error) }
+        }
         await source.close()
         await sink.close()
         return try result.get()

@@ -24,9 +24,8 @@ final class VolumeWork: ReadOnlySession {
         let progress = Progress()
         self.progress = progress
         task = Task {
-            let outcome: Result<String?, any Error>
-            do { outcome = .success(try await body { count in progress.work.withLock { $0.bytes += count } }) } catch {
-                outcome = .failure(error)
+            let outcome: Result<String?, any Error> = await Result.catching {
+                try await body { count in progress.work.withLock { $0.bytes += count } }
             }
             progress.work.withLock { $0.outcome = outcome }
         }
@@ -61,24 +60,33 @@ final class VolumeWork: ReadOnlySession {
     }
 }
 
+extension Result where Failure == any Error {
+    /// The outcome of `body`, for a caller that cleans up before it throws.
+    package static func catching(_ body: () async throws -> Success) async -> Result<Success, any Error> {
+        do { return .success(try await body()) } catch { return .failure(error) }
+    }
+}
+
 extension ContainerSession {
+    /// Runs `body` and then closes the session, also after an error.
+    package func closing<Value>(_ body: () async throws -> Value) async throws -> Value {
+        let result: Result<Value, any Error> = await Result.catching(body)
+        await close()
+        return try result.get()
+    }
+
     /// Waits for the end of a `VolumeWork`, or of a session around one, and closes it.
     /// - Parameter stallLimit: how long it may report the same number of bytes.
     /// - Returns: its last line.
     @discardableResult
     package func complete(stallLimit: Duration? = nil) async throws -> [UInt8] {
-        var (last, since): ([UInt8], ContinuousClock.Instant) = ([], .now)
-        do {
+        try await closing { () -> [UInt8] in
+            var (last, since): ([UInt8], ContinuousClock.Instant) = ([], .now)
             while let output = try await read(), stallLimit.map({ .now - since < $0 }) ?? true {
                 if case .output(let line) = output, line != last { (last, since) = (line, .now) }
-                guard output == .ended(code: 0) else { continue }
-                await close()
-                return last
+                if output == .ended(code: 0) { return last }
             }
             throw Problem(.timeout, "the copy was interrupted or made no progress", hint: "check the disk of its node")
-        } catch {
-            await close()
-            throw error
         }
     }
 }

@@ -85,10 +85,10 @@ struct RequestedRuns: Controller {
         do {
             let request: VolumeRestoreRequest = VolumeRestoreRequest(from: file.path, bucket: nil, test: true)
             let (session, _) = try await transfers.restoreVolume(volume.key, request)
-            let outcome: Result<VolumeStream.Outcome, any Error>
-            do { outcome = .success(try await VolumeStream.outcome(of: session)) } catch { outcome = .failure(error) }
-            await session.close()
-            guard try outcome.get().code == 0 else { throw Problem(.conflict, try outcome.get().text) }
+            let outcome: VolumeStream.Outcome = try await session.closing {
+                try await VolumeStream.outcome(of: session)
+            }
+            guard outcome.code == 0 else { throw Problem(.conflict, outcome.text) }
             let proof: VolumeProof? = try await backend.state.read { try $0.volumeProof(of: volume.key) }
             guard let proof, proof.path == file.path, start - proof.at < Self.patienceMilliseconds else {
                 throw Problem(.conflict, "the result of the test was not recorded", hint: "try again")

@@ -89,11 +89,9 @@ struct DirectoryArchives: Sendable {
             bytes = Int64(String(decoding: line.dropLast(), as: UTF8.self)) ?? 0
         } else {
             let session = try await transfers.openHostDirectory(.read(path.key), on: node)
-            do { bytes = try await repository.write(name) { copy = try await Self.read(session, $0) } } catch {
-                await session.close()
-                throw error
+            bytes = try await session.closing {
+                try await repository.write(name) { copy = try await Self.read(session, $0) }
             }
-            await session.close()
         }
         var backup = DirectoryBackup(path: path.path, node: node.name)
         backup.file = DirectoryBackup.File(

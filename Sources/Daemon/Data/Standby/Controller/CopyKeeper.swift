@@ -9,6 +9,7 @@ internal import Replication
 internal import Sessions
 internal import StandbyPlan
 internal import Store
+internal import VolumeData
 internal import VolumeDelta
 
 /// The standby's side: fetches copies, takes volumes over, and deletes unused copies. Each copy has one job at a time.
@@ -183,8 +184,7 @@ actor CopyKeeper {
         let session: RemoteSession = try await RemoteSession(
             StandbyCall.standbyChanges(.init(bases: receiver.bases, version: version, index: index)), on: source,
             backend.calls)
-        let result: Result<CopySummary, any Error>
-        do { result = .success(try await Self.receive(session, receiver)) } catch { result = .failure(error) }
+        let result: Result<CopySummary, any Error> = await Result.catching { try await Self.receive(session, receiver) }
         await session.close()
         try await blocking(for: group.first?.volume) { try receiver.settle() }
         var summary: CopySummary = try result.get()

@@ -33,11 +33,9 @@ extension NodeVolumes {
                 let repository: ResticRepository = try access.repository()
                 let baseline: Int = BackupBaselines.take(key, in: repository)
                 let source: VolumeSource = try await snapshots.take(.init(key: key, baseline: baseline))
-                let result: Result<Int64, any Error>
-                do {
-                    result = .success(
-                        try await repository.backUp(source, of: snapshots, as: name, host: host, progress: count))
-                } catch { result = .failure(error) }
+                let result: Result<Int64, any Error> = await Result.catching {
+                    try await repository.backUp(source, of: snapshots, as: name, host: host, progress: count)
+                }
                 await snapshots.discard(source)
                 return "\(try result.get())"
             }

@@ -44,7 +44,7 @@ extension VolumeTransfers {
             : try await RemoteSession.open(
                 VolumeCall.putVolumeFile(key, path: path, condition: condition), on: node, of: "volume `\(key)`",
                 backend.calls)
-        do {
+        try await session.closing {
             let source: StoredFile? = if let upload { try await StoredFile.open(upload) } else { nil }
             while var rest = try await source?.next()?[...] {
                 while !rest.isEmpty {
@@ -57,11 +57,7 @@ extension VolumeTransfers {
                 throw Problem(
                     .conflict, "node `\(node.name)` did not confirm the upload", hint: "upload the file again")
             }
-        } catch {
-            await session.close()
-            throw error
         }
-        await session.close()
     }
 
     private func ask(_ call: VolumeCall, of node: NodeRow, about key: ObjectKey) async throws -> VolumeCall.Answer {

@@ -32,13 +32,9 @@ extension VolumeTransfers {
         try await backend.catchUp()
         let session: any ContainerSession = try await startRestore(key, request, chosen: chosen).0
         var (rest, outcome): ([UInt8], VolumeRestoreOutcome?) = ([], nil)
-        do {
+        try await session.closing { () -> Void in
             while let output = try await session.read() {
-                if output == .ended(code: 0) {
-                    await session.close()
-                    try await backend.catchUp()
-                    return outcome
-                }
+                if output == .ended(code: 0) { return }
                 guard case .output(let bytes) = output else { continue }
                 rest += bytes
                 while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
@@ -51,10 +47,9 @@ extension VolumeTransfers {
                 }
             }
             throw Problem(.conflict, "the restore of volume `\(key)` was interrupted", hint: "run it again")
-        } catch {
-            await session.close()
-            throw error
         }
+        try await backend.catchUp()
+        return outcome
     }
 
     private func startRestore(
