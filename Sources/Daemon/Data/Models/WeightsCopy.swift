@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
-internal import Synchronization
 internal import VolumeData
 
 /// A file of a model that another volume of the cluster has.
@@ -74,20 +73,14 @@ extension WeightsFetch {
         }
     }
 
-    /// When something came last.
-    private final class Traffic: Sendable {
-        let heard = Mutex(ContinuousClock.now)
-        var silence: Duration { heard.withLock { ContinuousClock.now - $0 } }
-    }
-
     private func receive(_ part: WeightsPart, from session: any ContainerSession, _ place: String) async throws {
-        let traffic = Traffic()
+        let traffic = VolumeStream.Traffic()
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             group.addTask {
                 while case .output(let bytes)? = try await session.read() {
                     try Task.checkCancellation()
-                    traffic.heard.withLock { $0 = ContinuousClock.now }
+                    traffic.note()
                     // One that is longer is another file: its digest will say so.
                     guard part.count + Int64(bytes.count) <= part.file.sizeBytes else { return }
                     try await part.write(bytes)

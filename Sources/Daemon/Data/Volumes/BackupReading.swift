@@ -7,10 +7,14 @@ internal import Synchronization
 /// What comes piece by piece, as a session that only reads.
 final class PieceSession: ReadOnlySession {
     private let next: @Sendable () async throws -> [UInt8]?
+    private let stop: @Sendable () async -> Void
     private let isOver = Atomic(false)
 
     /// - Parameter next: nil at the end.
-    init(_ next: @escaping @Sendable () async throws -> [UInt8]?) { self.next = next }
+    init(_ next: @escaping @Sendable () async throws -> [UInt8]?, stop: @escaping @Sendable () async -> Void = {}) {
+        self.next = next
+        self.stop = stop
+    }
 
     func read() async throws -> SessionOutput? {
         if isOver.load(ordering: .relaxed) { return nil }
@@ -19,7 +23,7 @@ final class PieceSession: ReadOnlySession {
         return .ended(code: 0)
     }
 
-    func close() async {}
+    func close() async { await stop() }
 }
 
 /// Measures a backup while somebody reads it, and lets nobody see its end when it is not what was written.

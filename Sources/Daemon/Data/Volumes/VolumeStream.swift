@@ -91,7 +91,7 @@ package struct VolumeStream: Sendable {
                 defer { group.cancelAll() }
                 group.addTask {
                     try await pass(key, source, to: sink, from: origin, complaint, isFirst: isFirst) { bytes in
-                        traffic.heard.withLock { $0 = ContinuousClock.now }
+                        traffic.note()
                         count(bytes)
                     }
                 }
@@ -166,9 +166,14 @@ package struct VolumeStream: Sendable {
     }
 
     /// When something came last.
-    private final class Traffic: Sendable {
-        let heard = Mutex(ContinuousClock.now)
-        var silence: Duration { heard.withLock { ContinuousClock.now - $0 } }
+    package final class Traffic: Sendable {
+        private let heard = Mutex(ContinuousClock.now)
+
+        package init() {}
+
+        package var silence: Duration { heard.withLock { ContinuousClock.now - $0 } }
+
+        package func note() { heard.withLock { $0 = ContinuousClock.now } }
     }
 
     /// Of the side that writes, which may come before that of the other.

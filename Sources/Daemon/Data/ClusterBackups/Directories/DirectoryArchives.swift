@@ -7,7 +7,6 @@ internal import FoundationEssentials
 internal import Model
 internal import Programs
 internal import Store
-internal import Synchronization
 internal import VolumeData
 
 /// Writes the directories of Compose projects to the repository `cluster`, which only admins can read.
@@ -104,21 +103,19 @@ struct DirectoryArchives: Sendable {
         return backup
     }
 
-    private final class Traffic: Sendable { let heardAt: Mutex<ContinuousClock.Instant> = Mutex(.now) }
-
     private static func read(_ session: any ContainerSession, _ take: ([UInt8]) async throws -> Void) async throws
         -> HostDirectoryCopy
     {
-        let traffic = Traffic()
+        let traffic = VolumeStream.Traffic()
         let watchdog = Task {
-            while traffic.heardAt.withLock({ .now - $0 }) < silenceMax { try await Timeout.sleep(for: .seconds(60)) }
+            while traffic.silence < silenceMax { try await Timeout.sleep(for: .seconds(60)) }
             await session.close()
         }
         defer { watchdog.cancel() }
         var text: [UInt8] = []
         while let output = try await session.read() {
             try Task.checkCancellation()
-            traffic.heardAt.withLock { $0 = .now }
+            traffic.note()
             switch output {
             case .output(let bytes): try await take(bytes)
             case .errorOutput(let bytes): text += bytes.prefix(max(0, 16_384 - text.count))

@@ -3,8 +3,6 @@ internal import DaemonSupport
 internal import FoundationEssentials
 package import Model
 internal import Programs
-internal import Sessions
-internal import Synchronization
 
 /// A repository of restic. A snapshot has a name, and either the files of a volume (`ResticFiles.swift`) or one file of
 /// that name. Before feature level 9, the backup of a volume is such a file: a tar stream.
@@ -203,7 +201,14 @@ package struct ResticRepository: Sendable {
     func open(_ name: String, snapshot: String? = nil) async throws -> any ContainerSession {
         let id: String = if let snapshot { snapshot } else { try await self.snapshot(named: name).id }
         if locksToRead { try await waitForLock() }
-        return ResticReading(try start(["dump", id, "/\(name)"] + (locksToRead ? [] : ["--no-lock"])), self)
+        let process: ResticProcess = try start(["dump", id, "/\(name)"] + (locksToRead ? [] : ["--no-lock"]))
+        return PieceSession {
+            if let bytes = try await process.read(until: .now + ResticProcess.silenceMax) { return bytes }
+            try await finish(process)
+            return nil
+        } stop: {
+            await process.stop()
+        }
     }
 
     /// Throws if no backup can be written.
@@ -388,25 +393,4 @@ actor ResticUpload: BackupTarget {
     }
 
     func discard() async { await process.stop() }
-}
-
-/// All of one backup, as it comes.
-private final class ResticReading: ReadOnlySession {
-    private let process: ResticProcess
-    private let repository: ResticRepository
-    private let isOver = Atomic(false)
-
-    init(_ process: ResticProcess, _ repository: ResticRepository) {
-        (self.process, self.repository) = (process, repository)
-    }
-
-    func read() async throws -> SessionOutput? {
-        if isOver.load(ordering: .relaxed) { return nil }
-        if let bytes = try await process.read(until: .now + ResticProcess.silenceMax) { return .output(bytes) }
-        try await repository.finish(process)
-        isOver.store(true, ordering: .relaxed)
-        return .ended(code: 0)
-    }
-
-    func close() async { await process.stop() }
 }
