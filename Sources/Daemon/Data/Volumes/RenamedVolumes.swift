@@ -5,7 +5,7 @@ package import Store
 /// The volumes of this node under the names they have in the state.
 ///
 /// Whoever asks first for one that was renamed has its directory renamed; who still has the old name gets the same volume.
-package struct RenamedVolumes: VolumeDriver {
+package struct RenamedVolumes: VolumeDriverLayer {
     package let base: any VolumeDriver
     package let state: StateMachine
     /// This node. It sets an old copy aside before the original name is used again.
@@ -39,9 +39,6 @@ package struct RenamedVolumes: VolumeDriver {
     }
     package func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(try await settled(key)) }
     package func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(try await settled(key)) }
-    package func list() async throws -> [ObjectKey] { try await base.list() }
-    package func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
-    package func setAside(_ key: ObjectKey, as name: String) async throws { try await base.setAside(key, as: name) }
 
     /// Of exactly that name: never of what was called so.
     package func delete(_ key: ObjectKey) async throws {

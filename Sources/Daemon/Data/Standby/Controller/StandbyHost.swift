@@ -68,7 +68,7 @@ extension StandbyHost: VolumeFreezing {
     }
 }
 
-private struct GatedVolumes: VolumeDriver {
+private struct GatedVolumes: VolumeDriverLayer {
     let base: any VolumeDriver
     let gate: @Sendable (ObjectKey) async throws -> Void
 
@@ -87,17 +87,9 @@ private struct GatedVolumes: VolumeDriver {
         return try await base.stage(key)
     }
 
-    func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(key) }
     func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
         try await base.replaceByStaged(key, as: label)
     }
-    func label(_ key: ObjectKey, as label: DataLabel) async throws { try await base.label(key, as: label) }
-    func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(key) }
-    func delete(_ key: ObjectKey) async throws { try await base.delete(key) }
-    func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
-    func setAside(_ key: ObjectKey, as name: String) async throws { try await base.setAside(key, as: name) }
-    func list() async throws -> [ObjectKey] { try await base.list() }
-    func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(key) }
 }
 
 /// - Parameter volume: its namespace's share gets the workers that `work` starts.

@@ -11,8 +11,8 @@ package struct LostData: ReasonError {
 /// The volumes of this node, each available only while its directory has the data that the state expects. See ADR 46.
 ///
 /// Everything that starts, reads or copies a volume calls `ensure`, so the check needs no leader and cannot come too late.
-package struct IdentifiedVolumes: VolumeDriver {
-    private let base: any VolumeDriver
+package struct IdentifiedVolumes: VolumeDriverLayer {
+    package let base: any VolumeDriver
     private let state: StateMachine
     private let node: NodeID
     private let report: @Sendable (RecordVolumeData) async -> Void
@@ -86,17 +86,6 @@ package struct IdentifiedVolumes: VolumeDriver {
         }
         return found?.deleting == false ? found : nil
     }
-
-    package func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(key) }
-    package func stage(_ key: ObjectKey) async throws -> String { try await base.stage(key) }
-    package func inspect(_ key: ObjectKey) async throws -> StoredData? { try await base.inspect(key) }
-    package func label(_ key: ObjectKey, as label: DataLabel) async throws { try await base.label(key, as: label) }
-    package func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(key) }
-    package func delete(_ key: ObjectKey) async throws { try await base.delete(key) }
-    package func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
-    package func setAside(_ key: ObjectKey, as name: String) async throws { try await base.setAside(key, as: name) }
-    package func list() async throws -> [ObjectKey] { try await base.list() }
-    package func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(key) }
 }
 
 extension DataID {
