@@ -39,11 +39,7 @@ extension StateView {
     /// One that no task has used yet may be anywhere.
     /// - Throws: `notFound` when it is deleted, `conflict` when another node has it.
     func checkHome(of key: ObjectKey, is node: NodeID) throws {
-        guard let volume = try volume(key), !volume.deleting else {
-            throw Problem(
-                .notFound, "no volume `\(key)`",
-                hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
-        }
+        guard let volume = try volume(key), !volume.deleting else { throw ClusterVolumes.noVolume(key) }
         guard let home = volume.node, home != node else { return }
         throw Problem(
             .conflict, "volume `\(key)` has moved to another node", hint: "try again")

@@ -69,7 +69,7 @@ package actor UpgradeAgent: Service {
             try require(id)
             (renewedAt, renewals) = (Clock.monotonic(), renewals + 1)
         case .storePackage(let request, let upload):
-            guard caller == backend.core.member else { throw Problem(.forbidden, "the upload is on another node") }
+            try requireOwnCall(from: caller)
             return UpgradeCall.Answer(package: try await store(upload, request))
         case .locatePackage(let request): return UpgradeCall.Answer(file: try uploadedFile(request))
         case .receivePackage(let request, let bytes, let offset, let data):
@@ -85,14 +85,18 @@ package actor UpgradeAgent: Service {
             }
         case .endUpgrade(let id): if lock?.id == id { await release() }
         case .addPackage(let upload, let sha256):
-            guard caller == backend.core.member else { throw Problem(.forbidden, "the upload is on another node") }
+            try requireOwnCall(from: caller)
             return UpgradeCall.Answer(upload: try await coordinator.add(upload, expecting: sha256))
         case .runUpgrade(let request):
-            guard caller == backend.core.member else { throw Problem(.forbidden, "the upload is on another node") }
+            try requireOwnCall(from: caller)
             return UpgradeCall.Answer(run: try await coordinator.start(request))
         case .cancelUpgrade: await coordinator.cancel()
         }
         return UpgradeCall.Answer()
+    }
+
+    private func requireOwnCall(from caller: UInt64) throws(Problem) {
+        guard caller == backend.core.member else { throw Problem(.forbidden, "the upload is on another node") }
     }
 
     // MARK: - Status

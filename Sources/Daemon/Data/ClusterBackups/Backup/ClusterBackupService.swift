@@ -216,11 +216,7 @@ package struct ClusterBackupService: Sendable {
     private func setExclusion(_ isExcluded: Bool, of key: ObjectKey) async throws -> APIReply {
         try await backend.updateRecords(of: "volume `\(key)`") { () -> (ChangeRecords?, Void) in
             let (isReplica, isListed, reason) = try await backend.state.read { view in
-                guard let volume = try view.volume(key), !volume.deleting else {
-                    throw Problem(
-                        .notFound, "no volume `\(key)`",
-                        hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
-                }
+                guard let volume = try view.volume(key), !volume.deleting else { throw ClusterVolumes.noVolume(key) }
                 return (
                     try view.operatorService(of: volume) != nil,
                     try view.version(ClusterBackupRule.exclusions, key) != nil, try view.volumesLeftOut()[key]

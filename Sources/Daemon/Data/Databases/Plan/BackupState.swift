@@ -195,12 +195,15 @@ extension DatabaseState {
     mutating func start(_ kind: DatabaseView.Job.Kind, _ next: Order, _ view: DatabaseView, id: Int = 1) throws(Problem)
     {
         try checkNoUpgrade(view.key)
-        if let job, job.running {
-            throw Problem(
-                .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
-                hint: "wait until `\(view.infoCommand)` no longer shows it")
-        }
+        try requireNoJob(view)
         (job, order) = (DatabaseView.Job(id: max(id, nextID), kind: kind), next)
+    }
+
+    func requireNoJob(_ view: DatabaseView) throws(Problem) {
+        guard let job, job.running else { return }
+        throw Problem(
+            .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
+            hint: "wait until `\(view.infoCommand)` no longer shows it")
     }
 
     static func noReplica(_ view: DatabaseView) -> Problem {

@@ -166,11 +166,7 @@ extension DatabaseState {
             if request.undo == true, running.phase == .starting { return goBack("it was cancelled") }
         }
         try checkNoUpgrade(view.key, isStrict: true)
-        if let job, job.running {
-            throw Problem(
-                .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
-                hint: "wait until `\(view.infoCommand)` no longer shows it")
-        }
+        try requireNoJob(view)
         if request.deleteOld == true { return (oldData, deletedOldData) = (nil, epoch) }
         guard let name = request.image else { return try startUndo(view, from: image, now: now) }
         guard view.status == .healthy, let holder, switchoverTo == nil else {

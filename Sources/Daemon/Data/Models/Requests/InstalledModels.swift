@@ -30,12 +30,13 @@ package struct InstalledModels: Sendable {
     package func weights(_ key: ObjectKey) async throws -> WeightsView {
         guard let row = try await backend.state.read({ try $0.weights(key) }),
             var view = try await weightsViews([row], asking: { _ in true }).first
-        else {
-            throw Problem(
-                .notFound, "no model `\(key)`", hint: "run `hivemind model ls\(key.namespaceFlag)` to list the models")
-        }
+        else { throw Self.noModel(key) }
         view.proposal = try await backend.state.read { try Self.proposal(for: row, in: $0) }
         return view
+    }
+
+    private static func noModel(_ key: ObjectKey) -> Problem {
+        Problem(.notFound, "no model `\(key)`", hint: "run `hivemind model ls\(key.namespaceFlag)` to list the models")
     }
 
     /// As the state has it, without how far its nodes are.
@@ -257,10 +258,7 @@ package struct InstalledModels: Sendable {
     /// Begins on every node that has them.
     package func verifyWeights(_ key: ObjectKey) async throws -> WeightsView {
         let (row, nodes) = try await backend.state.read { (try $0.weights(key), try $0.nodes()) }
-        guard let row else {
-            throw Problem(
-                .notFound, "no model `\(key)`", hint: "run `hivemind model ls\(key.namespaceFlag)` to list the models")
-        }
+        guard let row else { throw Self.noModel(key) }
         let ready = row.volumes.filter { $0.phase == .ready }
         guard !ready.isEmpty else {
             throw Problem(

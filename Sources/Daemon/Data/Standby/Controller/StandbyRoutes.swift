@@ -9,6 +9,7 @@ internal import Model
 internal import Orchestrator
 internal import StandbyPlan
 internal import Store
+internal import VolumeData
 
 package enum StandbyRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
@@ -63,11 +64,7 @@ package enum StandbyRoutes {
     }
 
     private static func missing(_ key: ObjectKey, _ view: StateView) throws -> Problem {
-        guard try view.volume(key) != nil else {
-            return Problem(
-                .notFound, "no volume `\(key)`",
-                hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
-        }
+        guard try view.volume(key) != nil else { return ClusterVolumes.noVolume(key) }
         return Problem(
             .notFound, "volume `\(key)` has no standby",
             advice: "\(FixAction(.volumeStandby, key, options: [("every", "1m")]))")

@@ -102,9 +102,15 @@ package struct ClusterVolumes: Sendable {
         return views
     }
 
-    static func noVolume(_ key: ObjectKey) -> Problem {
+    package static func noVolume(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no volume `\(key)`", hint: "run `hivemind volume ls\(key.namespaceFlag)` to list the volumes")
+    }
+
+    static func notPlaced(_ key: ObjectKey) -> Problem {
+        Problem(
+            .conflict, "volume `\(key)` is not on a node yet: no task has used it",
+            hint: "start the app that uses the volume first")
     }
 
     /// - Throws: `conflict` with the way to restore the volume, if it is lost.

@@ -274,11 +274,7 @@ package struct VolumeBackups: Sendable {
         let (volume, nodes) = try await backend.state.read { (try $0.volume(key), try $0.nodes()) }
         guard let volume, !volume.deleting else { throw ClusterVolumes.noVolume(key) }
         try await backend.state.read { try ClusterVolumes.refuseLost(key, in: $0) }
-        guard let node = nodes.first(where: { $0.id == volume.node }) else {
-            throw Problem(
-                .conflict, "volume `\(key)` is not on a node yet: no task has used it",
-                hint: "start the app that uses the volume first")
-        }
+        guard let node = nodes.first(where: { $0.id == volume.node }) else { throw ClusterVolumes.notPlaced(key) }
         return node
     }
 

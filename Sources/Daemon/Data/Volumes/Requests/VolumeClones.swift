@@ -27,11 +27,7 @@ extension VolumeTransfers {
                 hint: "choose another name"
             ).at("name")
         }
-        guard let home = nodes.first(where: { $0.id == volume.node }) else {
-            throw Problem(
-                .conflict, "volume `\(key)` is not on a node yet: no task has used it",
-                hint: "start the app that uses the volume first")
-        }
+        guard let home = nodes.first(where: { $0.id == volume.node }) else { throw ClusterVolumes.notPlaced(key) }
         let target = wanted ?? home
         for node in [home, target] where node.liveness != .ready {
             throw Problem(

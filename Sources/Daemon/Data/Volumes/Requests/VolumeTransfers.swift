@@ -55,9 +55,7 @@ package struct VolumeTransfers: Sendable {
         try await backend.state.read { try ClusterVolumes.refuseLost(key, in: $0) }
         // One that no task has used yet is here when there is no other node.
         guard let home = volume.node ?? (nodes.count == 1 ? backend.identity.id : nil) else {
-            throw Problem(
-                .conflict, "volume `\(key)` is not on a node yet: no task has used it",
-                hint: "start the app that uses the volume first")
+            throw ClusterVolumes.notPlaced(key)
         }
         guard let node = nodes.first(where: { $0.id == home }) else {
             throw Problem(.notFound, "the node of volume `\(key)` was removed from the cluster")
