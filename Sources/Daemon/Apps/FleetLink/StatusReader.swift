@@ -19,12 +19,6 @@ struct StatusReader: Sendable {
     }
 
     private static let podsMax: Int = 5000
-    // For a node that has reported no platform, such as one with the simulated runtime.
-    #if arch(arm64)
-        private static let ownArchitecture: String = "arm64"
-    #else
-        private static let ownArchitecture: String = "amd64"
-    #endif
 
     private let backend: NodeBackend
     private let history: MetricHistory
@@ -133,7 +127,8 @@ struct StatusReader: Sendable {
         resources.allocatable = resources.capacity
         (node.ready, node.version, node.labels, node.resources) = (isReady(view), view.version, view.labels, resources)
         let platform: [Substring] = (view.platform ?? "").split(separator: "/")
-        (node.os, node.arch) = ("linux", platform.count > 1 ? String(platform[1]) : ownArchitecture)
+        // The default is for a node that has reported no platform, such as one with the simulated runtime.
+        (node.os, node.arch) = ("linux", platform.count > 1 ? String(platform[1]) : NodePlatform.ownArchitecture)
         return node
     }
 

@@ -171,7 +171,7 @@ package struct BackupPlaces: Sendable {
         return PieceSession { try await file.next() }
     }
 
-    private static func name(_ path: String) -> String {
+    static func name(_ path: String) -> String {
         path.lastIndex(of: "/").map { String(path[path.index(after: $0)...]) } ?? path
     }
 
@@ -229,12 +229,7 @@ package struct BackupPlaces: Sendable {
 
     private func openNow(_ secret: ObjectKey) async throws -> SecretBytes {
         let (state, files) = (seal.state, seal.files)
-        let row = try await state.read { view in
-            try view.secrets(namespace: secret.namespace, name: secret.name).first.flatMap {
-                try view.secret(secret, version: $0.version)
-            }
-        }
-        guard let row else {
+        guard let row = try await state.read({ try $0.newestSecret(secret) }) else {
             throw Problem(
                 .notFound, "secret `\(secret)` with the backup credentials does not exist",
                 advice: "create it: \(FixAction(.secretSet, secret))")

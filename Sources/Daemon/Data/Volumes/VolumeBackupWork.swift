@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 internal import DaemonSupport
 internal import FoundationEssentials
 package import Logging
@@ -220,24 +221,13 @@ package struct VolumeBackupWork: Sendable {
     }
 
     private func look(_ key: ObjectKey, in place: String) async -> SeenBackups {
-        let silent = SeenBackups(
-            place: place, files: [], fault: VolumeCopy.fault(Problem(.timeout, "`\(place)` did not respond in time")))
-        let (answers, first) = AsyncStream<SeenBackups>.makeStream(bufferingPolicy: .bufferingOldest(1))
         // A disk of the network may never answer, nor hear that nobody waits any more: a group would wait with it.
-        let work = Task {
-            do { first.yield(SeenBackups(place: place, files: try await files(of: key, in: place, nil))) } catch {
-                first.yield(SeenBackups(place: place, files: [], fault: VolumeCopy.fault(error)))
+        let seen: SeenBackups? = await result(within: Self.lookLimit) { () -> SeenBackups in
+            do { return SeenBackups(place: place, files: try await files(of: key, in: place, nil)) } catch {
+                return SeenBackups(place: place, files: [], fault: VolumeCopy.fault(error))
             }
         }
-        let clock = Task {
-            do { try await Task.sleep(for: Self.lookLimit) } catch { return }
-            first.yield(silent)
-        }
-        defer {
-            work.cancel()
-            clock.cancel()
-        }
-        for await answer in answers { return answer }
-        return silent
+        let silence: Problem = Problem(.timeout, "`\(place)` did not respond in time")
+        return seen ?? SeenBackups(place: place, files: [], fault: VolumeCopy.fault(silence))
     }
 }

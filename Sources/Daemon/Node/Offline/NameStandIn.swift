@@ -54,10 +54,7 @@ public enum NameStandIn {
         let directory = String(state.dropLast(stateName.count + 1))
         let names = NameSockets(descriptors: (1...Int32(sockets)).map { firstFile + $0 })
         // It was started by a number, that of an open file.
-        if let file = fopen("/proc/self/comm", "w") {
-            fputs("hivemindd", file)
-            fclose(file)
-        }
+        writeText("hivemindd", to: "/proc/self/comm")
         let (ended, end) = AsyncStream<Void>.makeStream()
         // The next daemon may be there already.
         let status = PlainThread.start {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Raft
@@ -70,8 +71,7 @@ public enum Recovery {
     }
 
     private static func prepare(_ directory: NodeDirectory, _ survivor: Survivor) throws -> NodeDirectory.Plan {
-        var generator = SystemRandomNumberGenerator()
-        let clusterID = IdentifierMaker.make(using: &generator)
+        let clusterID = newID()
         try directory.requireFree(
             directory.bytes(of: NodeDirectory.stateNames + [ClusterFiles.directoryName])
                 + (survivor.old == nil ? 0 : OldNodeState.conversionBytes(in: directory)),

@@ -132,8 +132,7 @@ public enum Restoration {
         try state.install(snapshot, from: store)
         let row = try chooseNode(try state.read { try $0.nodes() }, options.node)
 
-        var generator = SystemRandomNumberGenerator()
-        let member = UInt64.random(in: 1...UInt64(Int64.max), using: &generator)
+        let member = UInt64.random(in: 1...UInt64(Int64.max))
         let old = snapshot.configuration.membership
         let removed = Set(old.members + old.removed)
         guard removed.count <= Membership.removedMax else {
@@ -158,7 +157,7 @@ public enum Restoration {
         // A snapshot of the old cluster is of no use to the new one.
         try directory.removeTree(directory.path + "/snapshots")
         let identity = NodeFile(
-            id: row?.id ?? NodeID(IdentifierMaker.make(using: &generator)),
+            id: row?.id ?? NodeID(newID()),
             name: row?.name ?? NodeIdentity.label(NodeIdentity.hostName()),
             clusterId: plan.clusterId, memberId: member, hasLog: true,
             formerClusterId: snapshot.clusterID, joined: joined)
@@ -253,9 +252,7 @@ public enum Restoration {
                     "specify a --data-dir that is empty or has only `volumes`: a restore never overwrites a node's data"
             )
         }
-        var generator = SystemRandomNumberGenerator()
-        let plan = NodeDirectory.Plan(
-            verb: .restore, clusterId: IdentifierMaker.make(using: &generator), backup: "")
+        let plan = NodeDirectory.Plan(verb: .restore, clusterId: newID(), backup: "")
         try directory.begin(plan)
         return plan
     }

@@ -13,7 +13,6 @@ struct StagedPackage: Codable, Sendable {
 
     var daemon: String { prefix + "/bin/hivemindd" }
 
-    static let ownArchitecture = String(NodePlatform.own.dropFirst("linux/".count))
     private static let hint: String = "use hivemind_VERSION_ARCH.deb or hivemind-VERSION-linux-ARCH.tar.gz"
 
     /// Blocks. Runs nothing of the package, which may be for another architecture.
@@ -45,7 +44,7 @@ struct StagedPackage: Codable, Sendable {
             view.architecture = built
         }
         // Another architecture is the more useful error, and the nodes that have it check the rest.
-        guard view.architecture ?? Self.ownArchitecture == Self.ownArchitecture else { return }
+        guard view.architecture ?? NodePlatform.ownArchitecture == NodePlatform.ownArchitecture else { return }
         for name in ["hivemindd", "hivemind", "hivemind-log"]
         where UpgradeFiles.size(of: "\(prefix)/bin/\(name)") == nil {
             throw Problem(.badRequest, "not a Hivemind package for nodes: `\(name)` is missing", hint: Self.hint)

@@ -48,9 +48,7 @@ package struct SupervisedDaemon: SupervisedProgram {
 
     package func refresh(_ process: ProcessIdentity) async throws {
         // A daemon that cannot load the new libraries would not come back.
-        _ = try await Thread.value {
-            Result { try HostTool.run("/proc/\(process.pid)/exe", ["--version"], seconds: 30) }
-        }.get()
+        _ = try await blocking { try HostTool.run("/proc/\(process.pid)/exe", ["--version"], seconds: 30) }
         try await upgrades.restart()
     }
 }

@@ -110,7 +110,7 @@ package actor UpgradeAgent: Service {
             )
         }
         var report = UpgradeReport(
-            architecture: StagedPackage.ownArchitecture, needsDeb: needsDeb,
+            architecture: NodePlatform.ownArchitecture, needsDeb: needsDeb,
             newestLevel: FeatureLevel.newest.rawValue)
         report.phase = isRestarting ? .restarting : jobs > 0 ? .preparing : .idle
         (report.fault, report.installed, report.failure) = (fault, installed, failure)

@@ -62,10 +62,7 @@ package enum UpgradeProcess {
         }
         guard text != nil else { return }
         // The kernel names a process after the path that started it, which may be `exe`.
-        if let file = fopen("/proc/self/comm", "w") {
-            fputs("hivemindd", file)
-            fclose(file)
-        }
+        writeText("hivemindd", to: "/proc/self/comm")
         let files = UpgradeFiles(dataDirectory: dataDirectory)
         if take(supervisorVariable) != nil {
             let supervisor = UpgradeSupervisor(files: files, sockets: sockets, log: log)

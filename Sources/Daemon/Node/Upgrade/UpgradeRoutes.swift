@@ -161,12 +161,8 @@ package struct UpgradeRoutes: Sendable {
     /// The answers of the nodes that respond in time.
     private func askAll(_ call: UpgradeCall, deadline: Duration) async throws -> [NodeID: UpgradeCall.Answer] {
         let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
-        return await withTaskGroup(of: (NodeID, UpgradeCall.Answer?).self) { group in
-            for node in nodes {
-                group.addTask { (node.id, try? await backend.calls.ask(call, ofAny: node, deadline: deadline)) }
-            }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
-        }
+        let answers = await backend.calls.answers(to: call, of: nodes, deadline: deadline)
+        return answers.reduce(into: [:]) { $0[$1.node.id] = try? $1.answer.get() }
     }
 }
 

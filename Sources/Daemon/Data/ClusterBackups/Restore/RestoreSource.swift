@@ -81,9 +81,7 @@ extension RestoreSource {
     {
         try Problem.at("credentials", Validation.secretName(name))
         for key in [ObjectKey(namespace: namespace, name: name), ObjectKey(name: name)] {
-            let row: SecretVersionRow? = try await backend.state.read { view in
-                try view.newestSecret(key).flatMap { try view.secret(key, version: $0.version) }
-            }
+            let row: SecretVersionRow? = try await backend.state.read { try $0.newestSecret(key) }
             if let row { return (key, try SecretResponder(state: backend.state, files: backend.seal.files).open(row)) }
         }
         let create: FixAction = FixAction(.secretSet, [name], namespace: namespace)

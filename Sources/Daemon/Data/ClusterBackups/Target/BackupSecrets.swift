@@ -23,12 +23,7 @@ struct BackupSecrets: Sendable {
 
     /// The newest value of a secret. Only a voter can read it.
     func credentials(in secret: ObjectKey) async throws -> SecretBytes {
-        let row: SecretVersionRow? = try await backend.state.read { view in
-            try view.secrets(namespace: secret.namespace, name: secret.name).first.flatMap {
-                try view.secret(secret, version: $0.version)
-            }
-        }
-        guard let row else {
+        guard let row = try await backend.state.read({ try $0.newestSecret(secret) }) else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
                 advice: "create it with the target's keys: \(FixAction.setBucketKeys(in: secret))"

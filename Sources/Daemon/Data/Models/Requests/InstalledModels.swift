@@ -104,25 +104,17 @@ package struct InstalledModels: Sendable {
 
     /// Who keeps silent is left out.
     private func weightsAnswers(of nodes: [NodeRow]) async -> [(node: NodeRow, answer: WeightsAnswer)] {
-        await withTaskGroup(of: (NodeRow, WeightsAnswer?).self) { group in
-            for node in nodes where node.liveness != .down || node.id == backend.identity.id {
-                group.addTask { [backend] in
-                    do {
-                        let answer = try await backend.calls.ask(
-                            ModelCall.weights(.look), ofAny: node, deadline: Self.weightsLimit)
-                        return (node, answer.weights)
-                    } catch {
-                        backend.log.info(
-                            "cannot get model status from a node",
-                            metadata: ["node": "\(node.name)", "reason": "\(failureText(error))"])
-                        return (node, nil)
-                    }
-                }
+        let asked: [NodeRow] = nodes.filter { $0.liveness != .down || $0.id == backend.identity.id }
+        let call: ModelCall = .weights(.look)
+        var answers: [(node: NodeRow, answer: WeightsAnswer)] = []
+        for (node, answer) in await backend.calls.answers(to: call, of: asked, deadline: Self.weightsLimit) {
+            do { if let weights = try answer.get().weights { answers.append((node, weights)) } } catch {
+                backend.log.info(
+                    "cannot get model status from a node",
+                    metadata: ["node": "\(node.name)", "reason": "\(failureText(error))"])
             }
-            var answers: [(node: NodeRow, answer: WeightsAnswer)] = []
-            for await (node, answer) in group { if let answer { answers.append((node, answer)) } }
-            return answers.sorted { $0.node.name < $1.node.name }
         }
+        return answers.sorted { $0.node.name < $1.node.name }
     }
 
     // MARK: - Room

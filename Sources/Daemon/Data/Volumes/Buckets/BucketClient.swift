@@ -118,7 +118,7 @@ struct BucketClient: Sendable {
         let answer = try await send(
             Request(method: "GET", query: [("uploads", ""), ("prefix", place.key(start))], tries: 2))
         return BucketAnswer(answer.body).elements("Upload").compactMap { upload in
-            guard let name = upload.text("Key").map(Self.lastName), let id = upload.text("UploadId"),
+            guard let name = upload.text("Key").map(BackupPlaces.name), let id = upload.text("UploadId"),
                 let at = upload.text("Initiated").flatMap({ Timestamp($0) })
             else { return nil }
             return (name, id, at)
@@ -136,7 +136,7 @@ struct BucketClient: Sendable {
             if let next { query.append(("continuation-token", next)) }
             let answer = BucketAnswer(try await send(Request(method: "GET", query: query, tries: 3)).body)
             found += answer.elements("Contents").compactMap { object in
-                guard let name = object.text("Key").map(Self.lastName),
+                guard let name = object.text("Key").map(BackupPlaces.name),
                     let bytes = object.text("Size").flatMap({ Int64($0) })
                 else { return nil }
                 return (name, bytes)
@@ -145,10 +145,6 @@ struct BucketClient: Sendable {
             guard answer.text("IsTruncated") == "true", next != nil else { break }
         }
         return found
-    }
-
-    private static func lastName(_ key: String) -> String {
-        key.lastIndex(of: "/").map { String(key[key.index(after: $0)...]) } ?? key
     }
 
     func size(of name: String, tries: Int = BucketClient.triesMax) async throws -> Int64? {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 package import Model
 internal import Orchestrator
 package import Store
@@ -64,7 +65,7 @@ package struct IdentifiedVolumes: VolumeDriverLayer {
             }
             // Its owner checks the files itself. With a new ID, backups of the empty volume expire no real ones.
             if let id = stored?.label?.id { return .found(id: id) }
-            label = DataLabel(.random(), replaces: data.id)
+            label = DataLabel(DataID(newID()), replaces: data.id)
         }
         // A volume that was deleted or moved meanwhile must not get a directory again.
         guard try await row(volume.key)?.version == volume.version else { return .lost(fault: .missing) }
@@ -88,17 +89,10 @@ package struct IdentifiedVolumes: VolumeDriverLayer {
     }
 }
 
-extension DataID {
-    fileprivate static func random() -> DataID {
-        var generator: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
-        return DataID(IdentifierMaker.make(using: &generator))
-    }
-}
-
 extension StateView {
     /// The label for files that replace those of a volume on purpose.
     /// - Parameter id: the data that they continue; nil for new data.
     func label(replacing key: ObjectKey, with id: DataID?) throws -> DataLabel {
-        DataLabel(id ?? .random(), replaces: try volume(key)?.data?.id)
+        DataLabel(id ?? DataID(newID()), replaces: try volume(key)?.data?.id)
     }
 }

@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 
 /// The cgroup freezer of one container, in cgroup v1 or v2. It works without containerd and takes about a millisecond.
 package struct Freezer: Hashable, Sendable {
@@ -22,10 +23,10 @@ package struct Freezer: Hashable, Sendable {
     }
 
     package var state: State {
-        if let text = Self.read("\(path)/freezer.state") {
+        if let text = readText("\(path)/freezer.state") {
             return text.hasPrefix("FROZEN") ? .frozen : text.hasPrefix("THAWED") ? .thawed : .freezing
         }
-        guard let wanted = Self.read("\(path)/cgroup.freeze"), let events = Self.read("\(path)/cgroup.events") else {
+        guard let wanted = readText("\(path)/cgroup.freeze"), let events = readText("\(path)/cgroup.events") else {
             return .gone
         }
         return wanted.hasPrefix("0")
@@ -34,12 +35,8 @@ package struct Freezer: Hashable, Sendable {
 
     /// `state` shows whether it has taken effect.
     package func set(frozen: Bool) {
-        for (name, text) in [("freezer.state", frozen ? "FROZEN" : "THAWED"), ("cgroup.freeze", frozen ? "1" : "0")] {
-            let file: Int32 = open("\(path)/\(name)", O_WRONLY | O_CLOEXEC)
-            guard file >= 0 else { continue }
-            _ = write(file, text, text.utf8.count)
-            close(file)
-        }
+        writeText(frozen ? "FROZEN" : "THAWED", to: "\(path)/freezer.state")
+        writeText(frozen ? "1" : "0", to: "\(path)/cgroup.freeze")
     }
 
     package var processes: [Int32] { Self.processes(below: path, depth: 0) }
@@ -51,7 +48,7 @@ package struct Freezer: Hashable, Sendable {
     }
 
     private static func processes(below path: String, depth: Int) -> [Int32] {
-        guard depth < 8, let text = read("\(path)/cgroup.procs") else { return [] }
+        guard depth < 8, let text = readText("\(path)/cgroup.procs") else { return [] }
         let own: [Int32] = text.split(separator: "\n").compactMap { Int32($0) }.filter { $0 > 0 }
         return own + children(of: path).flatMap { processes(below: "\(path)/\($0)", depth: depth + 1) }
     }
@@ -59,13 +56,6 @@ package struct Freezer: Hashable, Sendable {
     /// A cgroup can disappear at any moment.
     private static func children(of path: String) -> [String] {
         (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-    }
-
-    private static func read(_ path: String) -> String? {
-        let file: Int32 = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        return String(decoding: availableBytes(of: file), as: UTF8.self)
     }
 }
 
