@@ -161,7 +161,7 @@ package struct CertificateKeeper: Controller {
         case .examine(let given): try await examine(given, known, now: now)
         case .forget(var row):
             row.open = nil
-            try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
+            try await write(row)
         case .withdraw(let row, let settings): try await withdraw(row, settings)
         case .ask(let domain, let settings): try await ask(domain, settings, known, now: now)
         case .checkRenewal(let domain, let settings): try await checkRenewal(domain, settings)
@@ -182,7 +182,7 @@ package struct CertificateKeeper: Controller {
             row.fault = Self.why(error)
             row.faults = (known.first { $0.name == row.name && $0.open == row.open }?.faults ?? 0) + 1
         }
-        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
+        try await write(row)
     }
 
     package static func why(_ error: any Error) -> String {
@@ -209,7 +209,7 @@ package struct CertificateKeeper: Controller {
             // It harms nobody, and a certificate must not wait for it.
             if row.faults >= Self.withdrawalsMax { row.open = nil }
         }
-        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
+        try await write(row)
     }
 
     private func ask(
@@ -244,8 +244,7 @@ package struct CertificateKeeper: Controller {
             let isOfAccount = (error as? ACMEClient.Fault)?.isOfAccount ?? false
             try await settle(account, fault: isOfAccount ? error : nil)
             guard !isOfAccount, let current = try await row(of: domain) else { return }
-            let refused = Self.refused(current, error, now: Clock.now())
-            try await core.propose(.putWebCertificate(refused), as: .required(), deadline: .seconds(10))
+            try await write(Self.refused(current, error, now: Clock.now()))
             return
         }
         try await keep(new, of: domain, now: now)
@@ -289,7 +288,7 @@ package struct CertificateKeeper: Controller {
     private func update(_ old: WebCertificateRow, _ change: (inout WebCertificateRow) -> Void) async throws {
         var row = try await row(of: old.name) ?? old
         change(&row)
-        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
+        try await write(row)
     }
 
     /// Authorities give few: what one gave is not asked for again because it cannot be written down at once.
@@ -323,7 +322,7 @@ package struct CertificateKeeper: Controller {
         } else {
             (row.fault, row.faults, row.retryAt) = (nil, 0, nil)
         }
-        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
+        try await write(row)
     }
 
     /// Whatever went wrong, there is a pause before the next try.
@@ -400,6 +399,10 @@ package struct CertificateKeeper: Controller {
     private func put(_ row: WebCertificateRow, _ text: String) async throws {
         var row = row
         row.sealed = try await seal.seal(Secret(text))
+        try await write(row)
+    }
+
+    private func write(_ row: WebCertificateRow) async throws {
         try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
     }
 }

@@ -184,13 +184,6 @@ package struct DatabaseControl: Sendable {
         }
     }
 
-    /// Does nothing unless the database is lost.
-    package func startEmpty(_ key: ObjectKey) async throws {
-        try await change(key) { state, view in
-            if state.lost != nil { try state.startEmpty(id: newID(), view) }
-        }
-    }
-
     private func change<Result>(_ key: ObjectKey, _ body: (inout DatabaseState, DatabaseView) throws -> Result)
         async throws -> Result
     {

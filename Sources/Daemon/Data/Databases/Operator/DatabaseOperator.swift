@@ -86,7 +86,7 @@ package struct DatabaseOperator: Controller {
 
     package func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
         let resources = touched.records.compactMap(ResourceRecords.resource)
-        return try touched.keys(StoredState.records).compactMap { try StoredState.find($0, state)?.databaseKey }
+        return try DatabaseSummary.keys(touchedBy: touched, in: state)
             + resources.filter { $0.definition == DatabaseResources.kind }.map(Self.key)
     }
 

@@ -29,7 +29,7 @@ struct ToolsUpdate: Controller {
 
     func allKeys(in state: StateView) throws -> [ObjectKey] { try StoredState.readable(state).map(\.databaseKey) }
     func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
-        try touched.keys(StoredState.records).compactMap { try StoredState.find($0, state)?.databaseKey }
+        try DatabaseSummary.keys(touchedBy: touched, in: state)
     }
     func subject(of key: ObjectKey) -> ControllerSubject { ControllerSubject(kind: "database", key) }
     func makeMemory() -> Memory { nil }
