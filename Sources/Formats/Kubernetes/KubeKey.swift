@@ -30,8 +30,18 @@ struct KubeKey: Sendable {
         Self(shape: shape, verdict: verdict, message: message, restricts: restricts)
     }
 
-    /// It is done, unless the mapping says otherwise.
-    static func done(_ shape: Shape) -> Self { Self(shape: shape) }
+    // These keys are honoured, unless the mapping says otherwise.
+    static let any: Self = Self(shape: .any)
+    static let text: Self = Self(shape: .text)
+    static let number: Self = Self(shape: .number)
+    static let flag: Self = Self(shape: .flag)
+    static let texts: Self = Self(shape: .texts)
+    static let pairs: Self = Self(shape: .pairs)
+    static let quantity: Self = Self(shape: .quantity)
+    static let port: Self = Self(shape: .port)
+    static func map(_ section: KubeSection) -> Self { Self(shape: .map(section)) }
+    static func list(_ section: KubeSection) -> Self { Self(shape: .list(section)) }
+
     static func changed(_ message: String, _ shape: Shape = .any) -> Self {
         Self(shape: shape, verdict: .changed, message: message)
     }

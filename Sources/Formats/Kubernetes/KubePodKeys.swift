@@ -9,29 +9,29 @@ extension KubeSection {
     private static let equals = "all containers have the same priority"
 
     static let podKeys: [String: KubeKey] = [
-        "containers": .done(.list(.container)), "initContainers": .done(.list(.container)),
+        "containers": .list(.container), "initContainers": .list(.container),
         "ephemeralContainers": .refused("not supported; to open a shell in a container, run hivemind shell APP"),
-        "volumes": .done(.list(.volume)), "restartPolicy": .done(.text),
-        "terminationGracePeriodSeconds": .done(.number), "activeDeadlineSeconds": .done(.number),
+        "volumes": .list(.volume), "restartPolicy": .text,
+        "terminationGracePeriodSeconds": .number, "activeDeadlineSeconds": .number,
         "dnsPolicy": .ignored("containers resolve both app names and external names", .text),
         "dnsConfig": .changed("app names are resolved first; `nameservers` applies only with dnsPolicy None"),
-        "nodeSelector": .done(.pairs), "nodeName": .done(.text), "affinity": .done(.any),
-        "tolerations": .done(.list(.toleration)), "topologySpreadConstraints": .done(.list(.spread)),
+        "nodeSelector": .pairs, "nodeName": .text, "affinity": .any,
+        "tolerations": .list(.toleration), "topologySpreadConstraints": .list(.spread),
         "serviceAccountName": .ignored(noKubernetes), "serviceAccount": .ignored(noKubernetes),
         "automountServiceAccountToken": .ignored(noKubernetes),
-        "hostNetwork": .done(.flag), "hostPID": .done(.flag),
-        "hostIPC": .done(.flag),
+        "hostNetwork": .flag, "hostPID": .flag,
+        "hostIPC": .flag,
         "shareProcessNamespace": .warned(
             "each container sees only its own processes, so a sidecar cannot signal another container; a changed "
                 + "ConfigMap or Secret replaces the pod", .flag),
         "hostUsers": .ignored("containers share the node's user namespace", .flag).refused { !$0.isTrue },
-        "securityContext": .done(.map(.podSecurity)),
+        "securityContext": .map(.podSecurity),
         "imagePullSecrets": .changed(
             "logins belong to the namespace, not to a pod; if an image cannot be pulled, log in once: hivemind registry login REGISTRY"
         ),
-        "hostname": .done(.text), "subdomain": .done(.text),
+        "hostname": .text, "subdomain": .text,
         "setHostnameAsFQDN": .changed("`hostname` prints the short name, `hostname -f` the full one", .flag),
-        "hostAliases": .done(.list(.hostAlias)),
+        "hostAliases": .list(.hostAlias),
         "schedulerName": .ignored("there is only one scheduler"), "priorityClassName": .ignored(equals),
         "priority": .ignored(equals), "preemptionPolicy": .ignored(equals),
         "readinessGates": .refused("only the probes of its containers decide when a pod is ready"),
@@ -45,14 +45,14 @@ extension KubeSection {
     ]
 
     static let containerKeys: [String: KubeKey] = [
-        "name": .done(.text), "image": .done(.text), "command": .done(.texts), "args": .done(.texts),
-        "workingDir": .done(.text), "ports": .done(.list(.port)), "env": .done(.list(.variable)),
-        "envFrom": .done(.list(.variables)), "resources": .done(.map(.resources)),
-        "volumeMounts": .done(.list(.mount)),
+        "name": .text, "image": .text, "command": .texts, "args": .texts,
+        "workingDir": .text, "ports": .list(.port), "env": .list(.variable),
+        "envFrom": .list(.variables), "resources": .map(.resources),
+        "volumeMounts": .list(.mount),
         "volumeDevices": .refused("block volumes are not supported; a volume is a directory"),
-        "livenessProbe": .done(.map(.probe)), "readinessProbe": .done(.map(.probe)),
-        "startupProbe": .done(.map(.probe)), "lifecycle": .done(.map(.lifecycle)),
-        "securityContext": .done(.map(.security)), "restartPolicy": .done(.text),
+        "livenessProbe": .map(.probe), "readinessProbe": .map(.probe),
+        "startupProbe": .map(.probe), "lifecycle": .map(.lifecycle),
+        "securityContext": .map(.security), "restartPolicy": .text,
         "restartPolicyRules": .refused("use restartPolicy instead"),
         "imagePullPolicy": .ignored(
             "every deploy checks the registry, and uses the local image if the registry is unreachable", .text),
@@ -66,24 +66,24 @@ extension KubeSection {
     ]
 
     static let mountKeys: [String: KubeKey] = [
-        "name": .done(.text), "mountPath": .done(.text), "subPath": .done(.text), "readOnly": .done(.flag),
-        "subPathExpr": .done(.text),
+        "name": .text, "mountPath": .text, "subPath": .text, "readOnly": .flag,
+        "subPathExpr": .text,
         "recursiveReadOnly": .ignored("only readOnly applies").refused { $0.text == "Enabled" },
-        "mountPropagation": .done(.text),
+        "mountPropagation": .text,
     ]
 
     static let probeKeys: [String: KubeKey] = [
-        "httpGet": .done(.map(.httpGet)), "tcpSocket": .done(.map(.socket)), "grpc": .done(.map(.socket)),
-        "exec": .done(.map(.exec)), "initialDelaySeconds": .done(.number), "periodSeconds": .done(.number),
-        "timeoutSeconds": .done(.number), "failureThreshold": .done(.number),
-        "successThreshold": .done(.number),
+        "httpGet": .map(.httpGet), "tcpSocket": .map(.socket), "grpc": .map(.socket),
+        "exec": .map(.exec), "initialDelaySeconds": .number, "periodSeconds": .number,
+        "timeoutSeconds": .number, "failureThreshold": .number,
+        "successThreshold": .number,
         "terminationGracePeriodSeconds": .ignored("the pod's grace period applies"),
     ]
 
     static let securityKeys: [String: KubeKey] = [
-        "runAsUser": .done(.number), "runAsGroup": .done(.number), "runAsNonRoot": .done(.flag),
-        "readOnlyRootFilesystem": .done(.flag), "allowPrivilegeEscalation": .done(.flag), "privileged": .done(.flag),
-        "capabilities": .done(.map(.capabilities)), "seccompProfile": .done(.map(.profile)),
+        "runAsUser": .number, "runAsGroup": .number, "runAsNonRoot": .flag,
+        "readOnlyRootFilesystem": .flag, "allowPrivilegeEscalation": .flag, "privileged": .flag,
+        "capabilities": .map(.capabilities), "seccompProfile": .map(.profile),
         "appArmorProfile": .changed("the default profile applies").refused { $0["type"]?.text == "Localhost" },
         "seLinuxOptions": .changed("the node's own security settings apply"),
         "procMount": .changed("parts of /proc stay masked"), "windowsOptions": .refused("nodes run Linux"),
@@ -91,8 +91,8 @@ extension KubeSection {
 
     static let podSecurityKeys: [String: KubeKey] = securityKeys.merging(
         [
-            "fsGroup": .done(.number), "supplementalGroups": .done(.any), "sysctls": .done(.list(.setting)),
-            "fsGroupChangePolicy": .done(.text),
+            "fsGroup": .number, "supplementalGroups": .any, "sysctls": .list(.setting),
+            "fsGroupChangePolicy": .text,
             "supplementalGroupsPolicy": .ignored("the groups defined in the image always apply too")
                 .refused { $0.text == "Strict" },
             "seLinuxChangePolicy": .ignored("the node's own security settings apply"),
@@ -102,11 +102,11 @@ extension KubeSection {
 
     static let volumeKeys: [String: KubeKey] = {
         var keys: [String: KubeKey] = [
-            "name": .done(.text), "configMap": .done(.map(.configVolume)), "secret": .done(.map(.secretVolume)),
-            "emptyDir": .done(.map(.emptyDirectory)), "persistentVolumeClaim": .done(.map(.claimVolume)),
-            "hostPath": .done(.map(.hostPath)), "projected": .done(.map(.projected)),
-            "nfs": .done(.map(.nfs)),
-            "downwardAPI": .done(.map(.downwardVolume)),
+            "name": .text, "configMap": .map(.configVolume), "secret": .map(.secretVolume),
+            "emptyDir": .map(.emptyDirectory), "persistentVolumeClaim": .map(.claimVolume),
+            "hostPath": .map(.hostPath), "projected": .map(.projected),
+            "nfs": .map(.nfs),
+            "downwardAPI": .map(.downwardVolume),
             "ephemeral": .changed("becomes an emptyDir on the node's disk, without a size limit"),
             "image": .refused("copy the files with an init container, or add them to the image"),
             "gitRepo": .refused("clone the repository in an init container"),
@@ -120,7 +120,7 @@ extension KubeSection {
     }()
 
     static let spreadKeys: [String: KubeKey] = [
-        "topologyKey": .done(.text), "whenUnsatisfiable": .done(.text),
+        "topologyKey": .text, "whenUnsatisfiable": .text,
         "maxSkew": .ignored("replicas are spread as evenly as possible"),
         "minDomains": .ignored("replicas are spread as evenly as possible"),
         "labelSelector": .ignored("only the app's own replicas are counted"),
@@ -130,15 +130,15 @@ extension KubeSection {
     ]
 
     static let serviceKeys: [String: KubeKey] = [
-        "type": .done(.text), "selector": .done(.pairs), "ports": .done(.list(.servicePort)),
-        "clusterIP": .done(.text), "clusterIPs": .ignored("the cluster assigns IP addresses"),
-        "externalName": .done(.text), "externalIPs": .changed("only NodePort and LoadBalancer publish ports"),
+        "type": .text, "selector": .pairs, "ports": .list(.servicePort),
+        "clusterIP": .text, "clusterIPs": .ignored("the cluster assigns IP addresses"),
+        "externalName": .text, "externalIPs": .changed("only NodePort and LoadBalancer publish ports"),
         "loadBalancerIP": .changed("the Service's ports are published on every node"),
         "loadBalancerSourceRanges": .refused(
             "not supported, and the Service would be open to all addresses; remove the key, and restrict access "
                 + "before the import: hivemind network policy create NAME --to APP --from RANGE"),
         "loadBalancerClass": .ignored("the ports are open on every node").refused { KubeRoutes.isPrivate($0.text) },
-        "sessionAffinity": .done(.text),
+        "sessionAffinity": .text,
         "sessionAffinityConfig": .ignored("only sessionAffinity applies"),
         "externalTrafficPolicy": .changed(mesh),
         "internalTrafficPolicy": .changed(mesh),
@@ -146,7 +146,7 @@ extension KubeSection {
         "allocateLoadBalancerNodePorts": .ignored("a port is published under the same number on every node"),
         "ipFamilies": .ignored("containers have IPv4 addresses"),
         "ipFamilyPolicy": .ignored("containers have IPv4 addresses"),
-        "publishNotReadyAddresses": .done(.flag),
+        "publishNotReadyAddresses": .flag,
         "trafficDistribution": .ignored(mesh),
     ]
 }

@@ -18,7 +18,7 @@ enum KubeSection: Sendable {
     /// Of a whole object.
     static func keys(of kind: String) -> [String: KubeKey] {
         var keys: [String: KubeKey] = [
-            "apiVersion": .done(.text), "kind": .done(.text), "metadata": .done(.map(.metadata)),
+            "apiVersion": .text, "kind": .text, "metadata": .map(.metadata),
             "status": .ignored("describes the state in the previous cluster"),
         ]
         let section: KubeSection? =
@@ -37,17 +37,17 @@ enum KubeSection: Sendable {
             case "PersistentVolumeClaim": .claim
             default: nil
             }
-        if let section { keys["spec"] = .done(.map(section)) }
+        if let section { keys["spec"] = KubeKey.map(section) }
         switch kind {
-        case "Ingress": keys["metadata"] = .done(.map(.ingressMetadata))
+        case "Ingress": keys["metadata"] = KubeKey.map(.ingressMetadata)
         case "ConfigMap":
-            keys["data"] = .done(.pairs)
-            keys["binaryData"] = .done(.pairs)
+            keys["data"] = .pairs
+            keys["binaryData"] = .pairs
             keys["immutable"] = .ignored("the content can still be updated")
         case "Secret":
-            keys["data"] = .done(.pairs)
-            keys["stringData"] = .done(.pairs)
-            keys["type"] = .done(.text)
+            keys["data"] = .pairs
+            keys["stringData"] = .pairs
+            keys["type"] = .text
             keys["immutable"] = .ignored("the content can still be updated")
         default: break
         }
@@ -62,179 +62,179 @@ enum KubeSection: Sendable {
         case .daemonSet: Self.daemonSetKeys
         case .job: Self.jobKeys
         case .cronJob: Self.cronJobKeys
-        case .template: ["metadata": .done(.map(.metadata)), "spec": .done(.map(.pod))]
-        case .jobTemplate: ["metadata": .done(.map(.metadata)), "spec": .done(.map(.job))]
+        case .template: ["metadata": .map(.metadata), "spec": .map(.pod)]
+        case .jobTemplate: ["metadata": .map(.metadata), "spec": .map(.job)]
         case .claim: Self.claimKeys
         case .pod: Self.podKeys
         case .container: Self.containerKeys
         case .port:
             [
-                "name": .done(.text), "containerPort": .done(.number), "protocol": .done(.text),
-                "hostPort": .done(.number), "hostIP": .done(.text),
+                "name": .text, "containerPort": .number, "protocol": .text,
+                "hostPort": .number, "hostIP": .text,
             ]
-        case .variable: ["name": .done(.text), "value": .done(.text), "valueFrom": .done(.map(.variableSource))]
+        case .variable: ["name": .text, "value": .text, "valueFrom": .map(.variableSource)]
         case .variableSource:
             [
-                "configMapKeyRef": .done(.map(.keyReference)), "secretKeyRef": .done(.map(.keyReference)),
-                "fieldRef": .done(.map(.field)), "resourceFieldRef": .done(.map(.resourceField)),
+                "configMapKeyRef": .map(.keyReference), "secretKeyRef": .map(.keyReference),
+                "fieldRef": .map(.field), "resourceFieldRef": .map(.resourceField),
                 "fileKeyRef": .refused("read the file in the container instead"),
             ]
         case .variables:
             [
-                "prefix": .done(.text), "configMapRef": .done(.map(.reference)), "secretRef": .done(.map(.reference)),
+                "prefix": .text, "configMapRef": .map(.reference), "secretRef": .map(.reference),
             ]
-        case .keyReference: ["name": .done(.text), "key": .done(.text), "optional": .done(.flag)]
-        case .reference: ["name": .done(.text), "optional": .done(.flag)]
-        case .field: ["apiVersion": .done(.text), "fieldPath": .done(.text)]
+        case .keyReference: ["name": .text, "key": .text, "optional": .flag]
+        case .reference: ["name": .text, "optional": .flag]
+        case .field: ["apiVersion": .text, "fieldPath": .text]
         case .resourceField:
-            ["containerName": .done(.text), "resource": .done(.text), "divisor": .done(.quantity)]
+            ["containerName": .text, "resource": .text, "divisor": .quantity]
         case .resources:
             [
-                "limits": .done(.any), "requests": .done(.any),
+                "limits": .any, "requests": .any,
                 "claims": .refused("request devices under `limits` instead, such as nvidia.com/gpu"),
             ]
         case .mount: Self.mountKeys
         case .probe: Self.probeKeys
         case .httpGet:
             [
-                "path": .done(.text), "port": .done(.port), "host": .done(.text), "scheme": .done(.text),
-                "httpHeaders": .done(.list(.setting)),
+                "path": .text, "port": .port, "host": .text, "scheme": .text,
+                "httpHeaders": .list(.setting),
             ]
         case .socket:
-            ["port": .done(.port), "host": .done(.text), "service": .done(.text)]
-        case .exec: ["command": .done(.texts)]
+            ["port": .port, "host": .text, "service": .text]
+        case .exec: ["command": .texts]
         case .lifecycle:
             [
-                "preStop": .done(.any), "stopSignal": .done(.text),
-                "postStart": .done(.any),
+                "preStop": .any, "stopSignal": .text,
+                "postStart": .any,
             ]
         case .security: Self.securityKeys
         case .podSecurity: Self.podSecurityKeys
-        case .capabilities: ["add": .done(.texts), "drop": .done(.texts)]
-        case .profile: ["type": .done(.text), "localhostProfile": .refused("use the type RuntimeDefault")]
-        case .setting: ["name": .done(.text), "value": .done(.text)]
+        case .capabilities: ["add": .texts, "drop": .texts]
+        case .profile: ["type": .text, "localhostProfile": .refused("use the type RuntimeDefault")]
+        case .setting: ["name": .text, "value": .text]
         case .volume: Self.volumeKeys
         case .configVolume:
             [
-                "name": .done(.text), "items": .done(.list(.item)), "defaultMode": .done(.number),
-                "optional": .done(.flag),
+                "name": .text, "items": .list(.item), "defaultMode": .number,
+                "optional": .flag,
             ]
         case .secretVolume:
             [
-                "secretName": .done(.text), "items": .done(.list(.item)), "defaultMode": .done(.number),
-                "optional": .done(.flag),
+                "secretName": .text, "items": .list(.item), "defaultMode": .number,
+                "optional": .flag,
             ]
-        case .item: ["key": .done(.text), "path": .done(.text), "mode": .done(.number)]
-        case .downwardVolume: ["items": .done(.list(.downwardItem)), "defaultMode": .done(.number)]
+        case .item: ["key": .text, "path": .text, "mode": .number]
+        case .downwardVolume: ["items": .list(.downwardItem), "defaultMode": .number]
         case .downwardItem:
             [
-                "path": .done(.text), "mode": .done(.number), "fieldRef": .done(.map(.field)),
-                "resourceFieldRef": .done(.map(.resourceField)),
+                "path": .text, "mode": .number, "fieldRef": .map(.field),
+                "resourceFieldRef": .map(.resourceField),
             ]
-        case .emptyDirectory: ["medium": .done(.text), "sizeLimit": .done(.quantity)]
-        case .claimVolume: ["claimName": .done(.text), "readOnly": .done(.flag)]
-        case .nfs: ["server": .done(.text), "path": .done(.text), "readOnly": .done(.flag)]
-        case .hostPath: ["path": .done(.text), "type": .done(.text)]
-        case .projected: ["sources": .done(.list(.projectedSource)), "defaultMode": .done(.number)]
+        case .emptyDirectory: ["medium": .text, "sizeLimit": .quantity]
+        case .claimVolume: ["claimName": .text, "readOnly": .flag]
+        case .nfs: ["server": .text, "path": .text, "readOnly": .flag]
+        case .hostPath: ["path": .text, "type": .text]
+        case .projected: ["sources": .list(.projectedSource), "defaultMode": .number]
         case .projectedSource:
             [
-                "configMap": .done(.map(.configVolume)), "secret": .done(.map(.configVolume)),
-                "downwardAPI": .done(.map(.downwardVolume)),
+                "configMap": .map(.configVolume), "secret": .map(.configVolume),
+                "downwardAPI": .map(.downwardVolume),
                 "serviceAccountToken": .warned("the token file is missing, because there is no Kubernetes API"),
                 "clusterTrustBundle": .refused("put the certificates into a ConfigMap"),
                 "podCertificate": .refused("put the certificate into a Secret"),
             ]
         case .toleration:
             [
-                "key": .done(.text), "operator": .done(.text), "value": .done(.text),
+                "key": .text, "operator": .text, "value": .text,
                 "effect": .ignored("a taint only prevents new tasks from being scheduled", .text),
                 "tolerationSeconds": .ignored("a taint never evicts running tasks"),
             ]
-        case .ordinals: ["start": .done(.number)]
+        case .ordinals: ["start": .number]
         case .spread: Self.spreadKeys
-        case .hostAlias: ["ip": .done(.text), "hostnames": .done(.texts)]
+        case .hostAlias: ["ip": .text, "hostnames": .texts]
         case .service: Self.serviceKeys
         case .servicePort:
             [
-                "name": .done(.text), "port": .done(.number), "targetPort": .done(.port), "nodePort": .done(.number),
-                "protocol": .done(.text),
+                "name": .text, "port": .number, "targetPort": .port, "nodePort": .number,
+                "protocol": .text,
                 "appProtocol": .ignored("traffic is forwarded without inspecting its protocol"),
             ]
         case .ingress:
             [
-                "rules": .done(.list(.rule)), "defaultBackend": .done(.map(.backend)), "tls": .done(.list(.tls)),
+                "rules": .list(.rule), "defaultBackend": .map(.backend), "tls": .list(.tls),
                 "ingressClassName": .ignored("the only ingress controller is the built-in one, which is public")
                     .refused { KubeRoutes.isPrivate($0.text) },
             ]
-        case .ingressMetadata: Self.metadataKeys.merging(["annotations": .done(.pairs)]) { $1 }
-        case .tls: ["hosts": .done(.texts), "secretName": .done(.text)]
-        case .rule: ["host": .done(.text), "http": .done(.map(.paths))]
-        case .paths: ["paths": .done(.list(.path))]
-        case .path: ["path": .done(.text), "pathType": .done(.text), "backend": .done(.map(.backend))]
+        case .ingressMetadata: Self.metadataKeys.merging(["annotations": .pairs]) { $1 }
+        case .tls: ["hosts": .texts, "secretName": .text]
+        case .rule: ["host": .text, "http": .map(.paths)]
+        case .paths: ["paths": .list(.path)]
+        case .path: ["path": .text, "pathType": .text, "backend": .map(.backend)]
         case .backend:
             [
-                "service": .done(.map(.ingressService)), "resource": .refused("the backend must be a Service"),
-                "serviceName": .done(.text), "servicePort": .done(.port),
+                "service": .map(.ingressService), "resource": .refused("the backend must be a Service"),
+                "serviceName": .text, "servicePort": .port,
             ]
-        case .ingressService: ["name": .done(.text), "port": .done(.map(.backendPort))]
-        case .backendPort: ["name": .done(.text), "number": .done(.number)]
+        case .ingressService: ["name": .text, "port": .map(.backendPort)]
+        case .backendPort: ["name": .text, "number": .number]
         case .autoscaler:
             [
-                "scaleTargetRef": .done(.map(.scaleTarget)), "minReplicas": .done(.number),
-                "maxReplicas": .done(.number), "metrics": .done(.list(.metric)),
-                "targetCPUUtilizationPercentage": .done(.number),
+                "scaleTargetRef": .map(.scaleTarget), "minReplicas": .number,
+                "maxReplicas": .number, "metrics": .list(.metric),
+                "targetCPUUtilizationPercentage": .number,
                 "behavior": .changed(
                     "autoscaling adds replicas within 30 seconds, and removes them after five minutes of lower load"),
             ]
         case .autosizer:
             [
-                "targetRef": .done(.map(.scaleTarget)), "updatePolicy": .done(.map(.sizeUpdates)),
-                "resourcePolicy": .done(.map(.sizePolicies)),
+                "targetRef": .map(.scaleTarget), "updatePolicy": .map(.sizeUpdates),
+                "resourcePolicy": .map(.sizePolicies),
                 "recommenders": .ignored("there is only one recommender, the built-in one"),
             ]
         case .sizeUpdates:
             [
-                "updateMode": .done(.text), "minReplicas": .ignored("containers are resized in place", .number),
+                "updateMode": .text, "minReplicas": .ignored("containers are resized in place", .number),
                 "evictionRequirements": .ignored("containers are resized in place"),
             ]
-        case .sizePolicies: ["containerPolicies": .done(.list(.sizePolicy))]
+        case .sizePolicies: ["containerPolicies": .list(.sizePolicy)]
         case .sizePolicy:
             [
-                "containerName": .done(.text), "mode": .done(.text), "minAllowed": .done(.map(.sizeBounds)),
-                "maxAllowed": .done(.map(.sizeBounds)), "controlledResources": .done(.texts),
-                "controlledValues": .done(.text),
+                "containerName": .text, "mode": .text, "minAllowed": .map(.sizeBounds),
+                "maxAllowed": .map(.sizeBounds), "controlledResources": .texts,
+                "controlledValues": .text,
             ]
-        case .sizeBounds: ["cpu": .done(.quantity), "memory": .done(.quantity)]
-        case .scaleTarget: ["apiVersion": .done(.text), "kind": .done(.text), "name": .done(.text)]
+        case .sizeBounds: ["cpu": .quantity, "memory": .quantity]
+        case .scaleTarget: ["apiVersion": .text, "kind": .text, "name": .text]
         case .metric:
             [
-                "type": .done(.text), "resource": .done(.map(.resourceMetric)), "containerResource": .done(.any),
-                "pods": .done(.any), "object": .done(.any), "external": .done(.any),
+                "type": .text, "resource": .map(.resourceMetric), "containerResource": .any,
+                "pods": .any, "object": .any, "external": .any,
             ]
-        case .resourceMetric: ["name": .done(.text), "target": .done(.map(.metricTarget))]
+        case .resourceMetric: ["name": .text, "target": .map(.metricTarget)]
         case .metricTarget:
             [
-                "type": .done(.text), "averageUtilization": .done(.number), "averageValue": .done(.quantity),
-                "value": .done(.quantity),
+                "type": .text, "averageUtilization": .number, "averageValue": .quantity,
+                "value": .quantity,
             ]
         case .policy:
             [
-                "podSelector": .done(.map(.selector)), "policyTypes": .done(.texts),
-                "ingress": .done(.list(.policyRule)), "egress": .done(.list(.policyRule)),
+                "podSelector": .map(.selector), "policyTypes": .texts,
+                "ingress": .list(.policyRule), "egress": .list(.policyRule),
             ]
         case .policyRule:
             [
-                "from": .done(.list(.peer)), "to": .done(.list(.peer)), "ports": .done(.list(.policyPort)),
+                "from": .list(.peer), "to": .list(.peer), "ports": .list(.policyPort),
             ]
         case .peer:
             [
-                "podSelector": .done(.map(.selector)), "namespaceSelector": .done(.map(.selector)),
-                "ipBlock": .done(.map(.addresses)),
+                "podSelector": .map(.selector), "namespaceSelector": .map(.selector),
+                "ipBlock": .map(.addresses),
             ]
-        case .addresses: ["cidr": .done(.text), "except": .done(.texts)]
-        case .policyPort: ["protocol": .done(.text), "port": .done(.port), "endPort": .done(.number)]
-        case .selector: ["matchLabels": .done(.pairs), "matchExpressions": .done(.list(.labelRule))]
-        case .labelRule: ["key": .done(.text), "operator": .done(.text), "values": .done(.texts)]
+        case .addresses: ["cidr": .text, "except": .texts]
+        case .policyPort: ["protocol": .text, "port": .port, "endPort": .number]
+        case .selector: ["matchLabels": .pairs, "matchExpressions": .list(.labelRule)]
+        case .labelRule: ["key": .text, "operator": .text, "values": .texts]
         }
     }
 
@@ -243,7 +243,7 @@ enum KubeSection: Sendable {
     private static let formerCluster = "applies only to the Kubernetes cluster that the object came from"
 
     private static let metadataKeys: [String: KubeKey] = [
-        "name": .done(.text), "namespace": .done(.text), "labels": .done(.pairs), "generateName": .done(.text),
+        "name": .text, "namespace": .text, "labels": .pairs, "generateName": .text,
         "annotations": .ignored("only the annotations of hooks and Ingresses have an effect", .pairs),
         "uid": .ignored(formerCluster), "resourceVersion": .ignored(formerCluster),
         "generation": .ignored(formerCluster), "creationTimestamp": .ignored(formerCluster),
@@ -255,31 +255,31 @@ enum KubeSection: Sendable {
     private static let history = "the last ten releases are kept"
 
     private static let deploymentKeys: [String: KubeKey] = [
-        "replicas": .done(.number), "selector": .done(.any), "template": .done(.map(.template)),
-        "strategy": .done(.any), "minReadySeconds": .done(.number), "revisionHistoryLimit": .ignored(history),
-        "progressDeadlineSeconds": .done(.number),
+        "replicas": .number, "selector": .any, "template": .map(.template),
+        "strategy": .any, "minReadySeconds": .number, "revisionHistoryLimit": .ignored(history),
+        "progressDeadlineSeconds": .number,
         "paused": .refused("the app would be deployed immediately; remove the key when it may roll out", .flag),
     ]
 
     private static let statefulSetKeys: [String: KubeKey] = [
-        "replicas": .done(.number), "selector": .done(.any), "template": .done(.map(.template)),
-        "volumeClaimTemplates": .done(.any), "updateStrategy": .done(.any),
-        "serviceName": .done(.text),
-        "podManagementPolicy": .done(.text), "minReadySeconds": .done(.number),
-        "revisionHistoryLimit": .ignored(history), "ordinals": .done(.map(.ordinals)),
+        "replicas": .number, "selector": .any, "template": .map(.template),
+        "volumeClaimTemplates": .any, "updateStrategy": .any,
+        "serviceName": .text,
+        "podManagementPolicy": .text, "minReadySeconds": .number,
+        "revisionHistoryLimit": .ignored(history), "ordinals": .map(.ordinals),
         "persistentVolumeClaimRetentionPolicy": .changed(
             "volumes are always kept; delete them with hivemind volume delete"),
     ]
 
     private static let daemonSetKeys: [String: KubeKey] = [
-        "selector": .done(.any), "template": .done(.map(.template)), "updateStrategy": .done(.any),
-        "minReadySeconds": .done(.number), "revisionHistoryLimit": .ignored(history),
+        "selector": .any, "template": .map(.template), "updateStrategy": .any,
+        "minReadySeconds": .number, "revisionHistoryLimit": .ignored(history),
     ]
 
     private static let jobKeys: [String: KubeKey] = [
-        "template": .done(.map(.template)), "completions": .done(.number), "parallelism": .done(.number),
-        "backoffLimit": .done(.number), "activeDeadlineSeconds": .done(.number), "completionMode": .done(.text),
-        "suspend": .done(.flag), "selector": .ignored("a job needs no selector"),
+        "template": .map(.template), "completions": .number, "parallelism": .number,
+        "backoffLimit": .number, "activeDeadlineSeconds": .number, "completionMode": .text,
+        "suspend": .flag, "selector": .ignored("a job needs no selector"),
         "manualSelector": .ignored("a job needs no selector"),
         "ttlSecondsAfterFinished": .ignored("the job is kept with its output; delete it with hivemind job rm"),
         "podFailurePolicy": .changed("every failure counts toward the retry limit"),
@@ -291,15 +291,15 @@ enum KubeSection: Sendable {
     ]
 
     private static let cronJobKeys: [String: KubeKey] = [
-        "schedule": .done(.text), "timeZone": .done(.text), "concurrencyPolicy": .done(.text),
-        "suspend": .done(.flag), "startingDeadlineSeconds": .done(.number), "jobTemplate": .done(.map(.jobTemplate)),
+        "schedule": .text, "timeZone": .text, "concurrencyPolicy": .text,
+        "suspend": .flag, "startingDeadlineSeconds": .number, "jobTemplate": .map(.jobTemplate),
         "successfulJobsHistoryLimit": .ignored("the most recent jobs are kept"),
         "failedJobsHistoryLimit": .ignored("the most recent jobs are kept"),
     ]
 
     private static let local: String = "volumes are directories on the nodes"
     private static let claimKeys: [String: KubeKey] = [
-        "accessModes": .done(.texts), "volumeMode": .done(.text),
+        "accessModes": .texts, "volumeMode": .text,
         "resources": .ignored("a volume's size is not limited; it can fill the node's disk"),
         "storageClassName": .ignored(local),
         "volumeName": .ignored(local),
