@@ -45,14 +45,6 @@ package struct KubeExport: Sendable {
 
     private mutating func lose(_ spec: ServiceSpec, _ what: String) { losses.append("\(spec.name): \(what)") }
 
-    private static func map(_ pairs: [String: JSONValue?]) -> JSONValue { .object(pairs.compactMapValues(\.self)) }
-
-    private static func filled(_ list: [JSONValue]) -> JSONValue? { list.isEmpty ? nil : .array(list) }
-    private static func filled(_ pairs: [String: JSONValue?]) -> JSONValue? {
-        let kept = pairs.compactMapValues(\.self)
-        return kept.isEmpty ? nil : .object(kept)
-    }
-
     private func labels(_ spec: ServiceSpec) -> [String: JSONValue] {
         ["app.kubernetes.io/name": .text(spec.name), "app.kubernetes.io/part-of": .text(app)]
     }
@@ -91,14 +83,11 @@ package struct KubeExport: Sendable {
     private mutating func workload(_ spec: ServiceSpec) -> JSONValue {
         var pod = KubePodExport(spec)
         let own = spec.labels.filter { $0.key != OriginLabel.kubernetes }
-        let template: JSONValue = [
-            "metadata": Self.map([
-                "labels": .object(
-                    own.filter { Self.isLabel($0.value) }.mapValues { .text($0) }.merging(labels(spec)) { $1 }),
-                "annotations": Self.filled(own.filter { !Self.isLabel($0.value) }.mapValues { JSONValue.text($0) }),
-            ]),
-            "spec": pod.spec(),
-        ]
+        let plain: [String: JSONValue] = own.filter { Self.isLabel($0.value) }.mapValues { .text($0) }
+        let annotations: [String: JSONValue] = own.filter { !Self.isLabel($0.value) }.mapValues { .text($0) }
+        var metadata: [String: JSONValue] = ["labels": .object(plain.merging(labels(spec)) { $1 })]
+        if !annotations.isEmpty { metadata["annotations"] = .object(annotations) }
+        let template: JSONValue = ["metadata": .object(metadata), "spec": pod.spec()]
         for loss in pod.losses { lose(spec, loss) }
         for name in spec.containers.flatMap({ $0.options?.expand ?? [] }) {
             lose(spec, "$(\(name)) is exported escaped; to expand it, remove the extra $ before it")
@@ -148,9 +137,13 @@ package struct KubeExport: Sendable {
         let ports = numbers.sorted().map { number -> JSONValue in
             ["name": .text("tcp-\(number)"), "port": .integer(Int64(number))]
         }
-        return [
-            "apiVersion": "v1", "kind": "Service", "metadata": ["name": .text(KubeRouteExport.name(of: spec.name))],
-            "spec": ["selector": .object(labels(spec)), "ports": .array(ports)],
+        return service(KubeRouteExport.name(of: spec.name), of: spec, ["ports": .array(ports)])
+    }
+
+    private func service(_ name: String, of spec: ServiceSpec, _ more: [String: JSONValue]) -> JSONValue {
+        [
+            "apiVersion": "v1", "kind": "Service", "metadata": ["name": .text(name)],
+            "spec": .object(more.merging(["selector": .object(labels(spec))]) { $1 }),
         ]
     }
 
@@ -163,12 +156,6 @@ package struct KubeExport: Sendable {
             lose(spec, "the post_start and pre_stop hooks are not exported")
         }
         guard spec.isInCluster, spec.restart == .always else { return [] }
-        func service(_ name: String, _ more: [String: JSONValue]) -> JSONValue {
-            [
-                "apiVersion": "v1", "kind": "Service", "metadata": ["name": .text(name)],
-                "spec": .object(more.merging(["selector": .object(labels(spec))]) { $1 }),
-            ]
-        }
         if spec.endpointMode == .vip, spec.replicas > 1 || spec.isGlobal {
             lose(spec, "the service name resolves to the addresses of the replicas, not to a virtual IP")
         }
@@ -193,11 +180,11 @@ package struct KubeExport: Sendable {
         }
         var services = names.map { name -> JSONValue in
             if spec.discovery?.unready?.contains(name) == true {
-                return service(name, ["clusterIP": "None", "publishNotReadyAddresses": true])
+                return service(name, of: spec, ["clusterIP": "None", "publishNotReadyAddresses": true])
             }
             let isForwarding =
                 spec.discovery?.forwarded.isEmpty == false && spec.discovery?.headless?.contains(name) != true
-            return service(name, isForwarding ? ["ports": .array(listed)] : ["clusterIP": "None"])
+            return service(name, of: spec, isForwarding ? ["ports": .array(listed)] : ["clusterIP": "None"])
         }
         var ports: [JSONValue] = []
         for port in spec.ports where port.mode == .ingress {
@@ -216,7 +203,7 @@ package struct KubeExport: Sendable {
             ])
         }
         if !ports.isEmpty {
-            services.append(service("\(spec.name)-public", ["type": "LoadBalancer", "ports": .array(ports)]))
+            services.append(service("\(spec.name)-public", of: spec, ["type": "LoadBalancer", "ports": .array(ports)]))
         }
         return services
     }
