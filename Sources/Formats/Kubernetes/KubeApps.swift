@@ -40,7 +40,7 @@ enum KubeApps {
         let spec = object.node["spec"]
         let template = object.kind == "Pod" ? object.node : spec?["template"]
         guard let template, let pod = template["spec"] else {
-            draft.say(.refused, object.node, "no containers are defined")
+            draft.refuse(object.node, "no containers are defined")
             return nil
         }
         let name = ObjectName.make(object.name, besides: taken)
@@ -48,7 +48,7 @@ enum KubeApps {
             draft.say(.changed, object.node["metadata"] ?? object.node, "renamed to `\(name)`")
         }
         if let limit = pod["activeDeadlineSeconds"] {
-            draft.say(.refused, limit, "an app cannot have a deadline; use a Job instead")
+            draft.refuse(limit, "an app cannot have a deadline; use a Job instead")
         }
         var labels = object.node["metadata"]?["labels"]?.pairs ?? [:]
         let own = template["metadata"]?["labels"]?.pairs ?? [:]
@@ -60,7 +60,7 @@ enum KubeApps {
             mode: isGlobal ? .global : nil, template: template, labels: labels,
             templates: templates(spec, app: name, &draft), spec: pod)
         guard var service = shared.service(&draft) else { return nil }
-        service.restart = restart(object, pod, &draft)
+        service.restart = restart(pod)
         if isGlobal, let claim = service.volumes(of: [Int]()).first {
             draft.say(
                 .changed, pod["volumes"] ?? pod,
@@ -71,7 +71,7 @@ enum KubeApps {
             node: object.node, templates: shared.templates.values.sorted())
     }
 
-    private static func restart(_ object: KubeObject, _ pod: KubeNode, _ draft: inout KubeDraft) -> RestartPolicy {
+    private static func restart(_ pod: KubeNode) -> RestartPolicy {
         switch pod["restartPolicy"]?.text {
         case nil, "Always": .always
         case "OnFailure": .onFailure
@@ -84,7 +84,7 @@ enum KubeApps {
         var names: [String: String] = [:]
         for claim in spec?["volumeClaimTemplates"]?.items ?? [] {
             guard let name = claim["metadata"]?["name"]?.text else {
-                draft.say(.refused, claim, "`metadata.name` is required")
+                draft.refuse(claim, "`metadata.name` is required")
                 continue
             }
             let volume = "\(ObjectName.make("\(name)-\(app)", most: 35))-\(ReplicaVolumes.placeholder)"
@@ -100,7 +100,7 @@ enum KubeApps {
 enum KubeClaims {
     static func check(_ spec: KubeNode?, _ draft: inout KubeDraft) {
         if let mode = spec?["volumeMode"], mode.text == "Block" {
-            draft.say(.refused, mode, "block volumes are not supported; a volume is a directory")
+            draft.refuse(mode, "block volumes are not supported; a volume is a directory")
         }
         if let modes = spec?["accessModes"], modes.texts.contains(where: { $0.hasSuffix("Many") }) {
             draft.say(.changed, modes, "a volume is stored on one node, and all tasks that use it run on that node")

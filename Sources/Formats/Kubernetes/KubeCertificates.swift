@@ -26,8 +26,8 @@ struct KubeCertificates: Sendable {
             if let place = entry["secretName"], let name = place.text, !name.isEmpty {
                 if let source = draft.data.find(.secret, name, in: object.namespace) {
                     guard let file = Self.joined(source) else {
-                        draft.say(
-                            .refused, place,
+                        draft.refuse(
+                            place,
                             "Secret `\(name)` does not contain a PEM certificate in tls.crt and its key in "
                                 + "tls.key")
                         return nil

@@ -29,11 +29,14 @@ enum KubeContainer {
         for mount in container["volumeMounts"]?.items ?? [] { KubeFiles.mount(mount, in: &spec, pod, &draft) }
         KubePlacement.place(&spec, pod, &draft)
         var options = spec.options ?? ContainerOptions()
-        amounts(container, &spec, &options, &draft)
+        amounts(container, &spec, &draft)
         KubeSecurity.secure(&spec, &options, container["securityContext"], pod.spec["securityContext"], &draft)
-        surroundings(&spec, &options, pod, &draft)
+        surroundings(&spec, &options, pod)
+        if let lifecycle = container["lifecycle"] {
+            spec.stopSignal = lifecycle["stopSignal"]?.text
+            hooks(lifecycle, &options, &draft)
+        }
         spec.options = options.isEmpty ? nil : options
-        if let lifecycle = container["lifecycle"] { hooks(lifecycle, &spec, &draft) }
         ports(container, &spec, &draft)
         reading.variables.markReferences(in: &spec)
         return spec
@@ -44,13 +47,11 @@ enum KubeContainer {
         return list.texts.map { variables.expand($0).template }
     }
 
-    private static func amounts(
-        _ container: KubeNode, _ spec: inout ServiceSpec, _ options: inout ContainerOptions, _ draft: inout KubeDraft
-    ) {
+    private static func amounts(_ container: KubeNode, _ spec: inout ServiceSpec, _ draft: inout KubeDraft) {
         let limits = container["resources"]?["limits"], requests = container["resources"]?["requests"]
         for amount in (limits?.entries ?? []) + (requests?.entries ?? []) {
             if KubeQuantity.value(amount.node.value) == nil {
-                draft.say(.refused, amount.node, "expected a quantity such as 500m or 64Mi")
+                draft.refuse(amount.node, "expected a quantity such as 500m or 64Mi")
             }
             switch amount.key {
             case "cpu", "memory": continue
@@ -63,7 +64,7 @@ enum KubeContainer {
                     known + [DeviceReservation(kind: amount.key, count: Int(clamping: count))]
             case "ephemeral-storage":
                 draft.say(.ignored, amount.node, "a container's disk usage is not limited; it can fill the node's disk")
-            default: draft.say(.refused, amount.node, "this resource type is not supported")
+            default: draft.refuse(amount.node, "this resource type is not supported")
             }
         }
         // Tiny limits are written where none is meant.
@@ -75,9 +76,7 @@ enum KubeContainer {
     }
 
     /// What the pod says of all containers.
-    private static func surroundings(
-        _ spec: inout ServiceSpec, _ options: inout ContainerOptions, _ pod: KubePod, _ draft: inout KubeDraft
-    ) {
+    private static func surroundings(_ spec: inout ServiceSpec, _ options: inout ContainerOptions, _ pod: KubePod) {
         spec.hostname = pod.spec["hostname"]?.text
         if pod.spec["hostNetwork"]?.isTrue == true { options.network = .host }
         if pod.spec["hostPID"]?.isTrue == true { options.hostProcesses = true }
@@ -97,14 +96,11 @@ enum KubeContainer {
         }
     }
 
-    private static func hooks(_ lifecycle: KubeNode, _ spec: inout ServiceSpec, _ draft: inout KubeDraft) {
-        spec.stopSignal = lifecycle["stopSignal"]?.text
-        var options = spec.options ?? ContainerOptions()
+    private static func hooks(_ lifecycle: KubeNode, _ options: inout ContainerOptions, _ draft: inout KubeDraft) {
         options.postStart = lifecycle["postStart"]?["exec"]?["command"]?.texts
         options.preStop = lifecycle["preStop"]?["exec"]?["command"]?.texts
-        spec.options = options.isEmpty ? nil : options
         if let hook = lifecycle["postStart"], options.postStart == nil {
-            draft.say(.refused, hook, "only exec hooks are supported; use a command instead")
+            draft.refuse(hook, "only exec hooks are supported; use a command instead")
         }
         guard let hook = lifecycle["preStop"], options.preStop == nil else { return }
         if hook["sleep"] != nil {
@@ -118,18 +114,18 @@ enum KubeContainer {
     private static func ports(_ container: KubeNode, _ spec: inout ServiceSpec, _ draft: inout KubeDraft) {
         for port in container["ports"]?.items ?? [] {
             guard let wanted = port["hostPort"], spec.isInCluster else { continue }
-            guard let host = wanted.integer.flatMap({ UInt16(exactly: $0) }),
-                let inside = port["containerPort"]?.integer.flatMap({ UInt16(exactly: $0) }),
+            guard let host = wanted.port,
+                let inside = port["containerPort"]?.port,
                 let kind = PortProtocol(rawValue: port["protocol"]?.text?.lowercased() ?? "tcp")
             else {
-                draft.say(.refused, port, "not a valid TCP or UDP port")
+                draft.refuse(port, "not a valid TCP or UDP port")
                 continue
             }
             var address: IPAddress?
             if let given = port["hostIP"], let text = given.text, !["", "0.0.0.0", "::"].contains(text) {
                 address = IPAddress(text)
                 if address == nil {
-                    draft.say(.refused, given, "not a valid IP address")
+                    draft.refuse(given, "not a valid IP address")
                     continue
                 }
             }

@@ -30,6 +30,12 @@ package struct KubeDraft: Sendable {
         findings.say(verdict, node, message)
     }
 
+    mutating func refuse(_ node: KubeNode, _ message: String) { findings.say(.refused, node, message) }
+
+    mutating func refuse(_ node: KubeNode, for problem: Problem) {
+        refuse(node, problem.detail + (problem.hint.map { " (\($0))" } ?? ""))
+    }
+
     /// A difference that can break an app.
     mutating func warn(_ node: KubeNode, _ message: String) { findings.say(.changed, node, message, impact: .breaking) }
 

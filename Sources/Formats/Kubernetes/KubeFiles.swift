@@ -8,7 +8,7 @@ enum KubeFiles {
     /// - Parameter spec: has its environment already.
     static func mount(_ mount: KubeNode, in spec: inout ServiceSpec, _ pod: KubePod, _ draft: inout KubeDraft) {
         guard let name = mount["name"]?.text, let target = mount["mountPath"]?.text else {
-            return draft.say(.refused, mount, "`\(mount["name"] == nil ? "name" : "mountPath")` is required")
+            return draft.refuse(mount, "`\(mount["name"] == nil ? "name" : "mountPath")` is required")
         }
         var entry = MountSpec(
             source: .tmpfs(sizeBytes: nil), target: target, readOnly: mount["readOnly"]?.isTrue == true)
@@ -21,17 +21,17 @@ enum KubeFiles {
         }
         if let volume = pod.templates[name] { return add(.volume(volume)) }
         guard let volume = pod.volume(name) else {
-            return draft.say(.refused, mount, "the pod has no volume `\(name)`")
+            return draft.refuse(mount, "the pod has no volume `\(name)`")
         }
         if let claim = volume["persistentVolumeClaim"] {
             add(.volume(ObjectName.make(claim["claimName"]?.text ?? name)), readOnly: claim["readOnly"])
         } else if let nfs = volume["nfs"] {
             var export = NFSExport(source: "\(nfs["server"]?.text ?? ""):/")
             export.path = nfs["path"]?.text ?? ""
-            if let fault = export.fault { return draft.say(.refused, nfs, fault) }
+            if let fault = export.fault { return draft.refuse(nfs, fault) }
             add(.nfs(export), readOnly: nfs["readOnly"])
         } else if let path = volume["hostPath"] {
-            guard let source = path["path"]?.text else { return draft.say(.refused, path, "`path` is required") }
+            guard let source = path["path"]?.text else { return draft.refuse(path, "`path` is required") }
             if source.hasSuffix("/docker.sock") || source.hasSuffix("/containerd.sock") {
                 return draft.say(
                     .changed, path,
@@ -44,8 +44,8 @@ enum KubeFiles {
         } else if volume["emptyDir"] != nil || volume["ephemeral"] != nil || volume.entries.count == 1 {
             add(.emptyDirectory(emptyDirectory(name, volume["emptyDir"], &draft)))
         } else if let expression = mount["subPathExpr"], entry.subPathExpression != nil {
-            draft.say(
-                .refused, expression,
+            draft.refuse(
+                expression,
                 "files are selected during the import, before this environment variable has a value")
         } else {
             give(files(of: volume, name, pod, &draft), at: mount, entry, to: &spec, pod, &draft)
@@ -57,7 +57,7 @@ enum KubeFiles {
         guard let node = mount["mountPropagation"], !["", "None"].contains(node.text ?? "") else { return nil }
         let modes: [String: MountPropagation] = ["HostToContainer": .rslave, "Bidirectional": .rshared]
         guard let mode: MountPropagation = modes[node.text ?? ""] else {
-            draft.say(.refused, node, "expected None, HostToContainer or Bidirectional")
+            draft.refuse(node, "expected None, HostToContainer or Bidirectional")
             return nil
         }
         if isHostPath { return mode }
@@ -73,7 +73,7 @@ enum KubeFiles {
         let given = [mount["subPath"], mount["subPathExpr"]].compactMap(\.self).filter { $0.text?.isEmpty == false }
         guard let node = given.last, var path = node.text else { return true }
         func refuse(_ message: String) -> Bool {
-            draft.say(.refused, node, message)
+            draft.refuse(node, message)
             return false
         }
         guard given.count == 1 else { return refuse("use either subPath or subPathExpr, not both") }
@@ -102,7 +102,7 @@ enum KubeFiles {
         var directory = EmptyDirectory(
             name: ObjectName.make(name, most: 63), isInMemory: node?["medium"]?.text == "Memory")
         if let medium = node?["medium"], !["", "Memory"].contains(medium.text) {
-            draft.say(.refused, medium, "unsupported medium; omit it for disk, or use `medium: Memory`")
+            draft.refuse(medium, "unsupported medium; omit it for disk, or use `medium: Memory`")
         }
         guard let limit = node?["sizeLimit"], let bytes = KubeQuantity.whole(limit), bytes > 0 else { return directory }
         if directory.isInMemory {
@@ -143,10 +143,10 @@ enum KubeFiles {
                 for var item in items {
                     item.mode = item.mode ?? source["defaultMode"] ?? volume["projected"]?["defaultMode"]
                     if let mode = item.mode, !(0...0o777).contains(mode.integer ?? 0) {
-                        draft.say(.refused, mode, "must be from 0 to 0777 (decimal 511); octal numbers start with 0")
+                        draft.refuse(mode, "must be from 0 to 0777 (decimal 511); octal numbers start with 0")
                     }
                     if let fault = SubPath.fault(item.path) {
-                        draft.say(.refused, source, "the path `\(item.path)` \(fault)")
+                        draft.refuse(source, "the path `\(item.path)` \(fault)")
                         continue
                     }
                     item.path = SubPath.names(item.path).joined(separator: "/")
@@ -162,7 +162,7 @@ enum KubeFiles {
         of source: KubeNode, _ kind: FileKind, _ pod: KubePod, _ draft: inout KubeDraft
     ) -> [Item] {
         guard let name = source["name"]?.text ?? source["secretName"]?.text else {
-            draft.say(.refused, source, "the name of the ConfigMap or Secret is required")
+            draft.refuse(source, "the name of the ConfigMap or Secret is required")
             return []
         }
         let object = draft.source(kind, name, in: pod.namespace)
@@ -175,7 +175,7 @@ enum KubeFiles {
         }
         return wanted.compactMap { item in
             guard let key = item["key"]?.text, let path = item["path"]?.text else {
-                draft.say(.refused, item, "`\(item["key"] == nil ? "key" : "path")` is required")
+                draft.refuse(item, "`\(item["key"] == nil ? "key" : "path")` is required")
                 return nil
             }
             if let entry = object?[key] {
@@ -196,15 +196,15 @@ enum KubeFiles {
     {
         (source["items"]?.items ?? []).compactMap { item in
             guard let path = item["path"]?.text else {
-                draft.say(.refused, item, "`path` is required")
+                draft.refuse(item, "`path` is required")
                 return nil
             }
             let field = item["fieldRef"]?["fieldPath"]?.text ?? ""
             let pairs = ["metadata.labels": pod.labels, "metadata.annotations": pod.annotations][field]
             let lines = pairs?.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value.debugDescription)" }
             guard let text = lines?.joined(separator: "\n") ?? pod.fact(field) else {
-                draft.say(
-                    .refused, item,
+                draft.refuse(
+                    item,
                     "downward API files support only the namespace, labels and annotations; use an environment "
                         + "variable instead")
                 return nil

@@ -11,7 +11,7 @@ enum KubeJobs {
     ) -> JobSpec? {
         guard let job, let template = object.kind == "Pod" ? object.node : job["template"], let spec = template["spec"]
         else {
-            draft.say(.refused, object.node, "no containers are defined")
+            draft.refuse(object.node, "no containers are defined")
             return nil
         }
         let parallel = max(1, job["parallelism"]?.integer ?? 1)
@@ -61,7 +61,7 @@ enum KubeJobs {
     static func schedule(_ object: KubeObject, running job: JobSpec, _ draft: inout KubeDraft) -> CronRequest? {
         let spec = object.node["spec"]
         guard let place = spec?["schedule"], place.text != nil else {
-            draft.say(.refused, object.node, "`schedule` is required")
+            draft.refuse(object.node, "`schedule` is required")
             return nil
         }
         guard let (text, zone) = KubeSchedule.read(place, &draft) else { return nil }

@@ -33,6 +33,7 @@ package struct KubeNode: Sendable {
 
     package var text: String? { value.text }
     var integer: Int? { value.integer }
+    var port: UInt16? { integer.flatMap { UInt16(exactly: $0) } }
     var isTrue: Bool { value.bool == true }
     var texts: [String] { (value.list ?? []).compactMap(\.text) }
     var pairs: [String: String] {

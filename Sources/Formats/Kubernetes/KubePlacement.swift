@@ -12,8 +12,7 @@ enum KubePlacement {
             let field = field(label)
             let text = "\(field) \(isEqual ? "==" : "!=") \(value)"
             guard PlacementConstraint(text) != nil else {
-                return draft.say(
-                    .refused, node, "label `\(label)` with the value `\(value)` is not a valid node constraint")
+                return draft.refuse(node, "label `\(label)` with the value `\(value)` is not a valid node constraint")
             }
             placement.constraints.append(text)
             if field.hasPrefix("node.labels.") {
@@ -74,8 +73,8 @@ enum KubePlacement {
         guard let required = nodes["requiredDuringSchedulingIgnoredDuringExecution"] else { return [] }
         let terms = required["nodeSelectorTerms"]?.items ?? []
         guard terms.count == 1, let term = terms.first, term["matchFields"] == nil else {
-            draft.say(
-                .refused, required,
+            draft.refuse(
+                required,
                 "only a single term with matchExpressions is supported; give the nodes a common label")
             return []
         }
@@ -89,8 +88,8 @@ enum KubePlacement {
                 return []
             case "In" where values.count == 1, "NotIn": return values.map { (label, sign == "In", $0, expression) }
             default:
-                draft.say(
-                    .refused, expression,
+                draft.refuse(
+                    expression,
                     "only `In` with one value and `NotIn` are supported; give the nodes a common label")
                 return []
             }

@@ -54,24 +54,12 @@ package struct KubePlan: Codable, Sendable {
         package var namespace: String?
         package var app: String
         package var rule: AutoscaleRequest
-
-        package init(namespace: String? = nil, app: String, rule: AutoscaleRequest) {
-            self.namespace = namespace
-            self.app = app
-            self.rule = rule
-        }
     }
 
     package struct Policy: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var spec: NetworkPolicySpec
-
-        package init(namespace: String? = nil, name: String, spec: NetworkPolicySpec) {
-            self.namespace = namespace
-            self.name = name
-            self.spec = spec
-        }
     }
 
     /// Of the calls of an app.
@@ -79,12 +67,6 @@ package struct KubePlan: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var spec: EgressPolicySpec
-
-        package init(namespace: String? = nil, name: String, spec: EgressPolicySpec) {
-            self.namespace = namespace
-            self.name = name
-            self.spec = spec
-        }
     }
 
     /// A name that leads out of the cluster.
@@ -92,12 +74,6 @@ package struct KubePlan: Codable, Sendable {
         package var namespace: String?
         package var name: String
         package var place: ExternalPlace
-
-        package init(namespace: String? = nil, name: String, place: ExternalPlace) {
-            self.namespace = namespace
-            self.name = name
-            self.place = place
-        }
     }
 
     /// The parts that the daemon needs to apply the plan.
@@ -283,7 +259,7 @@ package struct KubePlan: Codable, Sendable {
             _ = try Validation.app(AppSpec(key: ObjectKey(namespace: space, name: app.name), services: [app.service]))
             return true
         } catch {
-            draft.say(.refused, app.node, error.detail + (error.hint.map { " (\($0))" } ?? ""))
+            draft.refuse(app.node, for: error)
             return false
         }
     }
@@ -301,7 +277,7 @@ package struct KubePlan: Codable, Sendable {
         if spec?["completionMode"]?.text == "Indexed" { KubeJobs.index(&job.service) }
         if object.kind == "Pod", spec?["restartPolicy"]?.text == "Never" { job.retries = 0 }
         do throws(Problem) { _ = try Validation.job(job, named: name) } catch {
-            return draft.say(.refused, object.node, error.detail + (error.hint.map { " (\($0))" } ?? ""))
+            return draft.refuse(object.node, for: error)
         }
         if isCron {
             guard let request = KubeJobs.schedule(object, running: job, &draft) else { return }

@@ -19,7 +19,7 @@ extension KubePod {
     /// The ports that its containers declare. Whichever container listens, they are ports of the pod.
     var ports: [KubeApp.Port] {
         containers.filter { $0.role != .initial }.flatMap { $0.node["ports"]?.items ?? [] }.compactMap { port in
-            guard let number = port["containerPort"]?.integer.flatMap({ UInt16(exactly: $0) }) else { return nil }
+            guard let number = port["containerPort"]?.port else { return nil }
             return KubeApp.Port(name: port["name"]?.text, number: number, kind: port["protocol"]?.text ?? "TCP")
         }
     }
@@ -48,7 +48,7 @@ extension KubePod {
             let main = regular.first(where: { specs[$0].resources.reservedDevices != nil })
                 ?? regular.first(where: { all[$0].node["name"]?.text == preferred }) ?? regular.first
         else {
-            draft.say(.refused, spec, "no containers are defined")
+            draft.refuse(spec, "no containers are defined")
             return nil
         }
         var service = specs[main]

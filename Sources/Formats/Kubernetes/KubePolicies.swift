@@ -49,12 +49,12 @@ struct KubePolicies: Sendable {
         }
         for object in objects {
             guard let spec = object.node["spec"] else {
-                draft.say(.refused, object.node, "`spec` is required")
+                draft.refuse(object.node, "`spec` is required")
                 continue
             }
             let types = spec["policyTypes"]?.texts ?? []
             if let place = spec["policyTypes"], !Set(types).isSubset(of: ["Ingress", "Egress"]) {
-                draft.say(.refused, place, "the policy types must be Ingress or Egress")
+                draft.refuse(place, "the policy types must be Ingress or Egress")
             }
             if types.isEmpty || types.contains("Ingress") { add(object, spec, isEgress: false, &draft) }
             if types.contains("Egress") || types.isEmpty && spec["egress"]?.items.isEmpty == false {
@@ -68,7 +68,7 @@ struct KubePolicies: Sendable {
             object: object, isEgress: isEgress, subjects: subjects, namespaces: namespaces, space: space)
         let rules = reader.withoutDNS(spec[isEgress ? "egress" : "ingress"]?.items ?? [], &draft)
         let selector = KubeSelector(spec["podSelector"]), place = spec["podSelector"] ?? spec
-        if let fault = selector.fault { return draft.say(.refused, place, fault) }
+        if let fault = selector.fault { return draft.refuse(place, fault) }
         let isOpen = rules.contains(where: reader.allowsAll)
         // The namespace's other apps cannot be given these rules, so they get none. They already accept only its apps.
         if selector.isEmpty, isOpen || isEgress || !rules.contains(where: reader.allowsOwnNamespace) {
@@ -90,7 +90,7 @@ struct KubePolicies: Sendable {
                 + "network policy create NAME \(command)"
             // Charts often keep the policy of a component that is turned off.
             let isHarmless: Bool = isOpen || draft.isRelease && !subjects.isEmpty
-            if isHarmless { draft.warn(spec, message) } else { draft.say(.refused, spec, message) }
+            if isHarmless { draft.warn(spec, message) } else { draft.refuse(spec, message) }
         }
         for subject in selected where isEgress || subject.app != nil {
             guard subject.app?.service.options?.network == nil else {

@@ -47,8 +47,8 @@ struct KubePolicyRules: Sendable {
         let portCount = entries.reduce(0) { $0 + ($1["endPort"] == nil ? 1 : Self.rangeMax) }
         draft.policyPairs += places.count * max(1, portCount)
         guard draft.policyPairs <= Self.pairsMax else {
-            draft.say(
-                .refused, rule,
+            draft.refuse(
+                rule,
                 "the network policies have more than \(Self.pairsMax) pairs of peer and port; use fewer peers or ranges"
             )
             return []
@@ -82,7 +82,7 @@ struct KubePolicyRules: Sendable {
         let number: Int? = port?.integer ?? port?.text.flatMap { Int($0) }
         let (first, last): (Int, Int) = (number ?? 1, entry["endPort"]?.integer ?? number ?? 65535)
         guard first > 0, first <= last, last <= 65535 else {
-            draft.say(.refused, entry, "ports must be from 1 to 65535, and endPort must not be less than port")
+            draft.refuse(entry, "ports must be from 1 to 65535, and endPort must not be less than port")
             return []
         }
         if number != nil, last - first < Self.rangeMax {
@@ -115,7 +115,7 @@ struct KubePolicyRules: Sendable {
         let (pods, spaces) = (KubeSelector(peer["podSelector"]), KubeSelector(peer["namespaceSelector"]))
         let isEmpty: Bool = peer["podSelector"] == nil && peer["namespaceSelector"] == nil
         if let fault = isEmpty ? "a peer needs a selector or an ipBlock" : pods.fault ?? spaces.fault {
-            draft.say(.refused, peer, fault)
+            draft.refuse(peer, fault)
             return []
         }
         let own: String = space(object.namespace)
@@ -154,8 +154,8 @@ struct KubePolicyRules: Sendable {
         guard let range = IPSubnet(block["cidr"]?.text ?? ""), holes.count == texts.count,
             holes.count <= Self.exceptionsMax
         else {
-            draft.say(
-                .refused, block,
+            draft.refuse(
+                block,
                 "expected a cidr such as 192.0.2.0/24, and at most \(Self.exceptionsMax) ranges under "
                     + "`except`")
             return []

@@ -16,7 +16,7 @@ enum KubeProbes {
         guard ready != nil || liveness != nil || startup != nil else { return HealthCheck(.disabled) }
         for key in ["livenessProbe", "startupProbe"] {
             guard let count = container[key]?["successThreshold"], count.integer ?? 1 > 1 else { continue }
-            draft.say(.refused, count, "must be 1 for a \(key)")
+            draft.refuse(count, "must be 1 for a \(key)")
         }
         let own = ready ?? RestartProbe(.disabled)
         return HealthCheck(
@@ -31,7 +31,7 @@ enum KubeProbes {
     /// As in Kubernetes, 0 means the default.
     private static func number(_ node: KubeNode?, _ standard: Int, most: Int, _ draft: inout KubeDraft) -> Int {
         guard let node, let value = node.integer, value != 0 else { return standard }
-        if value < 0 { draft.say(.refused, node, "must not be negative") }
+        if value < 0 { draft.refuse(node, "must not be negative") }
         if value > most { draft.say(.changed, node, "reduced to the limit of \(most)") }
         return value < 0 ? standard : min(value, most)
     }
@@ -56,7 +56,7 @@ enum KubeProbes {
     ) -> HealthCheck.Probe? {
         let kinds = ["exec", "httpGet", "tcpSocket", "grpc"].filter { probe[$0] != nil }
         guard kinds.count == 1, let kind = kinds.first, let node = probe[kind] else {
-            draft.say(.refused, probe, "a probe needs exactly one of exec, httpGet, tcpSocket and grpc")
+            draft.refuse(probe, "a probe needs exactly one of exec, httpGet, tcpSocket and grpc")
             return nil
         }
         if kind == "exec" { return .command((node["command"]?.texts ?? []).map { variables.expand($0).template }) }
@@ -68,7 +68,7 @@ enum KubeProbes {
         if kind == "grpc" { return .grpc(port: port, service: node["service"]?.text ?? "") }
         let scheme = node["scheme"]?.text?.uppercased() ?? "HTTP"
         if !["", "HTTP", "HTTPS"].contains(scheme) {
-            draft.say(.refused, node["scheme"] ?? node, "the scheme must be HTTP or HTTPS")
+            draft.refuse(node["scheme"] ?? node, "the scheme must be HTTP or HTTPS")
         }
         let headers = (node["httpHeaders"]?.items ?? []).map {
             HealthCheck.Header(name: $0["name"]?.text ?? "", value: $0["value"]?.text ?? "")
@@ -92,7 +92,7 @@ enum KubeProbes {
         let named = (container["ports"]?.items ?? []).first { $0["name"]?.text == node?.text && node?.text != nil }
         let number = node?.integer ?? named?["containerPort"]?.integer ?? node?.text.flatMap { Int($0) }
         if let port = number.flatMap({ UInt16(exactly: $0) }), port > 0 { return port }
-        draft.say(.refused, node ?? handler, "the container has no such port")
+        draft.refuse(node ?? handler, "the container has no such port")
         return nil
     }
 }

@@ -30,7 +30,7 @@ struct KubeRoutes: Sendable {
     mutating func add(
         _ object: KubeObject, _ services: inout KubeServices, _ apps: inout [KubeApp], _ draft: inout KubeDraft
     ) {
-        guard let spec = object.node["spec"] else { return draft.say(.refused, object.node, "`spec` is required") }
+        guard let spec = object.node["spec"] else { return draft.refuse(object.node, "`spec` is required") }
         let hosts = Self.hosts(object)
         guard let wishes = KubeProxyWishes(object, &draft),
             let certificates = KubeCertificates(object, hosts: hosts.compactMap(\.text), &draft)
@@ -40,14 +40,14 @@ struct KubeRoutes: Sendable {
         for rule in spec["rules"]?.items ?? [] {
             for path in rule["http"]?["paths"]?.items ?? [] {
                 guard let backend = path["backend"] else {
-                    draft.say(.refused, path, "`backend` is required")
+                    draft.refuse(path, "`backend` is required")
                     continue
                 }
                 guard let host = rule["host"], host.text?.isEmpty == false else {
                     let isAll = ["", "/", "/*"].contains(path["path"]?.text ?? "") && path["pathType"]?.text != "Exact"
                     guard isAll, !ingress.isClosed else {
-                        draft.say(
-                            .refused, path,
+                        draft.refuse(
+                            path,
                             "add a host to the rule; paths, certificates and access control require a domain")
                         continue
                     }
@@ -74,14 +74,14 @@ struct KubeRoutes: Sendable {
                     if let route, !list.contains(where: { $0.address == route.address }) { list.append(route) }
                 }
             } else if ingress.isClosed {
-                draft.say(.refused, backend, "add a rule with a host; certificates and access control require a domain")
+                draft.refuse(backend, "add a rule with a host; certificates and access control require a domain")
             } else {
                 services.publish(goal, at: backend, &apps, &draft)
             }
         }
         for (route, path) in exact where !isCovered(route) {
-            draft.say(
-                .refused, path["pathType"] ?? path,
+            draft.refuse(
+                path["pathType"] ?? path,
                 "exact paths are not supported; use Prefix if the app may also receive requests for subpaths")
         }
     }
@@ -92,8 +92,8 @@ struct KubeRoutes: Sendable {
     ) -> KubePlan.Route? {
         let service = app.service
         guard let (text, isStripped) = ingress.wishes.path(path?.text ?? "/") else {
-            draft.say(
-                .refused, path ?? place,
+            draft.refuse(
+                path ?? place,
                 "path patterns are not supported; a route matches a path prefix, which is either kept or stripped"
             )
             return nil
@@ -107,7 +107,7 @@ struct KubeRoutes: Sendable {
             try spec.validate()
             return KubePlan.Route(namespace: ingress.object.namespace, address: address, spec: spec)
         } catch {
-            draft.say(.refused, path ?? host, error.detail + (error.hint.map { " (\($0))" } ?? ""))
+            draft.refuse(path ?? host, for: error)
             return nil
         }
     }
@@ -115,7 +115,7 @@ struct KubeRoutes: Sendable {
     private mutating func add(_ route: KubePlan.Route, _ path: KubeNode, _ draft: inout KubeDraft) {
         if let other = list.first(where: { $0.address == route.address }) {
             if other.namespace != route.namespace || other.spec != route.spec {
-                draft.say(.refused, path, "`\(route.address)` is already routed to `\(other.spec.app)`")
+                draft.refuse(path, "`\(route.address)` is already routed to `\(other.spec.app)`")
             }
             return
         }

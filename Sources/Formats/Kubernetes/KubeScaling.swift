@@ -11,11 +11,11 @@ enum KubeScaling {
     ) -> KubePlan.Autoscaler? {
         guard let spec = object.node["spec"], let target = spec["scaleTargetRef"], let name = target["name"]?.text
         else {
-            draft.say(.refused, object.node, "`scaleTargetRef` with a name is required")
+            draft.refuse(object.node, "`scaleTargetRef` with a name is required")
             return nil
         }
         guard let most = spec["maxReplicas"]?.integer else {
-            draft.say(.refused, spec, "`maxReplicas` is required")
+            draft.refuse(spec, "`maxReplicas` is required")
             return nil
         }
         var least = spec["minReplicas"]?.integer ?? 1
@@ -52,7 +52,7 @@ enum KubeScaling {
             return nil
         }
         do throws(Problem) { try rule.validate() } catch {
-            draft.say(.refused, spec, error.detail)
+            draft.refuse(spec, error.detail)
             return nil
         }
         apps[position].service.replicas = min(max(service.replicas, least), most)

@@ -12,8 +12,7 @@ enum KubeSchedule {
         }
         if fields.count == 2, fields[0] == "@every" {
             guard let text = every(fields[1]) else {
-                draft.say(
-                    .refused, node, "@every needs whole minutes that divide an hour, or whole hours that divide a day")
+                draft.refuse(node, "@every needs whole minutes that divide an hour, or whole hours that divide a day")
                 return nil
             }
             draft.note(node, "converted to the fixed schedule `\(text)`")
@@ -22,7 +21,7 @@ enum KubeSchedule {
         if fields.count == 5 { (fields[2], fields[4]) = days(fields[2], fields[4]) }
         let text = fields.joined(separator: " ")
         do throws(Schedule.Fault) { _ = try Schedule(text) } catch {
-            draft.say(.refused, node, "invalid schedule: \(error.message); \(error.hint)")
+            draft.refuse(node, "invalid schedule: \(error.message); \(error.hint)")
             return nil
         }
         return (text, zone)

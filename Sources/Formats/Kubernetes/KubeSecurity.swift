@@ -21,7 +21,7 @@ enum KubeSecurity {
         }
         if let wanted = value("runAsNonRoot"), wanted.isTrue, value("runAsUser")?.integer ?? 0 == 0 {
             options.nonRoot = true
-            if draft.level < .level9 { draft.say(.refused, wanted, "set runAsUser, or upgrade all nodes first") }
+            if draft.level < .level9 { draft.refuse(wanted, "set runAsUser, or upgrade all nodes first") }
         }
         spec.readOnlyRoot = own?["readOnlyRootFilesystem"]?.isTrue == true
         if own?["allowPrivilegeEscalation"]?.value.bool == false { spec.noNewPrivileges = true }
@@ -34,7 +34,7 @@ enum KubeSecurity {
         var groups = (pod?["supplementalGroups"]?.value.list ?? []).compactMap(\.integer).map { "\($0)" }
         if let owner = pod?["fsGroup"], let number = owner.integer {
             if !groups.contains("\(number)") { groups.append("\(number)") }
-            if UInt32(exactly: number) == nil { draft.say(.refused, owner, "not a valid group ID") }
+            if UInt32(exactly: number) == nil { draft.refuse(owner, "not a valid group ID") }
         }
         if let policy = pod?["fsGroupChangePolicy"], policy.text != "OnRootMismatch" {
             draft.note(

@@ -51,22 +51,22 @@ struct KubeServices: Sendable {
 
     mutating func add(_ object: KubeObject, to apps: inout [KubeApp], _ draft: inout KubeDraft) {
         guard let spec = object.node["spec"] else {
-            return draft.say(.refused, object.node, "`spec` is required")
+            return draft.refuse(object.node, "`spec` is required")
         }
         let type = spec["type"]?.text ?? "ClusterIP"
         if type == "ExternalName" { return lead(object, spec, besides: apps, &draft) }
         guard ["ClusterIP", "NodePort", "LoadBalancer"].contains(type) else {
-            return draft.say(
-                .refused, spec["type"] ?? spec, "invalid type `\(type)`: expected ClusterIP, NodePort or LoadBalancer")
+            return draft.refuse(
+                spec["type"] ?? spec, "invalid type `\(type)`: expected ClusterIP, NodePort or LoadBalancer")
         }
         for (key, node) in object.node["metadata"]?["annotations"]?.entries ?? [] where type == "LoadBalancer" {
             guard Self.restricts(key, node.text?.lowercased() ?? "") else { continue }
-            draft.say(.refused, node, "the Service would be open to all addresses; remove this, or use ClusterIP")
+            draft.refuse(node, "the Service would be open to all addresses; remove this, or use ClusterIP")
         }
         let selector = spec["selector"]?.pairs ?? [:]
         guard !selector.isEmpty else {
-            return draft.say(
-                .refused, object.node,
+            return draft.refuse(
+                object.node,
                 "a Service without a selector is not supported; use the address directly in the apps that "
                     + "call it")
         }
@@ -81,7 +81,7 @@ struct KubeServices: Sendable {
                 + "import"
             // Charts often keep the Service of a component that is switched off.
             return apps.isEmpty
-                ? draft.say(.refused, spec["selector"] ?? spec, message) : draft.warn(spec["selector"] ?? spec, message)
+                ? draft.refuse(spec["selector"] ?? spec, message) : draft.warn(spec["selector"] ?? spec, message)
         }
         let isHeadless = spec["clusterIP"]?.text == "None"
         if found.count > 1, !isHeadless {
@@ -109,7 +109,7 @@ struct KubeServices: Sendable {
             guard let outer = number.flatMap({ UInt16(exactly: $0) }), outer > 0 else {
                 // A value of another type has been refused already.
                 if number != nil || port["port"] == nil {
-                    draft.say(.refused, port["port"] ?? port, "the port must be from 1 to 65535")
+                    draft.refuse(port["port"] ?? port, "the port must be from 1 to 65535")
                 }
                 continue
             }
@@ -173,16 +173,16 @@ struct KubeServices: Sendable {
     ) {
         let host = spec["externalName"], name = ObjectName.make(object.name)
         guard !apps.contains(where: { $0.namespace == object.namespace && $0.name == name }) else {
-            return draft.say(.refused, object.node, "an app in these files has the same name")
+            return draft.refuse(object.node, "an app in these files has the same name")
         }
         do throws(Problem) {
             var place = try ExternalPlace(host?.text ?? "")
-            if let port = spec["ports"]?.items.first?["port"]?.integer.flatMap({ UInt16(exactly: $0) }), port > 0 {
+            if let port = spec["ports"]?.items.first?["port"]?.port, port > 0 {
                 place.port = HostPort(port, protocol: .tcp)
             }
             externals.append(KubePlan.External(namespace: object.namespace, name: name, place: place))
         } catch {
-            draft.say(.refused, host ?? spec, error.detail)
+            draft.refuse(host ?? spec, error.detail)
         }
     }
 
@@ -241,13 +241,13 @@ struct KubeServices: Sendable {
     ) {
         let written = port["protocol"]?.text ?? "TCP"
         guard let kind = PortProtocol(rawValue: written.lowercased()) else {
-            return draft.say(.refused, port["protocol"] ?? port, "protocol \(written) is not supported")
+            return draft.refuse(port["protocol"] ?? port, "protocol \(written) is not supported")
         }
         guard app.service.isInCluster else {
             return draft.say(.changed, port, "the port is not published, because the app already uses the host network")
         }
         let wanted = port[type == "NodePort" ? "nodePort" : "port"]
-        var host = wanted?.integer.flatMap { UInt16(exactly: $0) }
+        var host = wanted?.port
         if let number = host, !taken.insert("\(number)/\(kind.rawValue)").inserted {
             host = nil
             let owner = web.contains("\(number)/\(kind.rawValue)") ? "reserved for domains" : "used by another app"
@@ -271,7 +271,7 @@ struct KubeServices: Sendable {
     /// What a backend of an Ingress leads to.
     func goal(of backend: KubeNode, _ object: KubeObject, _ draft: inout KubeDraft) -> Goal? {
         guard let name = (backend["service"]?["name"] ?? backend["serviceName"])?.text else {
-            draft.say(.refused, backend, "the backend specifies no Service")
+            draft.refuse(backend, "the backend specifies no Service")
             return nil
         }
         // Charts often keep the path of a component that is switched off.
@@ -279,7 +279,7 @@ struct KubeServices: Sendable {
             if draft.isRelease {
                 draft.warn(backend, "the path is skipped: \(message)")
             } else {
-                draft.say(.refused, backend, message)
+                draft.refuse(backend, message)
             }
             return nil
         }

@@ -12,7 +12,7 @@ package struct KubeAutosizer: Codable, Sendable {
 
     init?(_ object: KubeObject, _ apps: [KubeApp], _ draft: inout KubeDraft) {
         guard let spec = object.node["spec"], let target = spec["targetRef"], let name = target["name"]?.text else {
-            draft.say(.refused, object.node, "`targetRef` with a name is required")
+            draft.refuse(object.node, "`targetRef` with a name is required")
             return nil
         }
         let kind: String = target["kind"]?.text ?? "Deployment"
@@ -48,7 +48,7 @@ package struct KubeAutosizer: Codable, Sendable {
             return nil
         }
         do throws(Problem) { try rule.validate() } catch {
-            draft.say(.refused, policy ?? spec, error.detail)
+            draft.refuse(policy ?? spec, error.detail)
             return nil
         }
     }
@@ -62,7 +62,7 @@ package struct KubeAutosizer: Codable, Sendable {
             draft.say(
                 .changed, mode,
                 "limits are not adjusted at the start of a container; run hivemind app recommend \(app) instead")
-        default: draft.say(.refused, mode, "must be Off, Initial, Recreate, InPlaceOrRecreate, InPlace or Auto")
+        default: draft.refuse(mode, "must be Off, Initial, Recreate, InPlaceOrRecreate, InPlace or Auto")
         }
         return false
     }

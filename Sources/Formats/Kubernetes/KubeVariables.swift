@@ -121,7 +121,7 @@ struct VariableMapping {
         for item in container["envFrom"]?.items ?? [] { readAll(item, &draft) }
         for item in container["env"]?.items ?? [] {
             guard let name = item["name"]?.text else {
-                draft.say(.refused, item, "`name` is required")
+                draft.refuse(item, "`name` is required")
                 continue
             }
             if let source = item["valueFrom"] {
@@ -136,8 +136,8 @@ struct VariableMapping {
         let value = variables.expand(text)
         if value.isLate || value.isUnknown {
             guard !value.template.containsBytes("$(\(name))") else {
-                return draft.say(
-                    .refused, item,
+                return draft.refuse(
+                    item,
                     "the environment variable refers to its own earlier value, which is known only on the "
                         + "node; rename it")
             }
@@ -179,7 +179,7 @@ struct VariableMapping {
         } else if let text = String(validating: entry.content ?? [], as: UTF8.self) {
             variables[name] = .plain(text)
         } else {
-            draft.say(.refused, node, "`\(entry.key)` is binary data and cannot be an environment variable")
+            draft.refuse(node, "`\(entry.key)` is binary data and cannot be an environment variable")
         }
     }
 
@@ -210,8 +210,8 @@ struct VariableMapping {
             } else if let value = pod.fact(field.text ?? "") {
                 variables[name] = .plain(value)
             } else {
-                draft.say(
-                    .refused, field,
+                draft.refuse(
+                    field,
                     "this field is not available; use HIVEMIND_REPLICA for the replica number, or `hostname` for its "
                         + "name")
             }
@@ -237,7 +237,7 @@ struct VariableMapping {
         let wanted = reference["containerName"]?.text ?? ""
         guard parts.count == 2, ["limits", "requests"].contains(parts[0]),
             let owner = wanted.isEmpty ? container : all.first(where: { $0["name"]?.text == wanted })
-        else { return draft.say(.refused, reference, "the pod has no such container or resource") }
+        else { return draft.refuse(reference, "the pod has no such container or resource") }
         // A missing request equals the limit, or 0 without one.
         let given = owner["resources"]?[parts[0]]?[parts[1]] ?? owner["resources"]?["limits"]?[parts[1]]
         guard let amount = given.flatMap({ KubeQuantity.value($0.value) }) ?? (parts[0] == "requests" ? 0 : nil) else {

@@ -48,7 +48,7 @@ enum KubeWorkload {
             if strategy["type"]?.text == "Recreate" {
                 (rules.order, rules.parallelism) = (.stopFirst, 0)
             } else if let partition = steps?["partition"], partition.integer ?? 0 > 0 {
-                draft.say(.refused, partition, "all replicas would be updated; set it to 0 when they may be")
+                draft.refuse(partition, "all replicas would be updated; set it to 0 when they may be")
             } else if strategy["type"]?.text == "OnDelete" {
                 draft.say(.changed, strategy, "every change replaces all replicas, one by one")
             } else if let steps, steps.entries.contains(where: { $0.key != "partition" }) {
