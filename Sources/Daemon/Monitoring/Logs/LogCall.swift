@@ -37,21 +37,6 @@ package enum LogCall: NodeCall {
         var lacking: [TaskID]?
         /// Of `copiedLogs`: the time of the last line.
         var copiedUntil: Timestamp?
-
-        package init(
-            session: UInt64? = nil, lines: [AppLogLine]? = nil, text: String? = nil, isEnd: Bool? = nil,
-            isCurrent: Bool? = nil, jobProgress: [SaidProgress]? = nil, lacking: [TaskID]? = nil,
-            copiedUntil: Timestamp? = nil
-        ) {
-            self.session = session
-            self.lines = lines
-            self.text = text
-            self.isEnd = isEnd
-            self.isCurrent = isCurrent
-            self.jobProgress = jobProgress
-            self.lacking = lacking
-            self.copiedUntil = copiedUntil
-        }
     }
 }
 

@@ -15,13 +15,6 @@ package struct LogCopyCall: Codable, Sendable {
         var isBeginning: Bool
         var attempt: Int
         package var bytes: Int
-
-        package init(task: TaskID, isBeginning: Bool, attempt: Int, bytes: Int) {
-            self.task = task
-            self.isBeginning = isBeginning
-            self.attempt = attempt
-            self.bytes = bytes
-        }
     }
 
     /// Those of one task follow one another.

@@ -48,7 +48,7 @@ package struct LogSelection: Hashable, Codable, Sendable {
     package init(
         namespace: String? = nil, targets: [Target], showsEnded: Bool = false, isPrevious: Bool = false,
         namesApps: Bool = true, tail: Int? = nil, since: Timestamp? = nil, until: Timestamp? = nil,
-        pattern: LinePattern? = nil, follow: Bool = false, requests: Requests? = nil
+        follow: Bool = false
     ) {
         self.namespace = namespace
         self.targets = targets
@@ -58,9 +58,7 @@ package struct LogSelection: Hashable, Codable, Sendable {
         self.tail = tail
         self.since = since
         self.until = until
-        self.pattern = pattern
         self.follow = follow
-        self.requests = requests
     }
 
     package struct Requests: Hashable, Codable, Sendable {

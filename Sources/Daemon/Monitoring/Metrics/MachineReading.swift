@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import Glibc
+internal import Programs
 
 /// What the kernel says of the machine.
 package struct MachineReading: Hashable, Sendable {
@@ -17,11 +17,7 @@ package struct MachineReading: Hashable, Sendable {
     init(stat: String, meminfo: String, loadavg: String) {
         let times = stat.prefix { $0 != "\n" }.split(separator: " ").dropFirst().prefix(8).compactMap { Int64($0) }
         if times.count == 8 { busyTicks = times.reduce(0, +) - times[3] - times[4] }
-        func bytes(_ key: String) -> Int64? {
-            meminfo.split(separator: "\n").first { $0.hasPrefix(key) }.flatMap { line in
-                line.dropFirst(key.count).split(separator: " ").first.flatMap { Int64($0) }.map { $0 * 1024 }
-            }
-        }
+        func bytes(_ key: String) -> Int64? { number(after: key, in: meminfo).map { $0 * 1024 } }
         memoryTotalBytes = bytes("MemTotal:")
         if let total = memoryTotalBytes, let free = bytes("MemAvailable:") { memoryUsedBytes = max(0, total - free) }
         load = loadavg.split(separator: " ").first.flatMap { Double($0) }
@@ -29,11 +25,9 @@ package struct MachineReading: Hashable, Sendable {
 
     /// Reads three small files, of which the first page is enough.
     package static func now() -> MachineReading {
-        func text(_ path: String) -> String {
-            FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) } ?? ""
-        }
-        return MachineReading(
-            stat: text("/proc/stat"), meminfo: text("/proc/meminfo"), loadavg: text("/proc/loadavg"))
+        MachineReading(
+            stat: readText("/proc/stat") ?? "", meminfo: readText("/proc/meminfo") ?? "",
+            loadavg: readText("/proc/loadavg") ?? "")
     }
 
     package static let ticksPerSecond = Int64(max(1, sysconf(Int32(_SC_CLK_TCK))))

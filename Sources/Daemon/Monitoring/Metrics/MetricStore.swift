@@ -12,25 +12,16 @@ internal import Synchronization
 package final class MetricStore: Sendable {
     package struct Limits: Hashable, Sendable {
         /// Of all files of a resolution.
-        package var bytesMax: [MetricResolution: Int]
+        package var bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20]
         /// A reader holds a file in memory.
-        package var fileBytesMax: Int
+        package var fileBytesMax: Int = 2 << 20
         /// Tasks that one file names.
-        var subjectsMax: Int
+        var subjectsMax: Int = 4_096
         /// History takes no room from the node's log: it is written while the disk has more than this.
-        package var freeBytesMin: Int64
-        package var readsMax: Int
+        package var freeBytesMin: Int64 = 256 << 20
+        package var readsMax: Int = 16
 
-        package init(
-            bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20],
-            fileBytesMax: Int = 2 << 20, subjectsMax: Int = 4_096, freeBytesMin: Int64 = 256 << 20, readsMax: Int = 16
-        ) {
-            self.bytesMax = bytesMax
-            self.fileBytesMax = fileBytesMax
-            self.subjectsMax = subjectsMax
-            self.freeBytesMin = freeBytesMin
-            self.readsMax = readsMax
-        }
+        package init() {}
     }
 
     /// What a person should know.

@@ -18,34 +18,6 @@ package enum MetricText {
             .taskSent
         ),
     ]
-
-    /// Of web routes, since the daemon began.
-    private static var counts: [(name: String, help: String, value: KeyPath<WebTraffic, Int64>)] {
-        [
-            ("hivemind_route_requests_total", "Requests for a web route received by the node.", \.requests),
-            ("hivemind_route_forwarded_total", "Requests for a web route forwarded to its app.", \.forwarded),
-            ("hivemind_route_errors_total", "Responses of a web route with status 500 or above.", \.errors),
-        ]
-    }
-    /// Of published ports, since the daemon began.
-    private static var portCounts: [(name: String, help: String, value: KeyPath<PortTraffic, Int64>)] {
-        [
-            (
-                "hivemind_port_connections_total",
-                "Connections to a published port that the node forwarded to a container.", \.led
-            ),
-            ("hivemind_port_refused_total", "Refused connections to a published port.", \.refused),
-        ]
-    }
-    /// Of the node, since the daemon began.
-    private static var nodeCounts: [(name: String, metric: Metric, value: KeyPath<NodeHealth, Int64>)] {
-        [
-            ("hivemind_node_dns_questions_total", .nodeQuestions, \.questions),
-            ("hivemind_node_dns_upstream_failures_total", .nodeUpstreamFailures, \.upstreamFailures),
-            ("hivemind_node_registry_pulls_total", .nodePulls, \.pulls.done),
-            ("hivemind_node_registry_failures_total", .nodePullFailures, \.pulls.failed),
-        ]
-    }
     private static let milliseconds = "_milliseconds"
 
     package static func text(_ tick: MetricTick, node: String) -> String {
@@ -76,27 +48,31 @@ package enum MetricText {
         family(
             "hivemind_app_tasks", "Number of an app's tasks running on this node.",
             sorted.map { (labels($0), Double($1.count)) }, &text)
-        for count in counts {
-            family(
-                count.name, count.help,
-                tick.entries.compactMap { entry in
-                    entry.traffic.map { (entry.subject.labels(node: node), Double($0[keyPath: count.value])) }
-                }, type: "counter", &text)
+        return text + counters(tick, node: node)
+    }
+
+    /// Of web routes, published ports and the node, since the daemon began.
+    private static func counters(_ tick: MetricTick, node: String) -> String {
+        var text = ""
+        func counter(_ name: String, _ help: String, _ value: (MetricTick.Entry) -> Int64?) {
+            let samples: [([String: String], Double)] = tick.entries.compactMap { entry in
+                value(entry).map { (entry.subject.labels(node: node), Double($0)) }
+            }
+            family(name, help, samples, type: "counter", &text)
         }
-        for count in portCounts {
-            family(
-                count.name, count.help,
-                tick.entries.compactMap { entry in
-                    entry.connections.map { (entry.subject.labels(node: node), Double($0[keyPath: count.value])) }
-                }, type: "counter", &text)
+        counter("hivemind_route_requests_total", Metric.routeRequests.help) { $0.traffic?.requests }
+        counter("hivemind_route_forwarded_total", "Requests for a web route forwarded to its app.") {
+            $0.traffic?.forwarded
         }
-        for count in nodeCounts {
-            family(
-                count.name, count.metric.help,
-                tick.entries.compactMap { entry in
-                    entry.health.map { (entry.subject.labels(node: node), Double($0[keyPath: count.value])) }
-                }, type: "counter", &text)
+        counter("hivemind_route_errors_total", Metric.routeErrors.help) { $0.traffic?.errors }
+        counter("hivemind_port_connections_total", Metric.portConnections.help) { $0.connections?.led }
+        counter("hivemind_port_refused_total", Metric.portRefused.help) { $0.connections?.refused }
+        counter("hivemind_node_dns_questions_total", Metric.nodeQuestions.help) { $0.health?.questions }
+        counter("hivemind_node_dns_upstream_failures_total", Metric.nodeUpstreamFailures.help) {
+            $0.health?.upstreamFailures
         }
+        counter("hivemind_node_registry_pulls_total", Metric.nodePulls.help) { $0.health?.pulls.done }
+        counter("hivemind_node_registry_failures_total", Metric.nodePullFailures.help) { $0.health?.pulls.failed }
         return text
     }
 

@@ -43,9 +43,7 @@ package struct TaskReading: Hashable, Sendable {
 package struct UsageRates: Sendable {
     private var last: (at: Int64, readings: [ContainerID: TaskReading])?
 
-    package init(last: (at: Int64, readings: [ContainerID: TaskReading])? = nil) {
-        self.last = last
-    }
+    package init() {}
 
     /// - Parameter now: monotonic, in nanoseconds, before the first of them was read.
     /// - Returns: no rates at first, as nobody knows since when it counts.

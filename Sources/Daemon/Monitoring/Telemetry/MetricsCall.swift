@@ -13,10 +13,6 @@ package enum MetricsCall: NodeCall {
 
     package struct Answer: Codable, Sendable {
         package var metrics: [MetricSeries]?
-
-        package init(metrics: [MetricSeries]? = nil) {
-            self.metrics = metrics
-        }
     }
 }
 

@@ -17,17 +17,14 @@ enum HTTPLogFormat {
                 var hasLines = false
                 for (index, line) in part.lines.enumerated() where line.stream == stream {
                     if !hasLines {
-                        json.put(hasStreams ? ",{\"stream\":{" : "{\"stream\":{")
-                        var labels = [
+                        json.put(hasStreams ? ",{\"stream\":" : "{\"stream\":")
+                        var labels: [(key: String, value: String)] = [
                             ("namespace", part.source.app.namespace), ("app", part.source.app.name),
                             ("service", part.source.service), ("node", part.source.node), ("stream", stream.rawValue),
                         ]
                         if let replica = part.source.replica { labels.append(("replica", "\(replica)")) }
-                        for (index, label) in labels.enumerated() {
-                            json.put(index == 0 ? "\"\(label.0)\":" : ",\"\(label.0)\":")
-                            json.put(quoted: label.1)
-                        }
-                        json.put("},\"values\":[")
+                        json.put(object: labels) { $0.put(quoted: $1) }
+                        json.put(",\"values\":[")
                         (hasStreams, hasLines) = (true, true)
                     } else {
                         json.put(",")
@@ -58,12 +55,9 @@ enum HTTPLogFormat {
                 ("host.name", source.node), ("hivemind.app", source.app.name), ("hivemind.service", source.service),
             ]
             if let replica = source.replica { attributes.append(("hivemind.replica", "\(replica)")) }
-            json.put(number == 0 ? "{\"resource\":{\"attributes\":[" : ",{\"resource\":{\"attributes\":[")
-            for (index, attribute) in attributes.enumerated() {
-                if index > 0 { json.put(",") }
-                json.put(attribute: attribute.0, attribute.1)
-            }
-            json.put("]},\"scopeLogs\":[{\"scope\":{\"name\":\"hivemind\"},\"logRecords\":[")
+            json.put(number == 0 ? "{\"resource\":{\"attributes\":" : ",{\"resource\":{\"attributes\":")
+            json.put(array: attributes) { $0.put(attribute: $1.0, $1.1) }
+            json.put("},\"scopeLogs\":[{\"scope\":{\"name\":\"hivemind\"},\"logRecords\":[")
             for (index, line) in part.lines.enumerated() {
                 let time = part.nanoseconds(index)
                 json.put(index == 0 ? "{" : ",{")

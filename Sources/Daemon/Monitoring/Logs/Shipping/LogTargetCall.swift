@@ -20,14 +20,6 @@ package enum LogTargetCall: NodeCall {
         /// By the target's name.
         package var logProgress: [String: LogTargetProgress]?
         package var logTrial: LogTargetTrial?
-
-        package init(
-            secret: SecretBytes? = nil, logProgress: [String: LogTargetProgress]? = nil, logTrial: LogTargetTrial? = nil
-        ) {
-            self.secret = secret
-            self.logProgress = logProgress
-            self.logTrial = logTrial
-        }
     }
 }
 
