@@ -54,12 +54,11 @@ package struct APITokens: Sendable {
         let without = try Problem.at("without", Self.rights(request.without ?? [], role))
         let life = try Problem.at("ttl", Self.apiTokenLife(request.ttl))
         let period: Int64? = try Problem.at("rotate", Self.rotationPeriod(request.rotate, life: life))
-        var generator = SystemRandomNumberGenerator()
-        func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
         let (authorities, nodes) = try await backend.state.read { (try $0.authorities(), try $0.nodes()) }
         let lone: String? = backend.membership.loneAuthority.map { Hexadecimal.text($0.digest) }
         guard let digest = lone ?? authorities.first?.id,
-            let token = APIToken(identity: bytes(APIToken.identityBytes), secret: bytes(APIToken.secretBytes))
+            let token = APIToken(
+                identity: randomBytes(APIToken.identityBytes), secret: randomBytes(APIToken.secretBytes))
         else { throw Problem(.noLeader, "the cluster has no certificate authority yet", hint: "try again in a moment") }
         let now = Clock.now()
         var row = APITokenRow(
@@ -150,3 +149,5 @@ extension APITokenView {
         session = row.session?.source
     }
 }
+
+func randomBytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255) } }

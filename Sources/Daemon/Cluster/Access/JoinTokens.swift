@@ -77,8 +77,6 @@ package struct JoinTokens: Sendable {
 
     /// A new random token with the address of this node and of some others, in case this one is away.
     private func freshToken() async throws -> JoinToken {
-        var generator = SystemRandomNumberGenerator()
-        func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
         let (authorities, nodes) = try await backend.state.read { (try $0.authorities(), try $0.nodes()) }
         var own: [String] = []
         if let api = backend.membership.cluster?.api {
@@ -92,8 +90,8 @@ package struct JoinTokens: Sendable {
             .sorted { $0.member < $1.member }.map(\.apiAddress)
         guard let digest = authorities.first.flatMap({ Hexadecimal.bytes($0.id) }),
             let token = JoinToken(
-                identity: bytes(JoinToken.identityBytes), secret: bytes(JoinToken.secretBytes), digest: digest,
-                addresses: Array((own + others).prefix(JoinToken.addressesMax)))
+                identity: randomBytes(JoinToken.identityBytes), secret: randomBytes(JoinToken.secretBytes),
+                digest: digest, addresses: Array((own + others).prefix(JoinToken.addressesMax)))
         else {
             throw Problem(
                 .noLeader, "the cluster has no certificate authority or address yet", hint: "try again in a moment")
@@ -103,10 +101,8 @@ package struct JoinTokens: Sendable {
 
     package func joinTokens() async throws -> ItemList<JoinTokenView> {
         let now = Clock.now()
-        return try await backend.state.read { view in
-            ItemList(
-                items: try view.joinTokens().filter { $0.expiresAt > now }.map { JoinTokenView($0, token: nil) },
-                index: try view.meta().appliedIndex)
+        return try await backend.list { view in
+            try view.joinTokens().filter { $0.expiresAt > now }.map { JoinTokenView($0, token: nil) }
         }
     }
 

@@ -17,7 +17,7 @@ extension APITokens {
     package func rotateAPIToken(_ id: String, _ request: TokenRotateRequest) async throws -> APITokenView {
         let grace: Int64 =
             try Self.grace(request.grace, atMost: Self.graceMillisecondsMax) ?? TokenRotation.graceMilliseconds
-        let secret: [UInt8] = (0..<APIToken.secretBytes).map { _ in UInt8.random(in: 0...255) }
+        let secret: [UInt8] = randomBytes(APIToken.secretBytes)
         guard let token: APIToken = APIToken("\(APIToken.prefix)\(id)_\(Base32.text(secret))") else {
             throw Self.unknownToken(id)
         }

@@ -41,13 +41,6 @@ package struct ImageLibrary: Sendable {
 
     /// Images on their way to this node, or to all nodes that answer.
     package func imagePulls(everywhere: Bool) async throws -> ItemList<PullProgress> {
-        func named(_ pulls: [PullProgress], _ node: String) -> [PullProgress] {
-            pulls.map { pull in
-                var pull = pull
-                pull.node = node
-                return pull
-            }
-        }
         var pulls = named(await backend.effects.runtime.pulls(), backend.identity.name)
         if everywhere {
             // A node that does not answer is left out.
@@ -113,12 +106,16 @@ package struct ImageLibrary: Sendable {
 
     /// Images on their way from this node to registries.
     package func imagePushes() async -> ItemList<PullProgress> {
-        let pushes = await backend.effects.runtime.pushes().map { push in
-            var push = push
-            push.node = backend.identity.name
-            return push
-        }
+        let pushes = named(await backend.effects.runtime.pushes(), backend.identity.name)
         return ItemList(items: pushes, index: backend.appliedIndex)
+    }
+
+    private func named(_ transfers: [PullProgress], _ node: String) -> [PullProgress] {
+        transfers.map { transfer in
+            var transfer = transfer
+            transfer.node = node
+            return transfer
+        }
     }
 
     private func ownImages(_ images: [ImageSummary]) -> ItemList<ImageSummary> {

@@ -65,8 +65,7 @@ extension NetworkPolicies {
     func writePolicy(
         _ change: Change, asTenant tenants: TenantPolicyChange?
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
-        guard let tenants else { return try await backend.write(change) }
-        return try await backend.write(.changeTenantPolicy(tenants))
+        try await backend.write(tenants.map { Change.changeTenantPolicy($0) } ?? change)
     }
 
     /// Policies are about containers with addresses of their own.

@@ -120,7 +120,7 @@ package struct EncryptionSwitch: Controller {
     }
 
     private func test(_ nodes: [NodeRow]) async -> Reason? {
-        let call = EncryptionCall.encryptionTest(nonce: (0..<16).map { _ in UInt8.random(in: .min ... .max) })
+        let call = EncryptionCall.encryptionTest(nonce: randomBytes(16))
         let answers = await backend.calls.answers(
             to: call, of: nodes, deadline: EncryptionCall.testLimit + Self.callLimit)
         // A silent node also fails the tests of the others, so it is named first.

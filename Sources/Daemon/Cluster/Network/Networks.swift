@@ -61,39 +61,22 @@ package struct Networks: Sendable {
         return NetworkDoctorView(paths: paths, silent: silent, nodes: nodes)
     }
 
-    /// What stops the traffic of containers on these nodes. A node that does not answer is left out.
-    func obstacles(of wanted: Set<NodeID>) async -> [NodeID: [Reason]] {
-        var found = wanted.contains(backend.identity.id) ? [backend.identity.id: backend.networkRepair.obstacles] : [:]
-        let others = wanted.subtracting([backend.identity.id])
-        guard !others.isEmpty else { return found }
+    /// What stops the traffic of containers on a node. Empty if the node does not answer.
+    func obstacles(of id: NodeID) async -> [Reason] {
+        if id == backend.identity.id { return backend.networkRepair.obstacles }
+        let row: NodeRow?
+        do { row = try await backend.state.read { try $0.node(id) } } catch {
+            backend.log.warning("cannot read the list of nodes", metadata: ["error": "\(error)"])
+            return []
+        }
+        guard let node = row, node.liveness == .ready else { return [] }
         do {
-            let nodes = try await backend.state.read { try $0.nodes() }.filter {
-                others.contains($0.id) && $0.liveness == .ready
-            }
-            await withTaskGroup(of: (NodeID, [Reason]?).self) { group in
-                for node in nodes.prefix(Self.nodesAsked) {
-                    group.addTask {
-                        do {
-                            return (
-                                node.id,
-                                try await backend.calls.ask(NetworkCall.obstacles, of: node, deadline: .seconds(1))
-                                    .obstacles
-                            )
-                        } catch {
-                            backend.log.debug(
-                                "cannot get the network status of a node", metadata: ["node": "\(node.name)"])
-                            return (node.id, nil)
-                        }
-                    }
-                }
-                for await (node, reasons) in group { found[node] = reasons }
-            }
-        } catch { backend.log.warning("cannot read the list of nodes", metadata: ["error": "\(error)"]) }
-        return found
+            return try await backend.calls.ask(NetworkCall.obstacles, of: node, deadline: .seconds(1)).obstacles ?? []
+        } catch {
+            backend.log.debug("cannot get the network status of a node", metadata: ["node": "\(node.name)"])
+            return []
+        }
     }
-
-    /// Nodes asked for one answer, at most.
-    static let nodesAsked = 20
 
     /// Looks twice and reports what was wrong both times: while a task starts or ends, state and kernel differ for a
     /// moment.

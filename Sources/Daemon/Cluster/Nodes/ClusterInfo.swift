@@ -81,14 +81,12 @@ package struct ClusterInfo: Sendable {
 
     /// Milliseconds.
     private static func downAfter(_ text: String) throws(Problem) -> Int64 {
-        let milliseconds: Int64
-        do throws(DurationText.Fault) { milliseconds = try DurationText.milliseconds(text) } catch {
+        do throws(DurationText.Fault) { return try DurationText.milliseconds(text) } catch {
             throw Problem(
                 .badRequest, "`down_after` \(Validation.shown(text)) \(error.why)",
                 hint: "use a duration, for example 10s or 1m"
             ).at("down_after")
         }
-        return milliseconds
     }
 
     /// All nodes move to the port within a second or so. One where another program has the port would lose the others,

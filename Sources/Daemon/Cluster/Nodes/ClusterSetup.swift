@@ -149,9 +149,7 @@ package struct ClusterSetup: Sendable {
             try await Task.sleep(for: .milliseconds(50))
         }
         let meta = try await backend.state.read { try $0.meta() }
-        guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
-            throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
-        }
+        let row: NodeRow = try await ownRow()
         var joined = NodeFile.JoinedCluster(
             advertise: address.description, peerPort: peerPort ?? PeerAddress.standardPort,
             apiPort: apiPort ?? PeerAddress.standardAPIPort,
@@ -159,6 +157,13 @@ package struct ClusterSetup: Sendable {
         joined.mappedTo = local == address ? nil : local.description
         try joined.checkPorts()
         return joined
+    }
+
+    private func ownRow() async throws -> NodeRow {
+        guard let row = try await backend.state.read({ try $0.node(backend.identity.id) }) else {
+            throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
+        }
+        return row
     }
 
     // MARK: - Joining
@@ -191,9 +196,7 @@ package struct ClusterSetup: Sendable {
         }
         var joined = try await place(
             placement.address, local: local, peerPort: request.peerPort, apiPort: request.apiPort)
-        guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
-            throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
-        }
+        let row: NodeRow = try await ownRow()
         let own = try CertificateRequest(name: backend.identity.name)
         // Each attempt has a new id: the cluster may have taken the last one although its answer was lost.
         var generator = SystemRandomNumberGenerator()

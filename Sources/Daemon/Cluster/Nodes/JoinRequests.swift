@@ -27,15 +27,12 @@ package struct JoinRequests: Sendable {
         }
         do throws(Problem) {
             try LeaderDuties.check(token, secret: question.secret)
+            let hint: String = "create a new token on a node of the cluster: hivemind cluster token create"
             guard let token, token.expiresAt > now else {
-                throw Problem(
-                    .unauthenticated, "join token \(question.tokenId) has expired",
-                    hint: "create a new token on a node of the cluster: hivemind cluster token create")
+                throw Problem(.unauthenticated, "join token \(question.tokenId) has expired", hint: hint)
             }
             if let left = token.usesLeft, left < 1 {
-                throw Problem(
-                    .unauthenticated, "join token \(token.id) has no uses left",
-                    hint: "create a new token on a node of the cluster: hivemind cluster token create")
+                throw Problem(.unauthenticated, "join token \(token.id) has no uses left", hint: hint)
             }
         } catch {
             backend.log.warning(

@@ -106,9 +106,7 @@ package struct NodeStatus: Sendable {
     /// Size of the log's files. Read on a thread of its own, as the file system may block.
     private func logBytes() async -> Int64 {
         let path = backend.core.logDirectory
-        return await withCheckedContinuation { continuation in
-            Thread.spawn { continuation.resume(returning: NodeDirectory.bytes(at: path)) }
-        }
+        return await Thread.value { NodeDirectory.bytes(at: path) }
     }
 
     /// - Parameter namespace: the only one that the caller may read; nil for all.

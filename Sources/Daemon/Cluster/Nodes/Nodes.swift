@@ -79,7 +79,7 @@ package struct Nodes: Sendable {
         }
         let id = node.id
         async let hidden = hiddenDevices(of: id)
-        let traffic = await Networks(backend).obstacles(of: [id])[id] ?? []
+        let traffic = await Networks(backend).obstacles(of: id)
         let found = traffic + (await hidden)
         node.obstacles = found.isEmpty ? nil : found
         if node.encryption != nil {
