@@ -9,8 +9,7 @@ extension ContainerDocument {
         let shown: JSONValue = isRedacted ? Redaction.config(config) : config
         var variables: [String: String] = [:]
         for entry in shown["Env"]?.textList ?? [] {
-            let pair: [String] = entry.splitBytes(at: "=", omittingEmpty: false)
-            if pair.count > 1 { variables[pair[0]] = pair.dropFirst().joined(separator: "=") }
+            if case (let name, let value?) = entry.halves(at: "=") { variables[name] = value }
         }
         var chosen: [String: String] = [:]
         for (option, values) in [("labels", labels), ("env", variables)] {

@@ -30,7 +30,7 @@ package enum Redaction {
     package static func config(_ config: JSONValue) -> JSONValue {
         var members: [String: JSONValue] = config.members
         let variables: [String] = config["Env"]?.textList ?? []
-        let names: [String] = variables.map { $0.splitBytes(at: "=", omittingEmpty: false).first ?? "" }
+        let names: [String] = variables.map { $0.halves(at: "=").0 }
         let listed: String = config["Labels"]?[label]?.text ?? ""
         var shown: Set<String> = Set(listed.splitBytes(at: ",").flatMap { $0.splitBytes(at: " ") })
         // Without a host, a name such as SERVER_TOKENS means something else, and may hold a secret.

@@ -40,9 +40,8 @@ package struct DockerFilters: Sendable {
     /// All values of `label` must hold, and none of `label!`.
     package func allows(labels: [String: String]) -> Bool {
         func holds(_ text: String) -> Bool {
-            guard let sign = text.utf8.firstIndex(of: UInt8(ascii: "=")) else { return labels[text] != nil }
-            let name: String = String(decoding: text.utf8[..<sign], as: UTF8.self)
-            return labels[name]?.utf8.elementsEqual(text.utf8[sign...].dropFirst()) == true
+            guard case (let name, let value?) = text.halves(at: "=") else { return labels[text] != nil }
+            return labels[name]?.utf8.elementsEqual(value.utf8) == true
         }
         return self["label"].allSatisfy(holds) && !self["label!"].contains(where: holds)
     }

@@ -27,19 +27,19 @@ struct RequestHead: Sendable {
         }
         method = words[0]
         isHTTP10 = words[2] == "HTTP/1.0"
-        let target: (String, String) = Self.halves(words[1], at: "?")
-        path = try Self.decoded(target.0).splitBytes(at: "/")
+        let (target, parameters) = words[1].halves(at: "?")
+        path = try Self.decoded(target).splitBytes(at: "/")
         if path.first == "http:" { path = Array(path.dropFirst(2)) }
         if let first = path.first, first.hasPrefix("v"), first.dropFirst().first?.isNumber == true {
             version = String(path.removeFirst().dropFirst())
         }
-        for pair in target.1.replacingBytes("+", with: " ").splitBytes(at: "&") {
-            let (name, value): (String, String) = Self.halves(String(pair), at: "=")
-            query[try Self.decoded(name), default: []].append(try Self.decoded(value))
+        for pair in (parameters ?? "").replacingBytes("+", with: " ").splitBytes(at: "&") {
+            let (name, value) = pair.halves(at: "=")
+            query[try Self.decoded(name), default: []].append(try Self.decoded(value ?? ""))
         }
         for line in lines.dropFirst() {
-            let (name, text): (String, String) = Self.halves(line, at: ":")
-            guard name != line, !name.utf8.contains(where: { $0 <= 32 }) else {
+            let (name, text) = line.halves(at: ":")
+            guard let text, !name.utf8.contains(where: { $0 <= 32 }) else {
                 throw DockerError(400, "malformed HTTP header")
             }
             var value: Substring = text.drop(while: \.isWhitespace)
@@ -58,16 +58,20 @@ struct RequestHead: Sendable {
         }
     }
 
-    private static func halves(_ text: String, at sign: Unicode.Scalar) -> (String, String) {
-        let first: Substring.UTF8View = text.utf8.prefix { $0 != UInt8(ascii: sign) }
-        let rest: Substring.UTF8View = text.utf8[first.endIndex...].dropFirst()
-        return (String(decoding: first, as: UTF8.self), String(decoding: rest, as: UTF8.self))
-    }
-
     private static func decoded(_ text: String) throws -> String {
         guard let plain = percentDecoded(text), !plain.utf8.contains(0) else {
             throw DockerError(400, "\(Validation.shown(text)) in the URL is not percent-encoded UTF-8")
         }
         return plain
+    }
+}
+
+extension String {
+    /// The parts before and after the first separator, which is ASCII.
+    package func halves(at separator: Unicode.Scalar) -> (String, String?) {
+        guard let index = utf8.firstIndex(of: UInt8(ascii: separator)) else { return (self, nil) }
+        return (
+            String(decoding: utf8[..<index], as: UTF8.self), String(decoding: utf8[index...].dropFirst(), as: UTF8.self)
+        )
     }
 }

@@ -169,13 +169,3 @@ struct ContainerDraft {
         spec.health = check
     }
 }
-
-extension String {
-    /// The parts before and after the first separator, which is ASCII.
-    func halves(at separator: Unicode.Scalar) -> (String, String?) {
-        guard let index = utf8.firstIndex(of: UInt8(ascii: separator)) else { return (self, nil) }
-        return (
-            String(decoding: utf8[..<index], as: UTF8.self), String(decoding: utf8[index...].dropFirst(), as: UTF8.self)
-        )
-    }
-}

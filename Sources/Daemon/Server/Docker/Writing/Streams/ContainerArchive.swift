@@ -2,6 +2,7 @@
 internal import Archive
 internal import Backend
 internal import BaseText
+internal import ClusterAdmin
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import DockerReading
@@ -125,7 +126,7 @@ struct ContainerArchive: Sendable {
                 var buffer: [UInt8] = [UInt8](repeating: 0, count: 256 << 10)
                 // After a failed read, the receiver reports a truncated archive.
                 while case let count = read(file, &buffer, buffer.count), count > 0 {
-                    try await session.writeAll(Array(buffer[..<count]))
+                    try await session.write(all: Array(buffer[..<count]))
                 }
             }
             try await session.endInput()
@@ -194,7 +195,7 @@ struct ContainerArchive: Sendable {
                 return Array(buffer.prefix(max(0, count)))
             }
             if bytes.isEmpty { return }
-            try await session.writeAll(try rewriter.rewrite(bytes))
+            try await session.write(all: try rewriter.rewrite(bytes))
         }
     }
 

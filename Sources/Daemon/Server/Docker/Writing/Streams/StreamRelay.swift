@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import ClusterAdmin
 internal import DockerReading
 internal import Model
 
@@ -28,7 +29,7 @@ struct StreamRelay: Sendable {
         var keys: DetachKeys? = self.keys
         while let bytes = await stream.read() {
             let (input, detaches) = keys?.filter(bytes) ?? (bytes, false)
-            try await session.writeAll(input)
+            try await session.write(all: input)
             if detaches { return true }
         }
         return false
@@ -54,15 +55,5 @@ extension TerminalSize {
     init?(console: JSONValue?) {
         guard let numbers = console?.array?.compactMap(\.integer), numbers.count == 2 else { return nil }
         self.init(columns: Int(numbers[1]), rows: Int(numbers[0]))
-    }
-}
-
-extension ContainerSession {
-    func writeAll(_ bytes: [UInt8]) async throws {
-        var rest: [UInt8] = bytes
-        while !rest.isEmpty {
-            try Task.checkCancellation()
-            rest.removeFirst(try await write(rest, within: .seconds(1)))
-        }
     }
 }
