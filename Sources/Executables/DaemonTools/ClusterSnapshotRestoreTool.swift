@@ -11,16 +11,10 @@ extension ClusterSnapshotRestore: DaemonTool {
         let terminal = output.terminal
         let directory = options.directory(terminal)
         let path = terminal.absolutePath(file)
-        let report = try restoring(terminal) { options in
-            try Restoration.restore(file: path, dataDirectory: directory, options: options)
+        let chosen = try choice.options(terminal)
+        let report = try DaemonFault.translating {
+            try Restoration.restore(file: path, dataDirectory: directory, options: chosen)
         }
         try report.show(output)
-    }
-
-    private func restoring(
-        _ terminal: Terminal, _ body: (RestorationOptions) throws -> RestorationReport
-    ) throws -> RestorationReport {
-        let options = try choice.options(terminal)
-        return try DaemonFault.translating { try body(options) }
     }
 }

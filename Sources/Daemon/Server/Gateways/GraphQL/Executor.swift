@@ -23,11 +23,6 @@ struct Executor {
         return executor.errors.isEmpty ? "{\"data\":\(data)}" : "{\"errors\":\(errors),\"data\":\(data)}"
     }
 
-    private init(schema: Schema, roots: [String: Result<JSONValue, GraphQLError>]) {
-        self.schema = schema
-        self.roots = roots
-    }
-
     private mutating func object(_ parent: JSONValue, of type: String, _ fields: [PlannedField]) throws -> String? {
         var members: [String] = []
         for field in fields {

@@ -66,12 +66,6 @@ struct Planner {
         return PlannedOperation(rootType: chosen[0].rootType, fields: fields)
     }
 
-    private init(schema: Schema, document: Document, variables: Variables) {
-        self.schema = schema
-        self.document = document
-        self.variables = variables
-    }
-
     /// Checks all operations, including the fields that a directive will skip.
     private mutating func validate() throws {
         var names: Set<String?> = []
