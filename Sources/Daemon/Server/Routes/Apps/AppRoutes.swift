@@ -59,22 +59,9 @@ package enum AppRoutes {
                 if let service { try Validation.name(service, kind: "service") }
                 return try await Autoscaling(backend).endAutoscaling(of: request.key("app"), service: service)
             },
-            Route(AppAPI.restart, dryRun: .supported) { request in
-                if let written = try await changedService(request, backend, .restart) { return try accepted(written) }
-                return try accepted(
-                    try await Apps(backend).restartApp(
-                        try request.key("app"), idempotencyKey: request.idempotencyKey))
-            },
-            Route(AppAPI.stop, dryRun: .supported) { request in
-                if let written = try await changedService(request, backend, .stop) { return try accepted(written) }
-                return try accepted(
-                    try await Apps(backend).stopApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
-            },
-            Route(AppAPI.start, dryRun: .supported) { request in
-                if let written = try await changedService(request, backend, .start) { return try accepted(written) }
-                return try accepted(
-                    try await Apps(backend).startApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
-            },
+            Route(AppAPI.restart, dryRun: .supported) { try accepted(try await change($0, backend, .restart)) },
+            Route(AppAPI.stop, dryRun: .supported) { try accepted(try await change($0, backend, .stop)) },
+            Route(AppAPI.start, dryRun: .supported) { try accepted(try await change($0, backend, .start)) },
             Route(AppAPI.rollout, dryRun: .supported) { request in
                 let key = try request.key("app"), step = try request.json(for: AppAPI.rollout).step
                 let written = try await Apps(backend).guideRollout(key, step, idempotencyKey: request.idempotencyKey)
@@ -124,14 +111,21 @@ package enum AppRoutes {
         ]
     }
 
-    /// Nil where the whole app is meant.
-    private static func changedService(_ request: APIRequest, _ backend: NodeBackend, _ action: ServiceAction)
-        async throws -> Written<AppView>?
+    /// Applies the action to the service that the query names, or to the whole app.
+    private static func change(_ request: APIRequest, _ backend: NodeBackend, _ action: ServiceAction) async throws
+        -> Written<AppView>
     {
-        guard let service = request.query["service"] else { return nil }
-        try Validation.name(service, kind: "service")
-        return try await Apps(backend).changeService(
-            service, of: try request.key("app"), action, idempotencyKey: request.idempotencyKey)
+        let service: String? = request.query["service"]
+        if let service { try Validation.name(service, kind: "service") }
+        let key = try request.key("app"), apps = Apps(backend)
+        if let service {
+            return try await apps.changeService(service, of: key, action, idempotencyKey: request.idempotencyKey)
+        }
+        switch action {
+        case .restart: return try await apps.restartApp(key, idempotencyKey: request.idempotencyKey)
+        case .stop: return try await apps.stopApp(key, idempotencyKey: request.idempotencyKey)
+        case .start: return try await apps.startApp(key, idempotencyKey: request.idempotencyKey)
+        }
     }
 
     private static func accepted(

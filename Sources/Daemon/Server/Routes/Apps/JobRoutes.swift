@@ -25,14 +25,9 @@ package enum JobRoutes {
                     }
                     return state
                 }
-                let limit = try request.query["limit"].map { text throws(Problem) in
-                    guard let limit = Int(text), (1...limitMax).contains(limit) else {
-                        throw Problem(.badRequest, "limit \(Validation.shown(text)) is not between 1 and \(limitMax)")
-                    }
-                    return limit
-                }
+                let limit: Int = try request.limit(atMost: limitMax) ?? limitMax
                 var list = try await reports.jobs(
-                    namespace: try request.namespaceFilter(), name: name, state: state, limit: limit ?? limitMax)
+                    namespace: try request.namespaceFilter(), name: name, state: state, limit: limit)
                 if wantsInstallations {
                     var all: [JobView] = model == nil ? list.items : []
                     for one in try await InstallationRequest(request, backend).models(name: name) {
@@ -40,7 +35,7 @@ package enum JobRoutes {
                         guard state == nil || job.state == state else { continue }
                         all.insert(job, at: all.firstIndex { $0.createdAt < job.createdAt } ?? all.endIndex)
                     }
-                    list.items = Array(all.prefix(limit ?? limitMax))
+                    list.items = Array(all.prefix(limit))
                 }
                 return list
             },

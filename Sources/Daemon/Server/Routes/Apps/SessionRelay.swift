@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 package import Backend
 package import HTTPAPI
+internal import HTTPTypes
 package import Model
 internal import Replication
 package import Sessions
@@ -31,6 +33,17 @@ package struct SessionRelay: Sendable {
     package func add(_ session: any ContainerSession, for request: APIRequest) async throws -> String {
         try await sessions.add(
             session, of: request.caller, suffix: request.isProxied ? ".\(backend.identity.id.raw)" : "")
+    }
+
+    /// Opens a session on a volume, and replies with its ID. With `stops`, the volume's users pause until it ends.
+    func openVolume(
+        _ key: ObjectKey, stops: Bool, toOverwrite: Bool = false, for request: APIRequest,
+        _ open: () async throws -> VolumePauses.Opened
+    ) async throws -> JSONReply<SessionView> {
+        let (session, node) = try await VolumePauses(backend).pausingUsers(
+            of: key, if: stops, toOverwrite: toOverwrite, for: request.caller, open)
+        let id = try await add(session, for: request)
+        return try .json(SessionView(id: id, task: nil, node: node), .created)
     }
 
     /// For input, a new size and signals.

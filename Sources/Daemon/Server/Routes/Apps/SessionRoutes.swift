@@ -67,13 +67,11 @@ package enum SessionRoutes {
                 if purpose == .write { try await backend.permit(toOverwrite: key) }
                 let freeze: Bool? = request.query["freeze"] == nil ? nil : try request.flag("freeze")
                 CPUShare.countProcessStart()
-                let (session, node) = try await VolumePauses(backend).pausingUsers(
-                    of: key, if: request.flag("stop"), toOverwrite: purpose == .write, for: request.caller
+                return try await sessions.openVolume(
+                    key, stops: request.flag("stop"), toOverwrite: purpose == .write, for: request
                 ) {
                     try await transfers.openVolume(key, purpose, freeze: freeze)
                 }
-                let id = try await sessions.add(session, for: request)
-                return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(SessionAPI.output) { request in
                 var reply = APIReply(.ok)

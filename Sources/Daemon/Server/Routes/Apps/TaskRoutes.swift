@@ -16,14 +16,7 @@ package enum TaskRoutes {
                 try await Tasks(backend).tasks(
                     namespace: request.namespaceFilter(), app: request.app(), all: request.flag("all"))
             },
-            .get(TaskAPI.get) { request in
-                let id = request.names["id"] ?? ""
-                let task = try await Tasks(backend).task(id)
-                guard request.isVisible(task.namespace) else {
-                    throw Problem(.notFound, "no task \(Validation.shown(id))")
-                }
-                return task
-            },
+            .get(TaskAPI.get) { try await visibleTask($0, backend) },
             Route(TaskAPI.logs, reads: .local) { request in
                 let selection = try request.logSelection()
                 var reply = APIReply(.ok, index: backend.appliedIndex)
@@ -35,22 +28,14 @@ package enum TaskRoutes {
                 // A body is not needed: without one it is SIGKILL.
                 let given = try request.optionalJSON(for: TaskAPI.kill)?.signal
                 let signal = try SignalName.asked(given ?? "SIGKILL")
-                let id = request.names["id"] ?? ""
-                let task = try await Tasks(backend).task(id)
-                guard request.isVisible(task.namespace) else {
-                    throw Problem(.notFound, "no task \(Validation.shown(id))")
-                }
+                let task = try await visibleTask(request, backend)
                 try await Tasks(backend).signal(task.id, signal)
                 return APIReply(.noContent)
             },
             Route(TaskAPI.pause) { request in try await pause(request, backend, true) },
             Route(TaskAPI.unpause) { request in try await pause(request, backend, false) },
             .list(TaskAPI.processes) { request in
-                let id = request.names["id"] ?? ""
-                let task = try await Tasks(backend).task(id)
-                guard request.isVisible(task.namespace) else {
-                    throw Problem(.notFound, "no task \(Validation.shown(id))")
-                }
+                let task = try await visibleTask(request, backend)
                 return try await CPUShare.scan { try await TaskStats(backend).processes(of: task.id) }
             },
             .list(TaskAPI.stats) { request in
@@ -71,11 +56,16 @@ package enum TaskRoutes {
     private static func pause(_ request: APIRequest, _ backend: NodeBackend, _ paused: Bool) async throws -> JSONReply<
         TaskView
     > {
+        let task = try await visibleTask(request, backend)
+        let written = try await Tasks(backend).pause(task.id, paused)
+        return try .json(written.value, index: written.index)
+    }
+
+    private static func visibleTask(_ request: APIRequest, _ backend: NodeBackend) async throws -> TaskView {
         let id = request.names["id"] ?? ""
         let task = try await Tasks(backend).task(id)
         guard request.isVisible(task.namespace) else { throw Problem(.notFound, "no task \(Validation.shown(id))") }
-        let written = try await Tasks(backend).pause(task.id, paused)
-        return try .json(written.value, index: written.index)
+        return task
     }
 }
 

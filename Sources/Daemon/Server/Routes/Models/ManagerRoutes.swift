@@ -113,13 +113,8 @@ extension ManagerRoutes {
     }
 
     private static func bare(_ list: [[UInt8]]) -> [UInt8] {
-        var bytes: [UInt8] = [UInt8(ascii: "[")]
-        for (place, item) in list.enumerated() {
-            if place > 0 { bytes.append(UInt8(ascii: ",")) }
-            bytes.append(contentsOf: item)
-        }
-        bytes.append(UInt8(ascii: "]"))
-        return bytes
+        let items: [UInt8] = Array(list.joined(separator: [UInt8(ascii: ",")]))
+        return Array("[".utf8) + items + Array("]".utf8)
     }
 
     package static func answer(_ json: [UInt8], _ status: HTTPResponse.Status = .ok, index: UInt64? = nil) -> APIReply {

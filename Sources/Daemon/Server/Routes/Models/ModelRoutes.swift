@@ -14,10 +14,7 @@ package enum ModelRoutes {
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(ModelAPI.list, reads: .local) { request in
-                let models: ItemList<ServedModelView> = try await served(request, backend)
-                return try .json(models, index: models.index)
-            },
+            .list(ModelAPI.list) { try await served($0, backend) },
             Route(ModelAPI.check) { request in try await check(request, backend) },
             Route(ModelAPI.schema) { _ in .text(ModelSchema.document.jsonText, type: "application/schema+json") },
         ]

@@ -41,7 +41,7 @@ package enum OpenAIRoutes {
             guard let model = try await find(body.model, request, backend) else {
                 return try await unknown(body.model, request, backend)
             }
-            guard model.isReady, let address = model.address else { return try await silent(model, request, backend) }
+            guard model.isReady, let address = model.address else { return try await silent(model, backend) }
             let answer = try await calls.send(
                 try body.asking(for: model.called), to: address, port: model.port, path: path, of: model.key,
                 for: request.caller)
@@ -56,7 +56,7 @@ package enum OpenAIRoutes {
         guard let model = try await find(request.name, request, backend) else {
             return try await unknown(request.name, request, backend)
         }
-        guard model.isReady else { return try await silent(model, request, backend) }
+        guard model.isReady else { return try await silent(model, backend) }
         return try .json(OpenAIModel(model))
     }
 
@@ -83,9 +83,7 @@ package enum OpenAIRoutes {
     }
 
     /// One that nobody can ask now, and why not.
-    private static func silent(_ model: ServedModel, _ request: APIRequest, _ backend: NodeBackend) async throws
-        -> APIReply
-    {
+    private static func silent(_ model: ServedModel, _ backend: NodeBackend) async throws -> APIReply {
         let app = try await Apps(backend).app(model.key)
         let reason = ServedModelView(app)?.reason ?? app.reason
         let problem =

@@ -19,6 +19,14 @@ extension APIRequest {
         return filter
     }
 
+    func limit(atMost most: Int) throws(Problem) -> Int? {
+        guard let text = query["limit"] else { return nil }
+        guard let limit = Int(text), (1...most).contains(limit) else {
+            throw Problem(.badRequest, "limit \(Validation.shown(text)) is not between 1 and \(most)")
+        }
+        return limit
+    }
+
     private func time(_ name: String) throws(Problem) -> Timestamp? {
         guard let text = query[name] else { return nil }
         guard let time = Timestamp(text) else {

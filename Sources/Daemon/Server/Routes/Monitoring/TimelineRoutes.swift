@@ -24,12 +24,7 @@ package enum TimelineRoutes {
             namespace: try request.namespaceFilter(), app: try request.app(), since: try time("since", request),
             until: try time("until", request), actsOnly: actsOnly)
         filter.includesAudit = Authorization.mayAudit(request.caller)
-        if let text = request.query["limit"] {
-            guard let limit = Int(text), (1...limitMax).contains(limit) else {
-                throw Problem(.badRequest, "limit \(Validation.shown(text)) is not between 1 and \(limitMax)")
-            }
-            filter.limit = limit
-        }
+        if let limit = try request.limit(atMost: limitMax) { filter.limit = limit }
         return filter
     }
 

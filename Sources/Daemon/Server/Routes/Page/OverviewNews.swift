@@ -141,7 +141,7 @@ struct OverviewNews: Sendable {
     /// What running jobs say of how far they are.
     /// - Parameter position: of the client, which so never hears that a job runs after it has heard of its end.
     func progress(
-        at position: EventPosition, beat: Int64, for audience: Audience, _ backend: NodeBackend
+        at position: EventPosition, beat: Int64, for audience: Audience
     ) async throws -> [ObjectKey: ByteBuffer] {
         try await progresses.answer(to: Question(audience: audience, position: position, beat: beat)) {
             var frames: [ObjectKey: ByteBuffer] = [:]

@@ -45,7 +45,7 @@ struct OverviewStream: BodySource {
             let beat = Beat(every: limits.progress)
             if told.hasRunningJobs, beat.number != progressBeat {
                 progressBeat = beat.number
-                let said = try await news.progress(at: told.position, beat: beat.number, for: audience, backend)
+                let said = try await news.progress(at: told.position, beat: beat.number, for: audience)
                 buffer.writeImmutableBuffer(told.take(progress: said))
             }
             // A wait may end a moment before its time.

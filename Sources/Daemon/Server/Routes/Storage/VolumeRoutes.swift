@@ -20,6 +20,7 @@ package enum VolumeRoutes {
         }
         putFile.takesFile = true
         let backups = VolumeBackups(backend)
+        let relay = SessionRelay(backend, sessions: sessions)
         let fileReads = FairSlots(of: "reads of files in volumes", slots: 32, perShare: 2)
         return [
             putFile,
@@ -69,13 +70,9 @@ package enum VolumeRoutes {
                 try Problem.at("name", Validation.key(copy, kind: "volume"))
                 try await backend.permit(request.caller, toUseContentOf: copy)
                 try await backend.permit(toOverwrite: copy)
-                let (session, node) = try await VolumePauses(backend).pausingUsers(
-                    of: key, if: request.flag("stop"), for: request.caller
-                ) {
+                return try await relay.openVolume(key, stops: request.flag("stop"), for: request) {
                     try await transfers.cloneVolume(key, wanted)
                 }
-                let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
-                return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             .get(VolumeAPI.files) { request in
                 try Authorization.require(.secret, of: request.caller, to: "list the files of volumes")
@@ -109,13 +106,9 @@ package enum VolumeRoutes {
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let order = try request.json(for: VolumeAPI.backUp).validated()
                 try judge(request, order)
-                let (session, node) = try await VolumePauses(backend).pausingUsers(
-                    of: key, if: request.flag("stop"), for: request.caller
-                ) {
+                return try await relay.openVolume(key, stops: request.flag("stop"), for: request) {
                     try await transfers.backUpVolume(key, order)
                 }
-                let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
-                return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(VolumeAPI.restore, isImageWork: true) { request in
                 let key = try request.key("volume")
@@ -129,13 +122,9 @@ package enum VolumeRoutes {
                     backupsIn: wanted.namesPlace && !isOwn ? wanted.from : BucketPlace.scheme,
                     wanted.bucket)
                 let stops: Bool = wanted.stop == true && wanted.test != true
-                let (session, node) = try await VolumePauses(backend).pausingUsers(
-                    of: key, if: stops, toOverwrite: true, for: request.caller
-                ) {
+                return try await relay.openVolume(key, stops: stops, toOverwrite: true, for: request) {
                     try await transfers.restoreVolume(key, wanted)
                 }
-                let id = try await SessionRelay(backend, sessions: sessions).add(session, for: request)
-                return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
         ]
     }

@@ -63,7 +63,7 @@ struct EventStream: BodySource {
         var page = first
         var isLive = false
         var progress = ToldProgress()
-        try await writer.write(await bookmark(position))
+        try await writer.write(Self.bookmark(position, applied: backend.appliedIndex))
         if isForManagers { try await writer.write(try Self.mark("stream.seed.start")) }
         var sentAt = ContinuousClock.now
         while true {
@@ -79,7 +79,7 @@ struct EventStream: BodySource {
                 try await backend.waitForIndex(beyond: position.index, limit: pause)
             }
             if ContinuousClock.now - sentAt >= limits.bookmark {
-                try await writer.write(await bookmark(position))
+                try await writer.write(Self.bookmark(position, applied: backend.appliedIndex))
                 sentAt = .now
             }
             do {
@@ -164,10 +164,6 @@ struct EventStream: BodySource {
 
     /// Tells the client how far it is when nothing happens that it wants. A frame without data moves the client's
     /// position and is not an event.
-    private func bookmark(_ position: EventPosition) async -> ByteBuffer {
-        Self.bookmark(position, applied: backend.appliedIndex)
-    }
-
     static func bookmark(_ position: EventPosition, applied: UInt64) -> ByteBuffer {
         // A client that is ahead of this node keeps its position.
         ByteBuffer(
