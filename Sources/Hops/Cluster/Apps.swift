@@ -68,10 +68,10 @@ extension Cluster {
     }
 
     /// The last log lines of an app or a job.
-    public func logs(app: String, service: String? = nil, task: String? = nil, tail: Int) throws -> [AppLogLine] {
+    public func logs(app: String, task: String? = nil, tail: Int) throws -> [AppLogLine] {
         try run { client in
             var lines: [AppLogLine] = []
-            let query: Client.Query = [("tail", "\(tail)"), ("service", service), ("task", task)]
+            let query: Client.Query = [("tail", "\(tail)"), ("task", task)]
             try await client.logs(app: app, query, timeout: .seconds(60)) { line, _ in lines.append(line) }
             return lines
         }

@@ -43,11 +43,9 @@ public struct Cluster: Sendable {
 
     public func call<Body: Codable & Sendable, Reply: Codable & Sendable>(
         _ endpoint: Endpoint<Body, Reply>, _ parameters: any PathParameter..., query: Client.Query = [], body: Body,
-        headers: [String: String] = [:], timeout: Duration = .seconds(60)
+        timeout: Duration = .seconds(60)
     ) throws -> Reply {
-        try decoded(
-            client.request(
-                endpoint.description, parameters, query: query, body: .json(body), headers: headers, timeout: timeout))
+        try decoded(client.request(endpoint.description, parameters, query: query, body: .json(body), timeout: timeout))
     }
 
     /// Like `call`, but returns nil if the object does not exist.

@@ -9,7 +9,6 @@ public struct Image {
     public static let registry = "hops.invalid"
 
     public let name: String
-    public var entrypoint: [String] = []
     public var command: [String] = []
     public var environment = ["PATH": "/opt/python/bin:/usr/bin", "HOME": "/tmp", "LANG": "C.UTF-8"]
     var layers: [Layer] = []

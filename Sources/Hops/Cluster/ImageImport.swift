@@ -62,7 +62,7 @@ private struct ImageArchive {
         #endif
         func texts(_ items: [String]) -> Value { .list(items.map(Value.text)) }
         let process = Value.object([
-            .init("Entrypoint", texts(image.entrypoint)), .init("Cmd", texts(image.command)),
+            .init("Entrypoint", .list([])), .init("Cmd", texts(image.command)),
             .init("Env", texts(image.environment.map { "\($0)=\($1)" }.sorted())),
         ])
         config =

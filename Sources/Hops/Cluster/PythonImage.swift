@@ -13,7 +13,7 @@ extension Image {
     /// - Returns: `name==version` of each package that was added.
     @discardableResult
     public mutating func addPython(
-        _ python: String = "python3", packages: [String] = [], optional: [String] = [],
+        _ python: String, packages: [String], optional: [String] = [],
         skipping isSkipped: (String) -> Bool = { _ in false }
     ) throws -> [String] {
         let found = try PythonInstallation(python, packages: packages + optional)

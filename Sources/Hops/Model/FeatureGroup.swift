@@ -130,9 +130,9 @@ public struct FeatureGroup: StoredRecord, Hashable {
     /// A SQL expression for the event time in microseconds, or nil without an event time.
     ///
     /// Without a `timeUnit`, an integer counts seconds, milliseconds, microseconds or nanoseconds since 1970.
-    public func eventMicrosecondsSQL(table: String? = nil) -> String? {
+    public func eventMicrosecondsSQL() -> String? {
         guard let feature = features.first(where: { $0.name == eventTime }) else { return nil }
-        let column = (table.map { $0.sqlName + "." } ?? "") + feature.name.sqlName
+        let column = feature.name.sqlName
         guard feature.type.isInteger else { return "epoch_us(\(column)::TIMESTAMP)" }
         if let timeUnit { return timeUnit.microsecondsSQL(column) }
         let size = "abs(\(column)::DOUBLE)"

@@ -68,8 +68,6 @@ public struct RowResult: Codable, Sendable {
     public init(columns: [Field], rowCount: Int64, rows: [Value]? = nil, file: FileReference? = nil) {
         (self.columns, self.rowCount, self.rows, self.file) = (columns, rowCount, rows, file)
     }
-
-    public init(_ set: RowSet) { self.init(columns: set.columns, rowCount: Int64(set.rows.count), rows: set.objects) }
 }
 
 /// A store, in this process or behind a server.

@@ -30,7 +30,7 @@ public struct ServiceHTTP: Sendable {
 
     /// The JSON of a successful reply.
     /// - Parameter path: starts with a slash. Put users' text in with `segment`.
-    public func json(_ method: String = "GET", _ path: String, query: Query = [], body: Value? = nil) throws -> Value {
+    public func json(_ method: String, _ path: String, query: Query = [], body: Value? = nil) throws -> Value {
         try json(of: send(method, path, query: query, body: body))
     }
 
@@ -44,11 +44,8 @@ public struct ServiceHTTP: Sendable {
     }
 
     /// Passes on a successful reply in chunks. The timeout limits each pause, not the whole transfer.
-    public func stream(
-        _ method: String = "GET", _ path: String, query: Query = [], body: Value? = nil,
-        each receive: ([UInt8]) throws -> Void
-    ) throws {
-        var request = try request(method, path, query: query, body: body)
+    public func stream(_ path: String, query: Query, each receive: ([UInt8]) throws -> Void) throws {
+        var request = try request("GET", path, query: query)
         request.limits.total = nil
         let reply = try explained { [request] () throws(HTTPError) in try await client.stream(request) }
         if !reply.isSuccess {

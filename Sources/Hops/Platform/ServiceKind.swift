@@ -23,7 +23,8 @@ public enum ServiceKind: String, CaseIterable, Codable, Sendable {
     public var defaultPort: UInt16 { usualNames[0].value }
     /// The accepted URL schemes. The first is the default.
     public var schemes: [String] { conventions.schemes }
-    /// A path that answers GET with 2xx while the service is healthy. Nil if the protocol is not HTTP.
+    /// A path that answers GET with 2xx while the service is healthy. Nil if the protocol is not HTTP,
+    /// or if the kind has a probe of its own.
     public var healthPath: String? { conventions.healthPath }
     /// Ports on which the service speaks another protocol than the one that hops uses.
     var otherPorts: [UInt16] { conventions.otherPorts }
@@ -42,7 +43,7 @@ public enum ServiceKind: String, CaseIterable, Codable, Sendable {
         case .hdfs:
             Conventions(
                 title: "HDFS", names: ["namenode": 9870, "namenode-cluster-ip": 9870, "hdfs": 9870],
-                healthPath: "/jmx?qry=Hadoop:service=NameNode,name=NameNodeStatus", otherPorts: [8020, 9000])
+                otherPorts: [8020, 9000])
         case .rondb:
             Conventions(
                 title: "RonDB", names: ["mysqld": 3306, "rondb": 3306, "mysql": 3306, "mariadb": 3306],
@@ -75,15 +76,12 @@ public enum ServiceKind: String, CaseIterable, Codable, Sendable {
                 healthPath: "/api/v1/version")
         case .airflow:
             Conventions(
-                title: "Airflow", names: ["airflow": 8080, "airflow-webserver": 12358, "airflow-apiserver": 8080],
-                healthPath: "/api/v2/monitor/health")
+                title: "Airflow", names: ["airflow": 8080, "airflow-webserver": 12358, "airflow-apiserver": 8080])
         case .consul:
             Conventions(
-                title: "Consul", names: ["consul": 8500, "consul-server": 8500], healthPath: "/v1/status/leader",
-                variables: ["CONSUL_HTTP_ADDR"], otherPorts: [8300, 8301, 8302, 8600])
-        case .registry:
-            Conventions(
-                title: "the registry", names: ["registry": 5000, "docker-registry": 30443], healthPath: "/v2/")
+                title: "Consul", names: ["consul": 8500, "consul-server": 8500], variables: ["CONSUL_HTTP_ADDR"],
+                otherPorts: [8300, 8301, 8302, 8600])
+        case .registry: Conventions(title: "the registry", names: ["registry": 5000, "docker-registry": 30443])
         case .rdrs: Conventions(title: "the RonDB REST server", names: ["rdrs": 4406], healthPath: "/0.1.0/ping")
         case .arrowFlight:
             Conventions(title: "Arrow Flight", names: ["arrowflight-server": 5005], schemes: ["grpc", "grpcs"])

@@ -14,9 +14,7 @@ public let standardProbe: ServiceProbe = { address in
         return "accepts connections"
     }
     let http = try ServiceHTTP(address)
-    var response = try http.send("GET", path)
-    // Airflow 2 has another path than Airflow 3.
-    if address.kind == .airflow, response.status == 404 { response = try http.send("GET", "/api/v1/health") }
+    let response = try http.send("GET", path)
     try http.check(response)
     guard !ServiceHTTP.isHTML(response.body) else { throw http.unexpected("an HTML page") }
     let status = (try? Value(json: response.body))?["status"]?.plainText

@@ -1,22 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-package import Model
+internal import Model
 
 /// Decides the next step of a rollout from its stored state and the time, so a restarted hub simply decides again.
-package enum RolloutPlan {
+enum RolloutPlan {
     /// A summary of the commands of a rollout, as input for the decision.
-    package struct Progress: Sendable {
+    struct Progress: Sendable {
         /// The open or failed states that at least one command is in.
         var states: Set<CommandState>
         /// The first stage that has not started.
         var nextStage: Int?
         var lastSuccessAt: Timestamp?
-
-        package init(states: Set<CommandState>, nextStage: Int?, lastSuccessAt: Timestamp?) {
-            (self.states, self.nextStage, self.lastSuccessAt) = (states, nextStage, lastSuccessAt)
-        }
     }
 
-    package enum Action: Equatable, Sendable {
+    enum Action: Equatable, Sendable {
         case wait
         case start(stage: Int)
         /// Withdraws every command that its cluster has not fetched.
@@ -24,7 +20,7 @@ package enum RolloutPlan {
         case end(FleetRolloutState)
     }
 
-    package static func next(_ progress: Progress, delaySeconds: Int, now: Timestamp) -> Action {
+    static func next(_ progress: Progress, delaySeconds: Int, now: Timestamp) -> Action {
         func has(_ states: CommandState...) -> Bool { states.contains(where: progress.states.contains) }
         if has(.failed, .expired) {
             if has(.waiting, .queued) { return .skipRest }

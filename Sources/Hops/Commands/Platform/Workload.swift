@@ -11,7 +11,6 @@ public struct Workload: Sendable {
     public var app: String
     public var service: String?
     public var task: String?
-    public var replica: Int?
 
     /// As Hivemind's API takes it in `target`.
     public var target: String { task ?? service.map { "\(app)/\($0)" } ?? app }
@@ -93,5 +92,5 @@ extension TaskView {
         return reason?.message ?? failure
     }
 
-    fileprivate var workload: Workload { Workload(app: app, service: service, task: id.raw, replica: replica) }
+    fileprivate var workload: Workload { Workload(app: app, service: service, task: id.raw) }
 }

@@ -55,8 +55,7 @@ public struct GlobalOptions: ParsableArguments, Sendable {
         var savedKey = config["api_key"]
         if case .host(let host) = location, host != config["host"] ?? host { savedKey = nil }
         return Settings(
-            location: location, isDefaultLocation: chosen == nil,
-            project: project ?? environmentValue("HOPS_PROJECT") ?? config["project"],
+            location: location, project: project ?? environmentValue("HOPS_PROJECT") ?? config["project"],
             apiKey: apiKey ?? environmentValue("HOPS_API_KEY") ?? nearby?.apiKey ?? savedKey, config: config)
     }
 }
@@ -65,8 +64,6 @@ public struct Settings: Sendable {
     public enum Location: Sendable { case directory(String), host(String) }
 
     public var location: Location
-    /// Whether nothing chose a store or a host.
-    public var isDefaultLocation: Bool
     public var project: String?
     public var apiKey: String?
     /// All entries of `~/.hops/config`.

@@ -37,10 +37,10 @@ public final class ChildProcess {
 
     /// Runs a program to its end.
     public static func run(
-        _ path: String, _ arguments: [String], environment: [String: String]? = nil, input: [UInt8] = [],
-        timeout: Duration, output receive: ([UInt8]) throws -> Void
+        _ path: String, _ arguments: [String], input: [UInt8] = [], timeout: Duration,
+        output receive: ([UInt8]) throws -> Void
     ) throws -> Outcome {
-        let process = try ChildProcess(path, arguments, environment: environment)
+        let process = try ChildProcess(path, arguments)
         let outcome = try process.send(input, isLast: true, timeout: timeout) { chunk in
             try receive(chunk)
             return false

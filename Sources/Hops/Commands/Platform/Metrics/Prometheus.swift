@@ -16,7 +16,7 @@ struct Prometheus {
             window.map { [("start", "\($0.start)"), ("end", "\($0.end)"), ("step", "\($0.step)")] } ?? []
         var splitter = ResultSplitter()
         let path = window == nil ? "/api/v1/query" : "/api/v1/query_range"
-        try http.stream("GET", path, query: [("query", expression)] + range) { chunk in
+        try http.stream(path, query: [("query", expression)] + range) { chunk in
             if splitter.envelope.isEmpty, ServiceHTTP.isHTML(chunk) { throw http.unexpected("an HTML page") }
             try splitter.feed(chunk) { try receive(series(parse($0))) }
             guard splitter.bufferedBytes <= http.bodyBytesMax else { throw http.unexpected("an oversized series") }
