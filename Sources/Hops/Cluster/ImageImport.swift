@@ -61,16 +61,15 @@ private struct ImageArchive {
             let architecture = "amd64"
         #endif
         func texts(_ items: [String]) -> Value { .list(items.map(Value.text)) }
-        let process = Value.object([
-            .init("Entrypoint", .list([])), .init("Cmd", texts(image.command)),
-            .init("Env", texts(image.environment.map { "\($0)=\($1)" }.sorted())),
-        ])
-        config =
-            Value.object([
-                .init("architecture", .text(architecture)), .init("os", .text("linux")), .init("config", process),
-                .init(
-                    "rootfs", .object([.init("type", .text("layers")), .init("diff_ids", texts(layers.map(\.digest)))])),
-            ]).jsonBytes
+        let process: Value = [
+            "Entrypoint": .list([]), "Cmd": texts(image.command),
+            "Env": texts(image.environment.map { "\($0)=\($1)" }.sorted()),
+        ]
+        let document: Value = [
+            "architecture": .text(architecture), "os": .text("linux"), "config": process,
+            "rootfs": ["type": .text("layers"), "diff_ids": texts(layers.map(\.digest))],
+        ]
+        config = document.jsonBytes
         var hash = SHA256()
         config.withUnsafeBytes { hash.update(bufferPointer: $0) }
         reference = "\(Image.registry)/\(image.name):\(Hexadecimal.text(hash.finalize()).prefix(16))"
@@ -86,11 +85,10 @@ private struct ImageArchive {
             let path = "layer-\(index).tar"
             paths.append(.text(path))
             if known.contains(digest) {
-                omitted.append(
-                    .object([
-                        .init("path", .text(path)), .init("digest", .text(digest)), .init("size", Value(size)),
-                        .init("mediaType", .text("application/vnd.oci.image.layer.v1.tar")),
-                    ]))
+                omitted.append([
+                    "path": .text(path), "digest": .text(digest), "size": Value(size),
+                    "mediaType": .text("application/vnd.oci.image.layer.v1.tar"),
+                ])
             } else {
                 try writer.write(TarMember.head(path, sizeBytes: size))
                 try layer.write { try writer.write(Array($0)) }
@@ -98,10 +96,10 @@ private struct ImageArchive {
         }
         if !omitted.isEmpty { try member("hivemind-left-out.json", Value.list(omitted).jsonBytes) }
         try member("config.json", config)
-        let manifest = Value.object([
-            .init("Config", .text("config.json")), .init("RepoTags", .list([.text(reference)])),
-            .init("Layers", .list(paths)),
-        ])
+        let manifest: Value = [
+            "Config": .text("config.json"), "RepoTags": .list([.text(reference)]),
+            "Layers": .list(paths),
+        ]
         try member("manifest.json", Value.list([manifest]).jsonBytes)
         try writer.write(TarMember.end)
     }

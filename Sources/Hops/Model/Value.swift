@@ -81,6 +81,11 @@ public enum Value: Hashable, Sendable {
     }
 }
 
+extension Value: ExpressibleByDictionaryLiteral {
+    /// An object with its members in the written order.
+    public init(dictionaryLiteral elements: (String, Value)...) { self = .object(elements.map { Member($0.0, $0.1) }) }
+}
+
 /// Rows that fit in memory. Each row has one value for each column.
 public struct RowSet: Codable, Hashable, Sendable {
     public var columns: [Field]

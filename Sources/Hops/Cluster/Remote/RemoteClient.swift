@@ -74,7 +74,7 @@ public struct RemoteClient: StoreClient {
     }
 
     public func stream(_ file: FileReference, to receive: ([UInt8]) throws -> Void) throws {
-        var request = makeRequest(ServerOperations.download.info, .object([.init("id", .text(file.id))]))
+        var request = makeRequest(ServerOperations.download.info, ["id": .text(file.id)])
         request.limits.total = nil
         let response = try explained { [request] in try await http.stream(request) }
         guard response.isSuccess else {

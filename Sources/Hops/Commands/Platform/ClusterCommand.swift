@@ -155,8 +155,11 @@ private struct Logs: ParsableCommand {
                 if let notice = line.notice { return Output.note(notice) }
                 let text = masker?.masked(line.text) ?? line.text
                 if isJSON {
-                    let item = ["pod": line.name, "time": "\(line.at)", "stream": "\(line.stream)", "text": text]
-                    let json = Value.object(item.sorted { $0.key < $1.key }.map { .init($0.key, .text($0.value)) }).json
+                    let item: Value = [
+                        "pod": .text(line.name), "stream": .text("\(line.stream)"), "text": .text(text),
+                        "time": .text("\(line.at)"),
+                    ]
+                    let json = item.json
                     try writer.write(follow ? json + "\n" : (isEmpty ? "[\n  " : ",\n  ") + json)
                 } else {
                     let prefix = (timestamps ? "\(line.at) " : "") + (workload.task == nil ? "\(line.name) | " : "")

@@ -47,7 +47,7 @@ public struct Output: Sendable {
             } else {
                 try Files.write(path) { try Self.writeJSON(result, from: client, to: $0) }
             }
-            let summary = Value.object([.init("output", .text(path)), .init("rows", Value(result.rowCount))])
+            let summary: Value = ["output": .text(path), "rows": Value(result.rowCount)]
             return try done(summary, "Wrote \(counted(result.rowCount, "row")) to \(path)")
         }
         try Self.write { writer in

@@ -30,12 +30,13 @@ public final class Airflow {
     }
 
     public func unpause(_ id: String) throws {
-        let body = Value.object([.init("is_paused", .bool(false))])
+        let body: Value = ["is_paused": .bool(false)]
         _ = try item(send("PATCH", path(id), query: [("update_mask", "is_paused")], body: body), DAG.init)
     }
 
     public func trigger(_ id: String, runID: String?, conf: Value) throws -> DAGRun {
-        let body = Value.object([.init("conf", conf)]).setting("dag_run_id", to: runID.map(Value.text))
+        let required: Value = ["conf": conf]
+        let body = required.setting("dag_run_id", to: runID.map(Value.text))
             .setting("logical_date", to: isVersion3 ? .null : nil)
         do {
             return try item(send("POST", path(id) + "/dagRuns", body: body), DAGRun.init)
@@ -112,9 +113,7 @@ public final class Airflow {
     /// - Returns: false if the server issues no tokens, or none without credentials.
     private func logIn() throws -> Bool {
         let address = http.address
-        let login = address.user.map {
-            Value.object([.init("username", .text($0)), .init("password", .text(address.password ?? ""))])
-        }
+        let login: Value? = address.user.map { ["username": .text($0), "password": .text(address.password ?? "")] }
         // An Airflow whose authentication is switched off still wants a token, and gives it to a GET.
         var request = try http.request(login == nil ? "GET" : "POST", "/auth/token", body: login)
         request.headers["Authorization"] = nil

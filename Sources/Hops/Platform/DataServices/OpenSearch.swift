@@ -29,7 +29,7 @@ public struct SearchRequest: Sendable {
         guard !query.trimmed.isEmpty else { throw HopsError(.invalid, "the query is empty", hint: "'*' matches all") }
         path = "/\(ServiceHTTP.segment(index))/_search"
         guard query.trimmed.hasBytePrefix("{") else {
-            body = .object([.init("query", .object([.init("query_string", .object([.init("query", .text(query))]))]))])
+            body = ["query": ["query_string": ["query": .text(query)]]]
             return
         }
         do { body = try Value(json: query) } catch {
@@ -115,7 +115,7 @@ public struct OpenSearch: Sendable {
     }
 
     private func nextPage(of scroll: String) throws -> Value {
-        let body = Value.object([.init("scroll", .text(Self.keepAlive)), .init("scroll_id", .text(scroll))])
+        let body: Value = ["scroll": .text(Self.keepAlive), "scroll_id": .text(scroll)]
         let response = try http.send("POST", "/_search/scroll", body: body)
         guard response.status != 404 else { throw incomplete("the scroll expired, or the index was deleted") }
         return try http.json(of: response)
@@ -123,7 +123,7 @@ public struct OpenSearch: Sendable {
 
     /// If this fails, the server drops the scroll after `keepAlive`.
     private func release(_ scroll: String) {
-        let body = Value.object([.init("scroll_id", .list([.text(scroll)]))])
+        let body: Value = ["scroll_id": .list([.text(scroll)])]
         guard var request = try? http.request("DELETE", "/_search/scroll", body: body) else { return }
         request.limits.total = min(http.address.timeout, .seconds(5))
         _ = try? http.send(request)

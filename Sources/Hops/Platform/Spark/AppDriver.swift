@@ -15,7 +15,8 @@ func runInApp(_ query: SparkQuery, on cluster: Cluster, into output: String, tim
     let forward = try cluster.forward(app: SparkApp.name, service: "driver", port: SparkApp.driverPort)
     let connection = try Connection(forward, deadline: .now + timeout)
     let sizes = query.files.map { Value(Files.size($0)) }
-    try connection.send(Value.object([.init("sql", .text(query.sql)), .init("sizes", .list(sizes))]).jsonBytes + [10])
+    let request: Value = ["sql": .text(query.sql), "sizes": .list(sizes)]
+    try connection.send(request.jsonBytes + [10])
     for path in query.files { try Files.read(path, each: connection.send) }
     return try resultFiles(in: Value(json: connection.nextLine())).enumerated().map { index, file in
         let path = "\(output)/\(index).parquet"

@@ -38,10 +38,10 @@ public func joinOnSpark(_ task: JoinTask, master: String?, in context: StoreCont
             .failed, "cannot find `\(name)`, which Spark needs",
             hint: "install Python 3, or set HOPS_PYTHON to its path")
     }
-    let job = Value.object([
-        .init("master", .text(master)), .init("sql", .text(query.sql)),
-        .init("files", .list(query.files.map(Value.text))), .init("output", .text(output)),
-    ])
+    let job: Value = [
+        "master": .text(master), "sql": .text(query.sql),
+        "files": .list(query.files.map(Value.text)), "output": .text(output),
+    ]
     let outcome = try ChildProcess.run(python, ["-B", program], input: job.jsonBytes, timeout: timeout) { _ in }
     guard let reply = try? Value(json: Files.text(output + "/reply.json")) else {
         let reason = outcome.errors.splitBytes(at: "\n").last ?? "no output"

@@ -12,24 +12,24 @@ public func makeOpenAPIDocument(_ operations: [OperationInfo]) -> Value {
     let summary =
         "A feature store and model registry. A server without API keys needs no authentication. "
         + "Operations with `x-access: write` need a write key."
-    return .object([
+    return [
         "openapi": .text("3.1.0"),
-        "info": .object(["title": .text("hops"), "version": .text(hopsVersion), "description": .text(summary)]),
-        "security": .list([.object(["key": .list([])])]),
+        "info": ["title": .text("hops"), "version": .text(hopsVersion), "description": .text(summary)],
+        "security": .list([["key": .list([])]]),
         "paths": .object(paths),
-        "components": .object([
+        "components": [
             "schemas": .object(schemas.components.sorted { $0.name < $1.name }),
-            "securitySchemes": .object(["key": .schema("http", ["scheme": .text("bearer")])]),
-        ]),
-    ])
+            "securitySchemes": ["key": .schema("http", ["scheme": .text("bearer")])],
+        ],
+    ]
 }
 
 private func describe(_ operation: OperationInfo, _ schemas: Schemas) -> Value {
     func content(_ type: any Decodable.Type) -> Value { json(schemas.describe(type).schema) }
     func response(_ status: String, _ description: String, _ content: Value) -> Value.Member {
-        .init(status, .object(["description": .text(description), "content": content]))
+        .init(status, ["description": .text(description), "content": content])
     }
-    let binary = Value.object(["application/octet-stream": .object([])])
+    let binary: Value = ["application/octet-stream": .object([])]
     let (isUpload, isDownload) = (
         operation.id == ServerOperations.upload.info.id, operation.id == ServerOperations.download.info.id
     )
@@ -65,14 +65,14 @@ private func describe(_ operation: OperationInfo, _ schemas: Schemas) -> Value {
     ]
     if isUpload || (hasBody && !others.isEmpty) {
         let body = isUpload ? binary : json(.objectSchema(others, ["additionalProperties": .bool(false)]))
-        members.append(.init("requestBody", .object(["required": .bool(true), "content": body])))
+        members.append(.init("requestBody", ["required": .bool(true), "content": body]))
     }
     if operation.id == ServerOperations.health.info.id { members.append(.init("security", .list([]))) }
     return .object(members + [.init("responses", .object(responses))])
 }
 
-private func json(_ schema: Value) -> Value { .object(["application/json": .object(["schema": schema])]) }
+private func json(_ schema: Value) -> Value { ["application/json": ["schema": schema]] }
 
 private func parameter(_ name: String, in place: String, _ schema: Value, isRequired: Bool = false) -> Value {
-    .object(["name": .text(name), "in": .text(place), "required": .bool(isRequired), "schema": schema])
+    ["name": .text(name), "in": .text(place), "required": .bool(isRequired), "schema": schema]
 }

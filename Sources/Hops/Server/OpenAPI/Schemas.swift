@@ -71,14 +71,14 @@ public final class Schemas {
         while known.values.contains(where: { $0.schema["$ref"]?.plainText.hasByteSuffix("/" + name) == true }) {
             name += "_"
         }
-        let reference = Value.object(["$ref": .text("#/components/schemas/" + name)])
+        let reference: Value = ["$ref": .text("#/components/schemas/" + name)]
         // A type may contain itself.
         known[ObjectIdentifier(type)] = (reference, nil)
         let probe = Probe(schemas: self)
         let sample = try? type.init(from: probe)
         let marks: KeyValuePairs<String, Value> = sample == nil ? ["x-incomplete": .text(name)] : [:]
         if let single = probe.single {
-            return (.object((single.members ?? []) + (Value.object(marks).members ?? [])), sample)
+            return (.object((single.members ?? []) + marks.map { Value.Member($0, $1) }), sample)
         }
         if sample != nil { properties[ObjectIdentifier(type)] = probe.properties }
         components.append(.init(name, .objectSchema(probe.properties, marks)))
@@ -87,8 +87,6 @@ public final class Schemas {
 }
 
 extension Value {
-    static func object(_ pairs: KeyValuePairs<String, Value>) -> Value { .object(pairs.map { Member($0, $1) }) }
-
     static func schema(_ type: String, _ more: KeyValuePairs<String, Value> = [:]) -> Value {
         .object([Member("type", .text(type))] + more.map { Member($0, $1) })
     }
@@ -129,7 +127,7 @@ extension Optional: Container where Wrapped: Decodable {
     fileprivate static var element: any Decodable.Type { Wrapped.self }
     fileprivate static var empty: Any { Self.none as Any }
     fileprivate static func schema(of element: Value) -> Value {
-        .object(["anyOf": .list([element, .schema("null")])])
+        ["anyOf": .list([element, .schema("null")])]
     }
 }
 

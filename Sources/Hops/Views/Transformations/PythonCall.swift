@@ -15,12 +15,12 @@ struct PythonCall: Sendable {
             .filter { item.definition.statistics.contains($0.0) }
             .map { Value.Member($0, try Value(encoding: item.statistics(of: $1, in: all))) }
         transformation = item
-        definition = .object([
-            .init("source", .text(item.definition.sourceCode ?? "")), .init("name", .text(item.function)),
-            .init("types", .list(item.features.map { Self.shape(of: $0.type) })),
-            .init("outputs", .list(item.outputs().map { .text($0.name) })), .init("statistics", .object(statistics)),
-            .init("context", item.parameters ?? .object([])), .init("usesOldRules", .bool(usesOldRules)),
-        ])
+        definition = [
+            "source": .text(item.definition.sourceCode ?? ""), "name": .text(item.function),
+            "types": .list(item.features.map { Self.shape(of: $0.type) }),
+            "outputs": .list(item.outputs().map { .text($0.name) }), "statistics": .object(statistics),
+            "context": item.parameters ?? .object([]), "usesOldRules": .bool(usesOldRules),
+        ]
     }
 
     /// Transforms a file of JSON lines.

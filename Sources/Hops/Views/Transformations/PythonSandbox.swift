@@ -30,11 +30,11 @@ struct PythonSandbox: Hashable, Sendable {
     /// Must be the first request to the process.
     /// - Parameter inputBytes: the size of the largest file that the process transforms.
     func confine(_ python: PythonProcess, inputBytes: Int64) throws {
-        let settings: Value = .object([
-            .init("private", .list(privatePaths.map(Value.text))),
-            .init("memory", Value(try EngineSettings.bytes(in: "HOPS_UDF_MEMORY") ?? Int64(2 << 30))),
-            .init("output", Value(Int64(1 << 30) + inputBytes * 256)),
-        ])
+        let settings: Value = [
+            "private": .list(privatePaths.map(Value.text)),
+            "memory": Value(try EngineSettings.bytes(in: "HOPS_UDF_MEMORY") ?? Int64(2 << 30)),
+            "output": Value(Int64(1 << 30) + inputBytes * 256),
+        ]
         let members: [Value.Member] = [
             .init("source", .text(String(cString: hops_udf_sandbox()))), .init("settings", settings),
         ]

@@ -81,7 +81,7 @@ struct RegistryTags: ParsableCommand {
 
 private func show(_ names: [String], as key: String, source: String, on output: Output) throws {
     try output.stream(
-        [key.uppercased()], cells: { [$0] }, json: { .object([.init(key, .text($0)), .init("source", .text(source))]) }
+        [key.uppercased()], cells: { [$0] }, json: { [key: .text($0), "source": .text(source)] }
     ) { try names.forEach($0) }
 }
 

@@ -87,7 +87,7 @@ struct Alerts: ParsableCommand {
             Alert(
                 name: $0.rule, state: $0.isSilenced ? "suppressed" : "firing", namespace: $0.namespace,
                 since: $0.since, summary: Secrets.masked($0.message),
-                labels: .object([.init($0.kind, .text($0.name))]), source: "hivemind")
+                labels: [$0.kind: .text($0.name)], source: "hivemind")
         }
     }
 

@@ -28,7 +28,7 @@ struct Prometheus {
             throw HopsError(.invalid, "the query's result is a string, not a number")
         }
         if data["resultType"] == .text("scalar") {
-            try receive(series(.object([.init("value", data["result"] ?? .null)])))
+            try receive(series(["value": data["result"] ?? .null]))
         }
     }
 

@@ -24,13 +24,13 @@ struct RonDBGet: ParsableCommand {
                 throw HopsError(.invalid, "invalid --entry `\(text)`", hint: "write COLUMN=VALUE")
             }
             let value: Value = Int64(halves[1]).map { "\($0)" } == halves[1] ? .number(halves[1]) : .text(halves[1])
-            return .object([.init("column", .text(halves[0])), .init("value", value)])
+            return ["column": .text(halves[0]), "value": value]
         }
         guard !filters.isEmpty else { throw HopsError(.invalid, "give --entry for each column of the primary key") }
         var http = try ServiceHTTP(Platform(global, service).require(.rdrs))
         if let key = http.address.token { (http.headers["X-API-KEY"], http.headers["Authorization"]) = (key, nil) }
         let path = "/0.1.0/\(ServiceHTTP.segment(database))/\(ServiceHTTP.segment(table))/pk-read"
-        let reply = try http.json("POST", path, body: .object([.init("filters", .list(filters))]))
+        let reply = try http.json("POST", path, body: ["filters": .list(filters)])
         guard let row = reply["data"], let columns = row.members else { throw http.unexpected() }
         guard !global.json else { return try global.output.json(row) }
         try global.output.table(columns.map(\.name), [columns.map(\.value.cellText)])

@@ -57,7 +57,7 @@ struct RonDBQuery: ParsableCommand {
                     ["affectedRows": outcome.changed], "Query OK, \(counted(outcome.changed, "row")) affected")
             }
             guard let output else { return }
-            let summary = Value.object([.init("output", .text(output)), .init("rows", Value(rows))])
+            let summary: Value = ["output": .text(output), "rows": Value(rows)]
             try global.output.done(summary, "Wrote \(counted(rows, "row")) to \(output)")
         }
     }

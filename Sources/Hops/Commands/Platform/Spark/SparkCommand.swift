@@ -41,10 +41,10 @@ struct SparkSetup: ParsableCommand {
         try app.deploy(image: image, on: cluster)
         if isStoreOnCluster { try cluster.setIdentityOfStore(isGranted: true) }
         if !isStoreOnCluster { try Settings.updateConfig(["spark_master": cluster.address.description]) }
-        let summary = Value.object([
-            .init("app", .text(SparkApp.name)), .init("master", .text(cluster.address.description)),
-            .init("workers", Value(workers)), .init("image", .text(image)),
-        ])
+        let summary: Value = [
+            "app": .text(SparkApp.name), "master": .text(cluster.address.description),
+            "workers": Value(workers), "image": .text(image),
+        ]
         try global.output.done(
             summary, "Spark is running with \(counted(workers, "worker")). Use it with --engine spark.")
     }

@@ -56,10 +56,10 @@ struct SparkSubmit: ParsableCommand {
         }
         if url == nil { Platform.fallback(from: .spark, to: "the output of spark-submit with its default master") }
         let status = try submission.runLocally(master: url, keepsOutputFree: global.json)
-        let summary = Value.object([
-            .init("state", .text(status == 0 ? "completed" : "failed")), .init("exitCode", Value(status)),
-            .init("source", .text("local")),
-        ])
+        let summary: Value = [
+            "state": .text(status == 0 ? "completed" : "failed"), "exitCode": Value(status),
+            "source": .text("local"),
+        ]
         if global.json { try global.output.json(summary) }
         if status != 0 { try fail(HopsError(.failed, "spark-submit exited with code \(status)"), code: Int(status)) }
     }

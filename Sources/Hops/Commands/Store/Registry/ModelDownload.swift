@@ -55,10 +55,10 @@ struct ModelDownload: ParsableCommand {
         for (index, item) in missing.enumerated() {
             try Files.move("\(staging)/\(index)", to: "\(directory)/\(item.file.path)")
         }
-        let summary = Value.object([
-            .init("name", .text(model.name)), .init("version", Value(model.version)), .init("path", .text(directory)),
-            .init("files", .list(wanted.map { .text($0.file.path) })),
-        ])
+        let summary: Value = [
+            "name": .text(model.name), "version": Value(model.version), "path": .text(directory),
+            "files": .list(wanted.map { .text($0.file.path) }),
+        ]
         try global.output.done(summary, "Downloaded model \(model.reference) to \(directory)")
     }
 

@@ -85,7 +85,7 @@ extension ServedFeatures {
 extension Output {
     /// Prints one line, so that a program can read the address while the server keeps running.
     func announce(_ subject: String, at address: ListenAddress) throws {
-        let json = Value.object([.init("url", .text(address.url)), .init("port", Value(address.port))])
+        let json: Value = ["url": .text(address.url), "port": Value(address.port)]
         try line(isJSON ? json.json : "Serving \(subject) at \(address.url)")
     }
 }
