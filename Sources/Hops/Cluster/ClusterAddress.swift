@@ -33,9 +33,9 @@ public struct ClusterAddress: Hashable, Sendable, CustomStringConvertible {
     /// - Returns: nil for any other kind of host.
     public init?(host: String?) throws {
         guard let host, host.hasBytePrefix(Self.scheme) else { return nil }
-        let parts = String(host.dropFirst(Self.scheme.count)).splitBytes(at: "?", maxSplits: 1, omittingEmpty: false)
-        namespace = parts.first?.splitBytes(at: "/").first
-        for pair in parts.dropFirst().flatMap({ $0.splitBytes(at: "&") }) {
+        let (path, query) = String(host.dropFirst(Self.scheme.count)).cut(at: "?")
+        namespace = path.splitBytes(at: "/").first
+        for pair in (query ?? "").splitBytes(at: "&") {
             let sides = pair.splitBytes(at: "=", maxSplits: 1)
             guard sides.count == 2, let value = percentDecoded(sides[1]), ["socket", "context"].contains(sides[0]),
                 socket == nil, context == nil

@@ -60,13 +60,12 @@ private func create(_ request: CreateConnectorRequest, _ context: StoreContext) 
         (connector.region, connector.endpoint) = (request.region ?? "us-east-1", request.endpoint)
     case .jdbc:
         var options = try (request.arguments ?? []).map { argument in
-            let parts = argument.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard parts.count == 2 else {
+            guard case (let name, let value?) = argument.cut(at: "=") else {
                 throw HopsError(
                     .invalid, "a connection option is not NAME=VALUE",
                     hint: "give a password that contains a comma with --password-file")
             }
-            return (name: parts[0].trimmed, value: parts[1])
+            return (name: name.trimmed, value: value)
         }
         if let password = credentials.password { options.append(("password", password)) }
         let address = try DatabaseAddress(parsing: request.connectionString ?? "", options: options)

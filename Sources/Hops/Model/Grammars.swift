@@ -61,9 +61,9 @@ extension Feature {
     public static func list(parsing texts: [String]) throws(HopsError) -> [Feature] {
         var features: [Feature] = []
         for item in texts.flatMap({ $0.splitOutsideBrackets(at: ",") }) {
-            let parts = item.splitBytes(at: ":", maxSplits: 1, omittingEmpty: false)
-            let type = parts.count == 2 ? try FeatureType(parsing: parts[1]) : .string
-            features.append(Feature(try Name.normalized(parts.first ?? "", of: "feature"), type))
+            let (name, type) = item.cut(at: ":")
+            let parsed = try FeatureType(parsing: type ?? "string")
+            features.append(Feature(try Name.normalized(name, of: "feature"), parsed))
         }
         return features
     }
@@ -96,9 +96,8 @@ extension Value {
         }
         var pairs: [(name: String, value: String)] = []
         for part in text.splitBytes(at: ",", omittingEmpty: false) {
-            let sides = part.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            if sides.count == 2, let name = try? Name.normalized(sides[0], of: "key") {
-                pairs.append((name, sides[1]))
+            if case (let key, let value?) = part.cut(at: "="), let name = try? Name.normalized(key, of: "key") {
+                pairs.append((name, value))
             } else {
                 guard !pairs.isEmpty else { break }
                 pairs[pairs.count - 1].value += "," + part

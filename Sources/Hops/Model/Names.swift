@@ -70,6 +70,12 @@ extension String {
         return String(decoding: bytes, as: UTF8.self)
     }
 
+    /// The text before and after the first ASCII separator. Without a separator, `tail` is nil.
+    public func cut(at separator: Unicode.Scalar) -> (head: String, tail: String?) {
+        let parts: [String] = splitBytes(at: separator, maxSplits: 1, omittingEmpty: false)
+        return (parts[0], parts.count == 2 ? parts[1] : nil)
+    }
+
     /// Splits at an ASCII separator that is outside brackets and double quotes, and trims the parts.
     public func splitOutsideBrackets(at separator: Unicode.Scalar) -> [String] {
         var (depth, isQuoted) = (0, false)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import HopsModel
 
 /// The texts of the elements without children, in document order. That is enough for the replies of S3.
 func leafElements(inXML bytes: [UInt8]) -> [(name: String, text: String)] {
@@ -13,13 +14,12 @@ func leafElements(inXML bytes: [UInt8]) -> [(name: String, text: String)] {
 private func unescaped(_ text: String) -> String {
     let pieces = text.splitBytes(at: "&", omittingEmpty: false)
     return pieces.dropFirst().reduce(pieces[0]) { result, piece in
-        let parts = piece.splitBytes(at: ";", maxSplits: 1, omittingEmpty: false)
-        let name = parts[0]
+        let (name, rest) = piece.cut(at: ";")
         let number = name.hasBytePrefix("#x") ? UInt32(name.dropFirst(2), radix: 16) : UInt32(name.dropFirst())
         let named: Unicode.Scalar? = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'"][name]
-        guard parts.count == 2, let scalar = named ?? number.flatMap({ Unicode.Scalar($0) }) else {
+        guard let rest, let scalar = named ?? number.flatMap({ Unicode.Scalar($0) }) else {
             return result + "&" + piece
         }
-        return result + String(scalar) + parts[1]
+        return result + String(scalar) + rest
     }
 }

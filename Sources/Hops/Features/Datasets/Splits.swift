@@ -21,15 +21,14 @@ extension Split {
         let invalid = HopsError(
             .invalid, "invalid split `\(text)`",
             hint: "write shares as train:0.8,test:0.2, or times as train:..2024-06-01,test:2024-06-01..")
-        let parts = text.splitBytes(at: ":", maxSplits: 1, omittingEmpty: false)
-        guard parts.count == 2 else { throw invalid }
-        self.init(name: try Self.name(parsing: parts[0]))
-        let limits = parts[1].split(separator: "..", omittingEmptySubsequences: false).map { String($0).trimmed }
+        guard case (let head, let tail?) = text.cut(at: ":") else { throw invalid }
+        self.init(name: try Self.name(parsing: head))
+        let limits = tail.split(separator: "..", omittingEmptySubsequences: false).map { String($0).trimmed }
         if limits.count == 2 {
             (start, end) = (Timestamp(parsing: limits[0]), Timestamp(parsing: limits[1]))
             guard (start == nil) == limits[0].isEmpty, (end == nil) == limits[1].isEmpty else { throw invalid }
         } else {
-            guard let number = Double(parts[1].trimmed) else { throw invalid }
+            guard let number = Double(tail.trimmed) else { throw invalid }
             guard number > 0, number <= 1 else {
                 throw HopsError(.invalid, "the share of split `\(name)` must be greater than 0 and at most 1")
             }

@@ -25,16 +25,16 @@ struct ModelName: StoredRecord {
 extension FeatureStore {
     /// Finds a version by `NAME` or `NAME@ALIAS`, and adds its aliases. The default version is the newest.
     func model(_ reference: Reference) throws -> RegisteredModel {
-        let parts = reference.name.splitBytes(at: "@", maxSplits: 1, omittingEmpty: false)
-        guard parts.count == 2 else { return try withAliases(get(RegisteredModel.self, reference)) }
+        let (base, given) = reference.name.cut(at: "@")
+        guard let given else { return try withAliases(get(RegisteredModel.self, reference)) }
         guard reference.version == nil else { throw HopsError(.invalid, "give either an alias or a version, not both") }
-        let name = try get(RegisteredModel.self, Reference(parts[0])).name
+        let name = try get(RegisteredModel.self, Reference(base)).name
         let aliases = try modelName(name).aliases
-        guard let alias = aliases.first(where: { $0.name == Name.folded(parts[1]) }) else {
+        guard let alias = aliases.first(where: { $0.name == Name.folded(given) }) else {
             throw HopsError(
-                .notFound, "model `\(name)` has no alias `\(parts[1])`",
-                hint: HopsError.hint(for: parts[1], among: aliases.map(\.name))
-                    ?? "set it with `hops model alias set \(name) \(parts[1]) --version N`")
+                .notFound, "model `\(name)` has no alias `\(given)`",
+                hint: HopsError.hint(for: given, among: aliases.map(\.name))
+                    ?? "set it with `hops model alias set \(name) \(given) --version N`")
         }
         return try withAliases(get(RegisteredModel.self, Reference(name, version: alias.version)))
     }

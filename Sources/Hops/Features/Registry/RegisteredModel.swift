@@ -88,13 +88,11 @@ public struct ModelSchema: Codable, Hashable, Sendable {
         let invalid = HopsError(.invalid, "invalid schema `\(text)`", hint: "write \"in:a:int,b:float out:y:float\"")
         let tight = text.splitOutsideBrackets(at: ",").joined(separator: ",")
         for part in tight.splitOutsideBrackets(at: " ") where !part.isEmpty {
-            let halves = part.splitBytes(at: ":", maxSplits: 1, omittingEmpty: false)
-            guard halves.count == 2, ["in", "out"].contains(halves[0]) else { throw invalid }
-            for item in halves[1].splitOutsideBrackets(at: ",") {
-                let pair = item.splitBytes(at: ":", maxSplits: 1, omittingEmpty: false)
-                guard pair.count == 2 else { throw invalid }
-                let column = Column(name: pair[0], type: pair[1])
-                if halves[0] == "in" { inputs.append(column) } else { outputs.append(column) }
+            guard case (let side, let items?) = part.cut(at: ":"), ["in", "out"].contains(side) else { throw invalid }
+            for item in items.splitOutsideBrackets(at: ",") {
+                guard case (let name, let type?) = item.cut(at: ":") else { throw invalid }
+                let column = Column(name: name, type: type)
+                if side == "in" { inputs.append(column) } else { outputs.append(column) }
             }
         }
         guard !inputs.isEmpty || !outputs.isEmpty else { throw invalid }
@@ -121,11 +119,11 @@ public struct ModelSchema: Codable, Hashable, Sendable {
 public func parseMetrics(_ texts: [String]) throws(HopsError) -> Value {
     var members: [Value.Member] = []
     for item in texts.flatMap({ $0.splitBytes(at: ",") }) {
-        let pair = item.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false).map(\.trimmed)
-        guard pair.count == 2, let number = Double(pair[1]) else {
+        let (name, value) = item.cut(at: "=")
+        guard let text = value?.trimmed, let number = Double(text) else {
             throw HopsError(.invalid, "invalid metric `\(item)`", hint: "write \"accuracy=0.95,f1=0.9\"")
         }
-        members.append(.init(pair[0], Int64(pair[1]).map { Value($0) } ?? Value(number)))
+        members.append(.init(name.trimmed, Int64(text).map { Value($0) } ?? Value(number)))
     }
     try checkMetrics(.object(members))
     return .object(members)

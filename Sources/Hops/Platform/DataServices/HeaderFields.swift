@@ -4,9 +4,9 @@ internal import BaseText
 /// The target of the link with `rel="next"` in a `Link` header (RFC 8288).
 func nextLink(in header: String) -> String? {
     for link in header.splitBytes(at: "<") {
-        let parts = link.splitBytes(at: ">", maxSplits: 1, omittingEmpty: false)
-        let relations = fields(of: parts.count == 2 ? parts[1] : "").compactMap(parameter).first { $0.name == "rel" }
-        if relations?.value.lowercased().splitBytes(at: " ").contains("next") == true { return parts[0] }
+        let (target, rest) = link.cut(at: ">")
+        let relations = fields(of: rest ?? "").compactMap(parameter).first { $0.name == "rel" }
+        if relations?.value.lowercased().splitBytes(at: " ").contains("next") == true { return target }
     }
     return nil
 }
@@ -20,8 +20,8 @@ func bearerChallenge(in header: String) -> [String: String]? {
 }
 
 private func parameter(_ field: String) -> (name: String, value: String)? {
-    let parts = field.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-    return parts.count == 2 ? (parts[0].lowercased(), parts[1]) : nil
+    guard case (let name, let value?) = field.cut(at: "=") else { return nil }
+    return (name.lowercased(), value)
 }
 
 /// Splits at spaces, commas and semicolons outside of quotes, and removes the quotes.

@@ -56,9 +56,10 @@ public final class ImageRegistry: ImageCatalog {
             guard bytes <= http.bodyBytesMax else { throw http.unexpected("a list without an end") }
             guard let next = response.headers.all("Link").compactMap(nextLink).first else { return nil }
             // Only the query is used, so that a link cannot direct the credentials to another host.
-            let parts = next.splitBytes(at: "?", maxSplits: 1, omittingEmpty: false)
-            guard parts.count == 2 else { throw http.unexpected("a link to the next page that has no query") }
-            return path + "?" + parts[1]
+            guard let query = next.cut(at: "?").tail else {
+                throw http.unexpected("a link to the next page that has no query")
+            }
+            return path + "?" + query
         }
         return names.sorted()
     }

@@ -22,22 +22,18 @@ public struct ServiceURL: Sendable {
                 .invalid, "invalid \(noun): \(reason)",
                 hint: "write SCHEME://HOST[:PORT], and percent-encode special characters in a password")
         }
-        func cut(_ text: String, at separator: Unicode.Scalar) -> (head: String, tail: String?) {
-            let parts = text.splitBytes(at: separator, maxSplits: 1, omittingEmpty: false)
-            return (parts[0], parts.count == 2 ? parts[1] : nil)
-        }
-        let (name, remainder) = cut(text.trimmed, at: ":")
+        let (name, remainder) = text.trimmed.cut(at: ":")
         guard let remainder, remainder.hasBytePrefix("//") else { throw invalid("it does not start with SCHEME://") }
-        let (location, query) = cut(String(decoding: remainder.utf8.dropFirst(2), as: UTF8.self), at: "?")
-        let (origin, rawPath) = cut(location, at: "/")
+        let (location, query) = String(decoding: remainder.utf8.dropFirst(2), as: UTF8.self).cut(at: "?")
+        let (origin, rawPath) = location.cut(at: "/")
         guard rawPath?.containsBytes("@") != true else { throw invalid("its path contains `@`") }
         var pieces = origin.splitBytes(at: "@", omittingEmpty: false)
         let address = pieces.removeLast()
-        let login = cut(pieces.joined(separator: "@"), at: ":")
-        var (rawHost, rawPort) = cut(address, at: ":")
-        if address.hasBytePrefix("["), case (let inside, let after?) = cut(String(address.dropFirst()), at: "]") {
+        let login = pieces.joined(separator: "@").cut(at: ":")
+        var (rawHost, rawPort) = address.cut(at: ":")
+        if address.hasBytePrefix("["), case (let inside, let after?) = String(address.dropFirst()).cut(at: "]") {
             (rawHost, rawPort) = (
-                inside, after.isEmpty ? nil : after.hasBytePrefix(":") ? cut(after, at: ":").tail : ""
+                inside, after.isEmpty ? nil : after.hasBytePrefix(":") ? after.cut(at: ":").tail : ""
             )
         }
         guard !rawHost.isEmpty, rawHost.utf8.allSatisfy({ $0.isUnreservedInURL || $0 == UInt8(ascii: ":") }) else {
@@ -47,7 +43,7 @@ public struct ServiceURL: Sendable {
         guard rawPort == nil || (port ?? 0) > 0 else { throw invalid("its port is not a number from 1 to 65535") }
         (scheme, host, path) = (name.lowercased(), rawHost, (rawPath ?? "").percentDecoded)
         (user, password) = (login.head.isEmpty ? nil : login.head.percentDecoded, login.tail?.percentDecoded)
-        parameters = (query ?? "").splitBytes(at: "&").map { cut($0, at: "=") }.map {
+        parameters = (query ?? "").splitBytes(at: "&").map { $0.cut(at: "=") }.map {
             ($0.head.percentDecoded, ($0.tail ?? "").percentDecoded)
         }
     }

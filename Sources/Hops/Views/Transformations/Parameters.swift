@@ -11,14 +11,13 @@ struct Parameters {
         var result = Parameters()
         var names: Set<String> = []
         for item in text.trimmed.isEmpty ? [] : text.splitOutsideBrackets(at: ",") {
-            let parts = item.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false).map(\.trimmed)
-            guard parts.count == 2, !parts[0].isEmpty else {
+            let parts = item.cut(at: "=")
+            let name = parts.head.trimmed
+            guard let value = parts.tail?.trimmed, !name.isEmpty else {
                 throw HopsError(.invalid, "invalid parameter `\(item)`", hint: "write NAME=VALUE")
             }
-            guard names.insert(parts[0]).inserted else {
-                throw HopsError(.invalid, "parameter `\(parts[0])` is given twice")
-            }
-            result.members.append(.init(parts[0], (try? Value(json: parts[1])) ?? .text(parts[1])))
+            guard names.insert(name).inserted else { throw HopsError(.invalid, "parameter `\(name)` is given twice") }
+            result.members.append(.init(name, (try? Value(json: value)) ?? .text(value)))
         }
         return result
     }

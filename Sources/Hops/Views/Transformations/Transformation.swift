@@ -119,18 +119,18 @@ extension Transformation {
     {
         var parts = text.splitOutsideBrackets(at: ":")
         let columns = parts.removeLast()
-        let call = parts.joined(separator: ":").splitBytes(at: "(", maxSplits: 1, omittingEmpty: false)
-        let head = (call.first ?? "").splitOutsideBrackets(at: ":")
+        let (function, arguments) = parts.joined(separator: ":").cut(at: "(")
+        let head = function.splitOutsideBrackets(at: ":")
         let version = head.count == 2 ? Int(head[1]) : nil
         guard !head[0].isEmpty, !columns.isEmpty, head.count == 1 || version != nil,
-            call.count == 1 || call[1].hasByteSuffix(")")
+            arguments?.hasByteSuffix(")") != false
         else {
             throw HopsError(
                 .invalid, "invalid syntax",
                 hint: "write FUNCTION:FEATURE, or FUNCTION[:VERSION](NAME=VALUE):FEATURE,...")
         }
         let definition = try store.transformationFunction(Reference(head[0], version: version))
-        let parameters = try Parameters.parse(call.count == 2 ? String(call[1].dropLast()) : "")
+        let parameters = try Parameters.parse(String((arguments ?? "").dropLast()))
         guard definition.hasContext || parameters.members.isEmpty else {
             throw HopsError(.invalid, "`\(definition.name)` takes no parameters")
         }

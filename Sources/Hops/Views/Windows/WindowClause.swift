@@ -36,15 +36,14 @@ struct WindowClause: Sendable {
             periods.append((period, seconds))
         }
         for item in words[3].lowercased().splitBytes(at: ",", omittingEmpty: false) {
-            let parts = item.splitBytes(at: ":", maxSplits: 1, omittingEmpty: false)
-            guard let function = Aggregate.Function(rawValue: parts.first ?? ""), function == .count || parts.count == 2
-            else {
+            let (name, feature) = item.cut(at: ":")
+            guard let function = Aggregate.Function(rawValue: name), function == .count || feature != nil else {
                 throw HopsError(
                     .invalid, "invalid window function `\(item.prefix(200))`",
                     hint: "use count, or one of these with a feature, as in sum:amount: "
                         + Aggregate.Function.allCases.map(\.rawValue).joined(separator: ", "))
             }
-            functions.append((function, parts.count == 2 ? parts[1] : nil))
+            functions.append((function, feature))
         }
         guard periods.count * functions.count <= Self.aggregatesMax else {
             throw HopsError(.invalid, "a window has at most \(Self.aggregatesMax) columns")

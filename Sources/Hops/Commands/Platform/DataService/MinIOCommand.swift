@@ -24,10 +24,10 @@ struct MinIOList: ParsableCommand {
 
     func run() throws {
         let address = try Platform(global, service).require(.minio)
-        let parts = (path ?? "").splitBytes(at: "/", maxSplits: 1, omittingEmpty: false)
+        let (name, prefix) = (path ?? "").cut(at: "/")
         let (host, port) = try address.endpoint()
         let bucket = try Bucket(
-            name: parts[0].isEmpty && parts.count == 1 ? nil : parts[0],
+            name: name.isEmpty && prefix == nil ? nil : name,
             region: address.parameters.first { $0.name == "region" }?.value ?? "us-east-1",
             endpoint: "\(address.scheme)://" + ServiceURL.address(host: host, port: port),
             keys: address.user.map {
@@ -36,9 +36,9 @@ struct MinIOList: ParsableCommand {
             certificates: address.caFile.map { try Files.text($0) },
             seconds: Int((address.timeout / .seconds(1)).rounded(.up)))
         do {
-            guard !parts[0].isEmpty else { return try global.output.list(bucket.names(), ["BUCKET"]) { [$0] } }
+            guard !name.isEmpty else { return try global.output.list(bucket.names(), ["BUCKET"]) { [$0] } }
             try global.output.stream(["key", "bytes"]) { show in
-                try bucket.list(prefix: parts.count > 1 ? parts[1] : "") { object in
+                try bucket.list(prefix: prefix ?? "") { object in
                     try show([.text(object.key), Value(object.bytes)])
                     return true
                 }

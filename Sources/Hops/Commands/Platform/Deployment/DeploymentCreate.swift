@@ -135,8 +135,8 @@ struct DeploymentOptions: ParsableArguments {
         spec.packages = packages.isEmpty ? nil : packages
         var given: [String: String] = [:]
         for item in env {
-            let pair = item.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard pair.count == 2, !pair[0].isEmpty, given.updateValue(pair[1], forKey: pair[0]) == nil else {
+            let (name, value) = item.cut(at: "=")
+            guard let value, !name.isEmpty, given.updateValue(value, forKey: name) == nil else {
                 throw HopsError(
                     .invalid, "invalid or repeated environment variable `\(item)`", hint: "write NAME=VALUE")
             }

@@ -19,12 +19,11 @@ struct RonDBGet: ParsableCommand {
 
     func run() throws {
         let filters: [Value] = try entry.map { text in
-            let halves = text.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard halves.count == 2, !halves[0].isEmpty else {
+            guard case (let column, let given?) = text.cut(at: "="), !column.isEmpty else {
                 throw HopsError(.invalid, "invalid --entry `\(text)`", hint: "write COLUMN=VALUE")
             }
-            let value: Value = Int64(halves[1]).map { "\($0)" } == halves[1] ? .number(halves[1]) : .text(halves[1])
-            return ["column": .text(halves[0]), "value": value]
+            let value: Value = Int64(given).map { "\($0)" } == given ? .number(given) : .text(given)
+            return ["column": .text(column), "value": value]
         }
         guard !filters.isEmpty else { throw HopsError(.invalid, "give --entry for each column of the primary key") }
         var http = try ServiceHTTP(Platform(global, service).require(.rdrs))

@@ -160,8 +160,8 @@ public struct SetupCommand: ParsableCommand {
         let options = try options(after: current)
         var variables: [String: String] = [:]
         for text in env {
-            let parts = text.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard parts.count == 2, !parts[0].isEmpty, variables.updateValue(parts[1], forKey: parts[0]) == nil else {
+            let (name, value) = text.cut(at: "=")
+            guard let value, !name.isEmpty, variables.updateValue(value, forKey: name) == nil else {
                 throw HopsError(.invalid, "invalid or repeated --env `\(text)`", hint: "write NAME=VALUE")
             }
         }

@@ -64,13 +64,13 @@ public struct TerminalCommand: ParsableCommand {
     private func variables() throws -> [String: String] {
         var variables: [String: String] = [:]
         for text in env {
-            let sides = text.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard !sides[0].isEmpty, let value = sides.count == 2 ? sides[1] : environmentValue(text) else {
+            let (name, given) = text.cut(at: "=")
+            guard !name.isEmpty, let value = given ?? environmentValue(text) else {
                 throw HopsError(
-                    .invalid, "invalid --env `\(sides[0])`", hint: "write NAME=VALUE, or a NAME that is set here")
+                    .invalid, "invalid --env `\(name)`", hint: "write NAME=VALUE, or a NAME that is set here")
             }
-            guard variables.updateValue(value, forKey: sides[0]) == nil else {
-                throw HopsError(.invalid, "--env sets `\(sides[0])` more than once")
+            guard variables.updateValue(value, forKey: name) == nil else {
+                throw HopsError(.invalid, "--env sets `\(name)` more than once")
             }
         }
         return variables

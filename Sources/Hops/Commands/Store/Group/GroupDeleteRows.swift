@@ -71,13 +71,12 @@ struct GroupDeleteRows: ParsableCommand {
     /// Unlike an entry, a condition has one column, so its value can have commas and equals signs.
     private static func members(of condition: String) throws -> [Value.Member] {
         if condition.hasBytePrefix("{") { return try Value(json: condition).members ?? [] }
-        let sides = condition.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-        guard sides.count == 2 else {
+        guard case (let column, let value?) = condition.cut(at: "=") else {
             throw HopsError(
                 .invalid, "invalid condition `\(condition)`",
                 hint: "write COLUMN=VALUE, and repeat --where for several columns")
         }
-        return [Value.Member(try Name.normalized(sides[0], of: "column"), .text(sides[1]))]
+        return [Value.Member(try Name.normalized(column, of: "column"), .text(value))]
     }
 
     /// One object for each combination of the values of different columns.
