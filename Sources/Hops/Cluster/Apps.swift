@@ -16,7 +16,7 @@ extension Cluster {
         _ name: String, services: [ServiceSpec], files: [AppFile] = [], timeout: Duration? = .seconds(600)
     ) throws -> AppView {
         var request = PutAppRequest(services: services)
-        request.files = files.isEmpty ? nil : files
+        request.files = files.nonEmpty
         request.pull = Dictionary(
             services.map { ($0.name, $0.image.hasBytePrefix(Image.registry + "/") ? .never : .missing) }
         ) { first, _ in first }

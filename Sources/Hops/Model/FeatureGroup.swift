@@ -167,7 +167,7 @@ public struct FeatureGroup: StoredRecord, Hashable {
     public mutating func setChecks(_ given: [Check]) throws(HopsError) {
         guard given.count <= 1000 else { throw HopsError(.invalid, "a feature group has at most 1000 checks") }
         for check in given { _ = try CheckRule(parsing: check.rule, for: self) }
-        checks = given.isEmpty ? nil : given
+        checks = given.nonEmpty
     }
 
     public mutating func addFeature(_ field: Field, at time: Timestamp) throws(HopsError) {

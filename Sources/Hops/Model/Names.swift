@@ -99,6 +99,11 @@ extension Sequence<String> {
     public var sqlList: String { "[" + map(\.sqlText).joined(separator: ", ") + "]" }
 }
 
+extension Collection {
+    /// Nil instead of an empty text or list.
+    public var nonEmpty: Self? { isEmpty ? nil : self }
+}
+
 extension UInt8 {
     var isDigit: Bool { self >= 48 && self <= 57 }
     var isSpace: Bool { self == 32 || (self >= 9 && self <= 13) }

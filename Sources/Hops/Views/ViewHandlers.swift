@@ -34,7 +34,7 @@ private func create(_ request: CreateViewRequest, _ context: StoreContext) throw
             "the first online read loads the windows, because this failed: \(HopsError(wrapping: error).message)")
     }
     let warnings = (view.warnings ?? []) + context.warnings
-    created.warnings = warnings.isEmpty ? nil : warnings
+    created.warnings = warnings.nonEmpty
     return created
 }
 
@@ -60,7 +60,7 @@ public func makeView(_ request: CreateViewRequest, in store: FeatureStore) throw
     var view = FeatureView(
         name: name, version: version, description: request.description ?? "", features: plan.columns, label: labels,
         featureGroups: plan.tables.map(\.reference), joins: plan.steps, transformations: [],
-        requestValues: values.isEmpty ? nil : values)
+        requestValues: values.nonEmpty)
     guard !view.inputFields.isEmpty else {
         throw HopsError(.invalid, "a feature view needs at least one feature that is not a label")
     }

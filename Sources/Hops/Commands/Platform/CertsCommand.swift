@@ -97,7 +97,7 @@ private struct RenewCerts: ParsableCommand {
         try confirmation.require(
             "replace the certificate of \(nodes.isEmpty ? "every node" : nodes.joined(separator: ", "))")
         var request = CertificateRenewRequest()
-        request.nodes = nodes.isEmpty ? nil : nodes
+        request.nodes = nodes.nonEmpty
         var current = try cluster.call(SecurityAPI.renewCertificates, body: request, timeout: platform.timeout).items
         let renewing = Set(current.filter { $0.isRenewing == true }.map(\.node) + nodes)
         let hint = "a node that is down renews when it returns; run `hops certs status`"

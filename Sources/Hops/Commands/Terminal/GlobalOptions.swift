@@ -99,7 +99,7 @@ public struct Settings: Sendable {
                 let value = unquoted(String(line[separator...].dropFirst()))
             else { throw failure("write each setting as `key: value`") }
             guard keys.insert(key).inserted else { throw failure("set `\(key)` only once") }
-            config[key] = value.isEmpty ? nil : value
+            config[key] = value.nonEmpty
         }
         return config
     }

@@ -122,6 +122,6 @@ public final class PostgresConnection: DatabaseConnection {
         ]
         let hint = field("C") == "42601" ? "the query must be one SELECT statement" : field("H")
         return HopsError(
-            codes[field("C")] ?? .invalid, "PostgreSQL at \(endpoint): \(field("M"))", hint: hint.isEmpty ? nil : hint)
+            codes[field("C")] ?? .invalid, "PostgreSQL at \(endpoint): \(field("M"))", hint: hint.nonEmpty)
     }
 }

@@ -58,7 +58,7 @@ extension Definitions {
         request.partitionKey = try entry.texts("partition_key") { try Name.list([$0], of: "feature") }
         request.embeddings = try entry.texts("embeddings") { [try Embedding(parsing: $0)] }
         let cleared = CreateGroupRequest.Setting.allCases.filter { entry.isCleared($0.rawValue) }
-        request.cleared = cleared.isEmpty ? nil : cleared
+        request.cleared = cleared.nonEmpty
         if !cleared.contains(.ttl) { request.ttlSeconds = try entry.text("ttl") { try parseSeconds($0) } }
         request.onlineEnabled = try entry.text("online") { text in
             guard let flag = ["true": true, "yes": true, "false": false, "no": false][text.lowercased()] else {

@@ -183,7 +183,7 @@ public struct WriteReply: Codable, Sendable {
 
     public init(_ group: FeatureGroup, rows: Int64, commit: Int64?, in context: StoreContext) {
         (featureGroup, version, self.rows, self.commit) = (group.name, group.version, rows, commit)
-        (job, warnings) = (context.job?.name, context.warnings.isEmpty ? nil : context.warnings)
+        (job, warnings) = (context.job?.name, context.warnings.nonEmpty)
     }
 }
 

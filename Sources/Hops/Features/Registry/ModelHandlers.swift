@@ -40,7 +40,7 @@ private func register(_ request: RegisterModelRequest, _ context: StoreContext) 
         model.programFile = try copy(programSource, as: file.path, to: directory + "/program")
     }
     model = try context.store.addModel(model, parents: parents ?? [], files: directory)
-    model.warnings = context.warnings.isEmpty ? nil : context.warnings
+    model.warnings = context.warnings.nonEmpty
     return model
 }
 

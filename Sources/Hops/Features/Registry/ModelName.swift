@@ -42,7 +42,7 @@ extension FeatureStore {
     func withAliases(_ model: RegisteredModel) throws -> RegisteredModel {
         var model = model
         let names = try modelName(model.name).aliases.filter { $0.version == model.version }.map(\.name).sorted()
-        model.aliases = names.isEmpty ? nil : names
+        model.aliases = names.nonEmpty
         return model
     }
 

@@ -47,7 +47,7 @@ struct ClusterApp: Runtime {
             },
             requested: service.replicas, requiresKey: labels["hops.requires-key"] == "true", ready: view.replicas.ready,
             address: "http://\(app):\(Self.port)", app: app,
-            message: message.isEmpty ? nil : message)
+            message: message.nonEmpty)
     }
 
     /// A task that is being created has no reason yet.

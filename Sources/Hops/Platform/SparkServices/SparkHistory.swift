@@ -103,7 +103,7 @@ public struct SparkHistory {
         guard item["id"] != nil, let last = item["attempts"]?.list?.first else { throw http.unexpected() }
         let isCompleted = last["completed"] == .bool(true)
         return Application(
-            id: item.text("id"), attempt: last.text("attemptId").isEmpty ? nil : last.text("attemptId"),
+            id: item.text("id"), attempt: last.text("attemptId").nonEmpty,
             name: item.text("name"), user: last.text("sparkUser"), isCompleted: isCompleted,
             started: last.time("startTime"), durationMilliseconds: isCompleted ? last.count("duration") : nil)
     }

@@ -164,7 +164,7 @@ public enum Files {
 
 /// An environment variable. An empty one counts as unset.
 public func environmentValue(_ name: String) -> String? {
-    getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+    getenv(name).flatMap { String(cString: $0).nonEmpty }
 }
 
 extension Timestamp {

@@ -132,7 +132,7 @@ struct DeploymentOptions: ParsableArguments {
         }
         let framework = ["torch", "tensorflow"].filter { $0 == model.framework }
         let packages = Set((base.packages ?? []) + package + framework).sorted()
-        spec.packages = packages.isEmpty ? nil : packages
+        spec.packages = packages.nonEmpty
         var given: [String: String] = [:]
         for item in env {
             let (name, value) = item.cut(at: "=")

@@ -121,7 +121,7 @@ public struct SetupCommand: ParsableCommand {
         }
         options.online = online ?? options.online
         options.readReplicas = readReplicas ?? (options.online == .valkey ? options.readReplicas : 0)
-        if let valkeyImage { options.valkeyImage = valkeyImage.isEmpty ? nil : valkeyImage }
+        if let valkeyImage { options.valkeyImage = valkeyImage.nonEmpty }
         if let fileRoot {
             let isVolume = !fileRoot.containsBytes("/") && !fileRoot.hasBytePrefix(".")
             guard fileRoot.hasBytePrefix("/") || isVolume,
@@ -131,7 +131,7 @@ public struct SetupCommand: ParsableCommand {
                     .invalid, "invalid --file-root `\(fileRoot)`",
                     hint: "name a volume of its own, such as hops-files, or an absolute path on the store's node")
             }
-            options.fileRoot = fileRoot.isEmpty ? nil : fileRoot
+            options.fileRoot = fileRoot.nonEmpty
         }
         guard (0...100).contains(options.readReplicas) else {
             throw HopsError(.invalid, "--read-replicas must be between 0 and 100")

@@ -61,7 +61,7 @@ struct ConnectorInfo: ParsableCommand {
         guard !global.json else { return try global.output.json(connector) }
         try global.output.details([
             ("Name", connector.name), ("ID", "\(connector.id)"), ("Type", connector.type.rawValue),
-            ("Description", connector.description.isEmpty ? nil : connector.description),
+            ("Description", connector.description.nonEmpty),
             ("Created", "\(connector.created)"), ("Bucket", connector.bucket), ("Path", connector.path),
             ("Region", connector.region), ("Endpoint", connector.endpoint),
             ("Connection string", connector.connectionString),

@@ -35,19 +35,18 @@ struct GroupInfo: ParsableCommand {
         let group = try global.client().call(GroupOperations.get, target.reference)
         let output = global.output
         guard !output.isJSON else { return try output.json(group) }
-        func joined(_ names: [String]) -> String? { names.isEmpty ? nil : names.joined(separator: ", ") }
         let checks: [(String, String?)] = (group.checks ?? []).map {
             ($0.action == .warn ? "Warning" : "Check", $0.rule)
         }
         let details: [(String, String?)] = [
             ("Name", group.name), ("Version", "\(group.version)"), ("ID", "\(group.id)"), ("Type", group.type.rawValue),
-            ("Description", group.description.isEmpty ? nil : group.description), ("Created", "\(group.created)"),
+            ("Description", group.description.nonEmpty), ("Created", "\(group.created)"),
             ("Online", group.onlineEnabled ? "yes" : "no"),
             ("Format", group.type == .external ? nil : "\(group.timeTravelFormat) (stored as Parquet)"),
-            ("Primary key", joined(group.primaryKey)), ("Partition key", joined(group.partitionKey)),
+            ("Primary key", group.primaryKey.listed), ("Partition key", group.partitionKey.listed),
             ("Event time", group.eventTime), ("Time unit", group.timeUnit?.rawValue),
             ("TTL", group.ttlSeconds.map(durationText)),
-            ("Rows", group.numRows.map { "\($0)" }), ("Parents", joined(group.parents.map(\.description))),
+            ("Rows", group.numRows.map { "\($0)" }), ("Parents", group.parents.listed),
             ("Source", (group.source?["summary"] ?? group.source)?.plainText),
         ]
         try output.details(details + checks)

@@ -39,7 +39,7 @@ struct GroupCreate: ParsableCommand {
         request.timeTravelFormat = format
         request.description = description
         request.timeUnit = try timeUnit.map { try TimeUnit(parsing: $0) }
-        request.checks = checks.all.isEmpty ? nil : checks.all
+        request.checks = checks.all.nonEmpty
         let group = try global.client().call(GroupOperations.create, request)
         try global.output.done(group, "Created feature group \(group.reference)")
     }

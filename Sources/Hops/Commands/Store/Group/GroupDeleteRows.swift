@@ -42,8 +42,7 @@ struct GroupDeleteRows: ParsableCommand {
         request.entries = entry.isEmpty ? nil : try entry.map { try Value(entry: $0) }
         request.where = conditions.isEmpty ? nil : try combinations()
         (request.input, request.partialKey, request.erase) = (input.options, partialKey, erase)
-        let values = conditions.isEmpty ? nil : conditions.joined(separator: ", ")
-        let keys = values ?? file.map { "the keys in \($0)" } ?? counted(entry.count, "key")
+        let keys = conditions.listed ?? file.map { "the keys in \($0)" } ?? counted(entry.count, "key")
         guard try yes || Output.confirm("\(erase ? "Erase" : "Delete") the rows of \(keys) from \(name)?") else {
             throw HopsError(.invalid, "the deletion is not confirmed", hint: "add --yes")
         }

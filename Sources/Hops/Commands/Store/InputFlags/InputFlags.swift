@@ -30,7 +30,7 @@ public struct InputFlags: ParsableArguments, Sendable {
     public var options: InputOptions {
         var options = InputOptions()
         (options.delimiter, options.decimal, options.dateFormat) = (delimiter, decimal, dateFormat)
-        (options.encoding, options.nulls) = (encoding, null.isEmpty ? nil : null)
+        (options.encoding, options.nulls) = (encoding, null.nonEmpty)
         options.timeUnit = timeUnit
         options.ignoreUnknownColumns = ignoreUnknownColumns ? true : nil
         options.truncateTimes = truncateTimes ? true : nil

@@ -20,7 +20,7 @@ struct GroupStats: ParsableCommand {
         let (client, output) = (try global.client(), global.output)
         let result = try client.call(
             compute ? InsightOperations.computeStatistics : InsightOperations.statistics,
-            StatisticsRequest(target.reference, features: features.isEmpty ? nil : features))
+            StatisticsRequest(target.reference, features: features.nonEmpty))
         guard !output.isJSON else { return try output.json(result) }
         let head = ["FEATURE", "TYPE", "COUNT", "MEAN", "MIN", "MAX", "STDDEV", "NULLS", "COMPLETENESS"]
         try output.list(result.featureDescriptiveStatistics, head) { item in

@@ -36,7 +36,7 @@ struct ViewDrift: ParsableCommand {
             throw HopsError(.invalid, "give either --since or --start-time, not both")
         }
         var request = DriftRequest(Reference(name, version: version), tdVersion: tdVersion)
-        (request.features, request.threshold) = (features.isEmpty ? nil : features, threshold)
+        (request.features, request.threshold) = (features.nonEmpty, threshold)
         request.startTime = try startTime.map { try Value.text($0).decode() }
         request.endTime = try endTime.map { try Value.text($0).decode() }
         if let since {

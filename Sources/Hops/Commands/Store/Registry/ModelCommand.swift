@@ -41,20 +41,19 @@ struct ModelInfo: ParsableCommand {
         let model = try client.call(ModelOperations.get, target.reference)
         let output = global.output
         guard !output.isJSON else { return try output.json(model) }
-        func joined(_ items: [String]?) -> String? { items?.isEmpty == false ? items?.joined(separator: ", ") : nil }
-        func columns(_ list: [ModelSchema.Column]?) -> String? { joined(list?.map { "\($0.name):\($0.type)" }) }
+        func columns(_ list: [ModelSchema.Column]?) -> String? { list?.map { "\($0.name):\($0.type)" }.listed }
         let versions = try client.call(ModelOperations.list, Empty()).filter { $0.name == model.name }
         let details: [(String, String?)] = [
             ("Name", model.name), ("Version", "\(model.version)"), ("ID", "\(model.id)"),
-            ("Aliases", joined(model.aliases)), ("Framework", model.framework),
-            ("Description", model.description.isEmpty ? nil : model.description),
+            ("Aliases", model.aliases?.listed), ("Framework", model.framework),
+            ("Description", model.description.nonEmpty),
             ("Created", "\(model.created)"),
-            ("Metrics", joined(model.metrics.members?.map { "\($0.name)=\($0.value.plainText)" })),
+            ("Metrics", model.metrics.members?.map { "\($0.name)=\($0.value.plainText)" }.listed),
             ("Inputs", columns(model.modelSchema?.inputs)), ("Outputs", columns(model.modelSchema?.outputs)),
             ("Input example", model.inputExample?.json), ("Program", model.program),
             ("Feature view", model.featureView?.description),
             ("Training dataset", model.trainingDatasetVersion.map { "version \($0)" }),
-            ("All versions", joined(versions.map { "\($0.version)" })),
+            ("All versions", versions.map { "\($0.version)" }.listed),
         ]
         try output.details(details)
         try output.line("")

@@ -23,7 +23,7 @@ struct FunctionList: ParsableCommand {
     func run() throws {
         let functions = try global.client().call(TransformationOperations.list, Empty())
         try global.output.list(functions, ["NAME", "VERSION", "INPUTS", "OUTPUT", "MODE"]) {
-            [$0.name, "\($0.version)", joined($0.inputs) ?? "", joined($0.outputTypes) ?? "", $0.mode.rawValue]
+            [$0.name, "\($0.version)", $0.inputs.listed ?? "", $0.outputTypes.listed ?? "", $0.mode.rawValue]
         }
     }
 }
@@ -40,10 +40,10 @@ struct FunctionInfo: ParsableCommand {
         guard !output.isJSON else { return try output.json(function) }
         try output.details([
             ("Name", function.name), ("Version", "\(function.version)"),
-            ("Description", function.description.isEmpty ? nil : function.description),
+            ("Description", function.description.nonEmpty),
             ("Created", function.mode == .builtIn ? nil : "\(function.created)"), ("Mode", function.mode.rawValue),
-            ("Inputs", joined(function.inputs)), ("Output", joined(function.outputTypes)),
-            ("Drops", joined(function.dropped)), ("Statistics", joined(function.statistics)),
+            ("Inputs", function.inputs.listed), ("Output", function.outputTypes.listed),
+            ("Drops", function.dropped.listed), ("Statistics", function.statistics.listed),
         ])
         guard let source = function.sourceCode?.trimmed.replacingBytes("\r\n", with: "\n") else { return }
         let lines = source.replacingBytes("\t", with: "    ").splitBytes(at: "\n", omittingEmpty: false)
@@ -108,8 +108,4 @@ struct FunctionDelete: ParsableCommand {
         let function = try global.client().call(TransformationOperations.delete, Reference(name, version: version))
         try global.output.done(function, "Deleted transformation function \(function)")
     }
-}
-
-private func joined(_ items: [some CustomStringConvertible]) -> String? {
-    items.isEmpty ? nil : items.map(\.description).joined(separator: ", ")
 }

@@ -73,7 +73,7 @@ struct DatasetInfo: ParsableCommand {
         guard !global.output.isJSON else { return try global.output.json(dataset) }
         var details: [(String, String?)] = [
             ("Feature view", "\(dataset.featureView)"), ("Version", "\(dataset.version)"),
-            ("Description", dataset.description.isEmpty ? nil : dataset.description), ("Created", "\(dataset.created)"),
+            ("Description", dataset.description.nonEmpty), ("Created", "\(dataset.created)"),
             ("Format", dataset.dataFormat.rawValue), ("Location", dataset.location),
             ("Rows", dataset.numRows.map { "\($0)" } ?? "not computed"),
             ("Seed", dataset.splits.first?.share == nil ? nil : "\(dataset.seed)"),

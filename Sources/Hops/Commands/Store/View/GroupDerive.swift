@@ -33,7 +33,7 @@ struct GroupDerive: ParsableCommand {
     func run() throws {
         var request = DeriveRequest(name: name, base: try Reference(parsing: base), joins: joins.join)
         request.version = version
-        request.primaryKey = primaryKey.isEmpty ? nil : primaryKey
+        request.primaryKey = primaryKey.nonEmpty
         request.eventTime = eventTime
         request.features = features
         request.onlineEnabled = online

@@ -60,7 +60,7 @@ struct ServedView: ParsableArguments {
     var reference: Reference { Reference(name, version: version) }
 }
 
-extension [String] {
+extension Array where Element: CustomStringConvertible {
     /// The items with commas between them, or nil for an empty list.
-    var listed: String? { isEmpty ? nil : joined(separator: ", ") }
+    var listed: String? { isEmpty ? nil : map(\.description).joined(separator: ", ") }
 }

@@ -40,12 +40,12 @@ struct ViewInfo: ParsableCommand {
         let joins = zip(view.joins, view.featureGroups.dropFirst()).map { $0.summary(joining: $1, among: view.joins) }
         var details: [(String, String?)] = [
             ("Name", view.name), ("Version", "\(view.version)"), ("ID", "\(view.id)"),
-            ("Description", view.description.isEmpty ? nil : view.description), ("Created", "\(view.created)"),
+            ("Description", view.description.nonEmpty), ("Created", "\(view.created)"),
             ("Feature group", view.featureGroups.first?.description),
         ]
         details += zip(view.joins, joins).map { ($0.match == .window ? "Window" : "Join", $1) }
         details.append(("Request values", view.requestValues?.map { "\($0.name):\($0.type)" }.listed))
-        details += [("Labels", view.label.listed), ("Transformations", view.transformations.map(\.description).listed)]
+        details += [("Labels", view.label.listed), ("Transformations", view.transformations.listed)]
         if !view.transformations.isEmpty {
             details.append(("Model inputs", view.modelInputs(statistics: nil).map(\.name).listed))
         }
@@ -99,7 +99,7 @@ struct ViewCreate: ParsableCommand {
         (request.joins, request.transformations) = (joins.join, transform)
         (request.features, request.labels) = (features, labels)
         (request.windows, request.requestValues) = (
-            window.isEmpty ? nil : window, requestValues.isEmpty ? nil : requestValues
+            window.nonEmpty, requestValues.nonEmpty
         )
         let view = try global.client().call(ViewOperations.create, request)
         view.warnings?.forEach(Output.warn)
@@ -116,6 +116,6 @@ struct ViewDelete: ParsableCommand {
 
     func run() throws {
         let views = try global.client().call(ViewOperations.delete, Reference(name, version: version))
-        try global.output.done(views, "Deleted feature view \(views.map(\.description).listed ?? name)")
+        try global.output.done(views, "Deleted feature view \(views.listed ?? name)")
     }
 }
