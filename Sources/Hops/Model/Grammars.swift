@@ -23,6 +23,16 @@ public struct Reference: Codable, Hashable, Sendable, CustomStringConvertible {
     public var description: String { version.map { "\(name):\($0)" } ?? name }
 }
 
+/// A request that names one object, with or without its version.
+public protocol RecordRequest: Codable, Sendable {
+    var name: String { get }
+    var version: Int? { get }
+}
+
+extension RecordRequest {
+    public var reference: Reference { Reference(name, version: version) }
+}
+
 /// `FG[:VERSION] INNER|LEFT|RIGHT|FULL COLUMN[=RIGHT_COLUMN] [PREFIX]`
 public struct JoinSpec: Codable, Hashable, Sendable {
     public enum Kind: String, Codable, CaseIterable, Sendable {

@@ -98,7 +98,7 @@ public struct OfflineRead {
 }
 
 func readView(_ request: ReadViewRequest, with runner: JoinRunner, in context: StoreContext) throws -> ViewRows {
-    let view = try context.store.oldest(FeatureView.self, Reference(request.name, version: request.version))
+    let view = try context.store.oldest(FeatureView.self, request.reference)
     guard request.limit ?? 0 >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
     let statistics = try context.store.statistics(of: view, datasetVersion: request.tdVersion)
     statistics.warning.map(context.warn)

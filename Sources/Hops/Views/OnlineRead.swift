@@ -21,7 +21,7 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
         batches[members.map(\.name), default: []].append((index, members.map(\.value)))
     }
     if batches.isEmpty {
-        let view = try context.store.oldest(FeatureView.self, Reference(request.name, version: request.version))
+        let view = try context.store.oldest(FeatureView.self, request.reference)
         let keys = try context.store.plan(of: view, withLabels: false).servingKeys.map(\.field)
         batches[(keys + (view.requestValues ?? [])).map(\.name).withoutDuplicates] = []
     }
@@ -34,7 +34,7 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
         let versions = [request.version, request.tdVersion].map { $0.map { String($0) } ?? "" }
         let cacheKey = Value.list((["vectors", request.name] + versions + keys).map(Value.text)).json
         let lookup = try context.store.cached(cacheKey) {
-            let view = try context.store.oldest(FeatureView.self, Reference(request.name, version: request.version))
+            let view = try context.store.oldest(FeatureView.self, request.reference)
             return try OnlineLookup(view, tdVersion: request.tdVersion, keys: keys, in: context.store)
         }
         let found = try lookup.read(entries.map(\.values), at: time, in: context)

@@ -6,7 +6,7 @@ internal import HopsStorage
 /// Reads a sample of keys from both stores at the same time and compares the values. It also looks for values from
 /// after the label's time in a sample of training rows.
 func verify(_ request: VerifyRequest, _ context: StoreContext) throws -> VerifyReply {
-    let view = try context.store.oldest(FeatureView.self, Reference(request.name, version: request.version))
+    let view = try context.store.oldest(FeatureView.self, request.reference)
     let limit = request.limit ?? 1000
     guard (1...entriesMax).contains(limit) else {
         throw HopsError(.invalid, "the number of keys must be between 1 and \(entriesMax)")

@@ -39,7 +39,7 @@ public struct CreateViewRequest: Codable, Sendable {
     public init(name: String, featureGroup: Reference) { (self.name, self.featureGroup) = (name, featureGroup) }
 }
 
-public struct ReadViewRequest: Codable, Sendable {
+public struct ReadViewRequest: RecordRequest {
     public var name: String
     /// Nil for the oldest version.
     public var version: Int?
@@ -66,7 +66,7 @@ public struct ViewRows: Codable, Sendable {
     public var warnings: [String]
 }
 
-public struct VectorsRequest: Codable, Sendable {
+public struct VectorsRequest: RecordRequest {
     public var name: String
     /// Nil for the oldest version.
     public var version: Int?
@@ -102,7 +102,7 @@ public struct VectorsReply: Codable, Sendable {
     public var columnsDigest: String?
 }
 
-public struct VerifyRequest: Codable, Sendable {
+public struct VerifyRequest: RecordRequest {
     public var name: String
     /// Nil for the oldest version.
     public var version: Int?

@@ -14,12 +14,12 @@ public func datasetHandlers(spark: JoinEngine?) -> [Handler] {
         Handler(DatasetOperations.create) { try create($0, computingWith: nil, in: $1) },
         Handler(
             DatasetOperations.compute,
-            jobName: { try $1.jobName("create_fv_td", for: FeatureView.self, Reference($0.name, version: $0.version)) },
+            jobName: { try $1.jobName("create_fv_td", for: FeatureView.self, $0.reference) },
             perform: { try compute($0, with: runner, in: $1) }),
         Handler(DatasetOperations.read) { try read($0, with: runner, in: $1) },
         Handler(DatasetOperations.delete) { request, context in
             var dataset = try context.store.dataset(request)
-            let view = try context.store.view(request.name, request.version)
+            let view = try context.store.view(request)
             let wasDefault = try context.store.defaultDataset(of: view)?.id == dataset.id
             try context.store.delete([dataset])
             if wasDefault, let next = try context.store.defaultDataset(of: view) {
@@ -33,12 +33,12 @@ public func datasetHandlers(spark: JoinEngine?) -> [Handler] {
 }
 
 extension FeatureStore {
-    fileprivate func view(_ name: String, _ version: Int?) throws -> FeatureView {
-        try get(FeatureView.self, Reference(name, version: version))
+    fileprivate func view(_ request: some RecordRequest) throws -> FeatureView {
+        try get(FeatureView.self, request.reference)
     }
 
     fileprivate func dataset(_ request: DatasetReference) throws -> TrainingDataset {
-        located(try dataset(of: view(request.name, request.version), version: request.tdVersion))
+        located(try dataset(of: view(request), version: request.tdVersion))
     }
 
     fileprivate func located(_ dataset: TrainingDataset) -> TrainingDataset {
@@ -70,7 +70,7 @@ private func makeDataset(_ request: DatasetRequest, of view: FeatureView) throws
 private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?, in context: StoreContext) throws
     -> TrainingDataset
 {
-    let view = try context.store.view(request.name, request.version)
+    let view = try context.store.view(request)
     let plan = try context.store.plan(of: view, withLabels: true)
     var dataset = try makeDataset(request, of: view)
     let entities = try EntityTable.read(
@@ -126,7 +126,7 @@ private func movedRows(of group: FeatureGroup, in context: StoreContext) throws 
 private func compute(_ request: DatasetRequest, with runner: JoinRunner, in context: StoreContext) throws
     -> TrainingDataset
 {
-    let view = try context.store.view(request.name, request.version)
+    let view = try context.store.view(request)
     guard let version = request.tdVersion else { return try create(request, computingWith: runner, in: context) }
     var dataset = try context.store.dataset(of: view, version: version)
     guard request.entities == nil, request.timeColumn == nil, request.splits ?? [] == [], request.seed == nil,
@@ -189,7 +189,7 @@ private func reply(_ dataset: TrainingDataset, of view: FeatureView, _ context: 
 /// A dataset without files is computed for this read alone.
 private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in context: StoreContext) throws -> RowResult
 {
-    let view = try context.store.view(request.name, request.version)
+    let view = try context.store.view(request)
     var dataset = try context.store.dataset(of: view, version: request.tdVersion)
     guard request.limit ?? 0 >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
     let split = try request.split.map { try Split.name(parsing: $0) }

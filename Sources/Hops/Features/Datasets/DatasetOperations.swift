@@ -20,7 +20,7 @@ public enum DatasetOperations {
         .delete, "/v1/views/{name}/datasets/{tdVersion}", "Delete a training dataset")
 }
 
-public struct DatasetReference: Codable, Sendable {
+public struct DatasetReference: RecordRequest {
     public var name: String
     public var version: Int?
     public var tdVersion: Int
@@ -30,7 +30,7 @@ public struct DatasetReference: Codable, Sendable {
     }
 }
 
-public struct DatasetRequest: Codable, Sendable {
+public struct DatasetRequest: RecordRequest {
     public var name: String
     public var version: Int?
     /// Nil for the next version.
@@ -54,7 +54,7 @@ public struct DatasetRequest: Codable, Sendable {
     public init(_ view: Reference) { (name, version) = (view.name, view.version) }
 }
 
-public struct ReadDatasetRequest: Codable, Sendable {
+public struct ReadDatasetRequest: RecordRequest {
     public var name: String
     public var version: Int?
     /// Nil for the newest dataset.

@@ -7,7 +7,7 @@ internal import HopsViews
 
 func deleteRows(_ request: DeleteRowsRequest, _ context: StoreContext) throws -> DeleteRowsReply {
     let store = context.store
-    let group = try store.only(FeatureGroup.self, Reference(request.name, version: request.version))
+    let group = try store.only(FeatureGroup.self, request.reference)
     let erases = request.erase ?? false
     guard try group.type != .external || (erases && store.head(of: group) > 0) else {
         throw HopsError(

@@ -6,7 +6,7 @@ internal import HopsViews
 
 /// Sets some features of existing rows with one commit. Their other features stay.
 func fill(_ request: FillRequest, _ context: StoreContext) throws -> WriteReply {
-    let group = try context.store.only(FeatureGroup.self, Reference(request.name, version: request.version))
+    let group = try context.store.only(FeatureGroup.self, request.reference)
     guard group.type == .stored else {
         throw HopsError(
             .invalid, "cannot fill the \(group.type.rawValue) group `\(group.name)`",

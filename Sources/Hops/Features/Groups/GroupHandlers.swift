@@ -19,11 +19,11 @@ public let groupHandlers: [Handler] = [
     },
     Handler(
         GroupOperations.fill,
-        jobName: { try $1.jobName("fill", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
+        jobName: { try $1.jobName("fill", for: FeatureGroup.self, $0.reference) },
         perform: fill),
     Handler(
         GroupOperations.deleteRows,
-        jobName: { try $1.jobName("delete_rows", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
+        jobName: { try $1.jobName("delete_rows", for: FeatureGroup.self, $0.reference) },
         perform: deleteRows),
     Handler(GroupOperations.preview, perform: preview),
     Handler(
@@ -85,7 +85,7 @@ func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
 }
 
 private func update(_ request: UpdateGroupRequest, _ context: StoreContext) throws -> FeatureGroup {
-    let group = try context.store.only(FeatureGroup.self, Reference(request.name, version: request.version))
+    let group = try context.store.only(FeatureGroup.self, request.reference)
     let time = Timestamp.now
     let concernsViews = request.widenFeatures ?? [] != [] || request.ttlSeconds != nil || request.onlineEnabled == true
     if !concernsViews { return try context.update(group) { try $0.apply(request, at: time) } }
@@ -155,7 +155,7 @@ func stage(_ rows: [Value], named name: String, in context: StoreContext) throws
 }
 
 private func preview(_ request: PreviewRequest, _ context: StoreContext) throws -> RowResult {
-    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let group = try context.store.get(FeatureGroup.self, request.reference)
     let limit = request.limit ?? 10
     guard limit >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
     if let commit = request.commit, try !context.store.commits(of: group).contains(where: { $0.id == commit }) {
@@ -206,7 +206,7 @@ private func complete(_ rows: PartialRows, asOf head: Int64, _ request: InsertRe
 /// The stored group, or the one that the insert creates.
 private func target(of request: InsertRequest, in store: FeatureStore) throws -> FeatureGroup {
     guard let group = try request.create.map(makeGroup) else {
-        return try store.only(FeatureGroup.self, Reference(request.name, version: request.version))
+        return try store.only(FeatureGroup.self, request.reference)
     }
     guard group.name == Name.folded(request.name), group.version == request.version ?? group.version else {
         throw HopsError(.invalid, "`create` defines another group", hint: "give it the name and version of the insert")

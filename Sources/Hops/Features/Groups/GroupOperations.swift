@@ -63,7 +63,7 @@ public struct CreateGroupRequest: Codable, Sendable {
 }
 
 /// A field that is not set stays as it is.
-public struct UpdateGroupRequest: Codable, Sendable {
+public struct UpdateGroupRequest: RecordRequest {
     public var name: String
     /// Required if the group has several versions.
     public var version: Int?
@@ -91,7 +91,7 @@ public struct GroupReply: Codable, Sendable {
 
 /// Exactly one of `entries`, `file` and `where` must be set. Each row of the first two has the primary key, and can have
 /// the event time and the partition key.
-public struct DeleteRowsRequest: Codable, Sendable {
+public struct DeleteRowsRequest: RecordRequest {
     public var name: String
     /// Required if the group has several versions.
     public var version: Int?
@@ -125,7 +125,7 @@ public struct DeleteRowsReply: Codable, Sendable {
     public var warnings: [String]
 }
 
-public struct PreviewRequest: Codable, Sendable {
+public struct PreviewRequest: RecordRequest {
     public var name: String
     public var version: Int?
     public var limit: Int?
@@ -139,7 +139,7 @@ public struct PreviewRequest: Codable, Sendable {
 }
 
 /// Exactly one of `file`, `rows` and `generate` must be set.
-public struct InsertRequest: Codable, Sendable {
+public struct InsertRequest: RecordRequest {
     public var name: String
     /// Required if the group has several versions.
     public var version: Int?
@@ -155,7 +155,7 @@ public struct InsertRequest: Codable, Sendable {
 }
 
 /// Exactly one of `file` and `rows` must be set. Each row has the primary key, the event time and the features to set.
-public struct FillRequest: Codable, Sendable {
+public struct FillRequest: RecordRequest {
     public var name: String
     /// Required if the group has several versions.
     public var version: Int?

@@ -7,7 +7,7 @@ internal import HopsViews
 
 /// Compares a model's inputs now with those in training. Both sides are read as users read them.
 func drift(_ request: DriftRequest, _ context: StoreContext) throws -> DriftReport {
-    let view = try context.store.oldest(FeatureView.self, Reference(request.name, version: request.version))
+    let view = try context.store.oldest(FeatureView.self, request.reference)
     let dataset = try context.store.dataset(of: view, version: request.tdVersion)
     var report = DriftReport(
         featureView: view.reference, tdVersion: dataset.version, threshold: request.threshold ?? 0.2,

@@ -18,14 +18,14 @@ public let insightHandlers: [Handler] = [
     Handler(InsightOperations.statistics) { try statistics($0, reusing: true, in: $1) },
     Handler(
         InsightOperations.computeStatistics,
-        jobName: { try $1.jobName("compute_stats", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
+        jobName: { try $1.jobName("compute_stats", for: FeatureGroup.self, $0.reference) },
         perform: { try statistics($0, reusing: false, in: $1) }),
     Handler(InsightOperations.search, perform: search),
     Handler(InsightOperations.drift, perform: drift),
     Handler(InsightOperations.lineage) { try lineage($0, in: $1.store) },
 ]
 
-public struct StatisticsRequest: Codable, Sendable {
+public struct StatisticsRequest: RecordRequest {
     public var name: String
     public var version: Int?
     /// Nil for all features.
@@ -80,7 +80,7 @@ public struct FeatureStatistics: Codable, Sendable {
     public var histogram: [Bar]?
 }
 
-public struct DriftRequest: Codable, Sendable {
+public struct DriftRequest: RecordRequest {
     public var name: String
     /// Nil for the oldest version.
     public var version: Int?
@@ -127,7 +127,7 @@ public struct DriftReport: Codable, Sendable {
     public var warnings: [String] = []
 }
 
-public struct SearchRequest: Codable, Sendable {
+public struct SearchRequest: RecordRequest {
     public var name: String
     public var version: Int?
     public var vector: [Double]

@@ -6,7 +6,7 @@ internal import HopsViews
 
 /// An exact search. It compares the vector with the rows that the online store would serve.
 func search(_ request: SearchRequest, in context: StoreContext) throws -> RowResult {
-    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let group = try context.store.get(FeatureGroup.self, request.reference)
     let embedding = try chooseEmbedding(request.column, of: group)
     let k = request.k ?? 10
     guard k >= 1 else { throw HopsError(.invalid, "the number of neighbors must be at least 1") }

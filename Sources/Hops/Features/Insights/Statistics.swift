@@ -6,7 +6,7 @@ internal import HopsStorage
 /// Computes statistics, and keeps them beside the group's data until its next commit.
 /// - Parameter reusing: computes only the features that have no current statistics.
 func statistics(_ request: StatisticsRequest, reusing: Bool, in context: StoreContext) throws -> GroupStatistics {
-    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let group = try context.store.get(FeatureGroup.self, request.reference)
     let features =
         try request.features.map { try Name.list($0, of: "feature").map { try group.feature($0) } } ?? group.features
     let head = try context.store.head(of: group)

@@ -53,7 +53,7 @@ private func firstRow(of file: FileReference, in context: StoreContext) throws -
 }
 
 private func exportFile(_ request: ModelFileRequest, _ context: StoreContext) throws -> FileReference {
-    let model = try context.store.model(Reference(request.name, version: request.version))
+    let model = try context.store.model(request.reference)
     let directory = context.store.directory(of: model)
     guard let path = request.path else {
         guard let program = model.programFile else {

@@ -92,7 +92,7 @@ extension FeatureStore {
                 hint: "use up to 63 letters, digits, `_` and `-`, and start with a letter")
         }
         return try changingModels {
-            let model = try model(Reference(request.name, version: request.version))
+            let model = try model(request.reference)
             try changeModelName(model.name) { record in
                 record.aliases =
                     record.aliases.filter { $0.name != alias } + [.init(name: alias, version: model.version)]

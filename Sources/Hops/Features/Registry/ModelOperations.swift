@@ -19,7 +19,7 @@ public enum ModelOperations {
         .delete, "/v1/models/{name}/aliases/{alias}", "Delete an alias of a model")
 }
 
-public struct ModelAliasRequest: Codable, Sendable {
+public struct ModelAliasRequest: RecordRequest {
     public var name: String
     public var alias: String
     /// The version that gets the alias. Nil for the newest.
@@ -83,7 +83,7 @@ public struct RegisterModelRequest: Codable, Sendable {
     }
 }
 
-public struct ModelFileRequest: Codable, Sendable {
+public struct ModelFileRequest: RecordRequest {
     public var name: String
     public var version: Int?
     /// Nil for the training program.

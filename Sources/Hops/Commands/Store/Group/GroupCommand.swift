@@ -117,12 +117,11 @@ struct GroupCompact: ParsableCommand {
 struct GroupDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a version of a feature group and its rows.")
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        let group = try global.client().call(GroupOperations.delete, Reference(name, version: version))
+        let group = try global.client().call(GroupOperations.delete, target.reference)
         try global.output.done(group, "Deleted feature group \(group)")
     }
 }

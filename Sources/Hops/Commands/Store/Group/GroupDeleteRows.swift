@@ -17,8 +17,7 @@ struct GroupDeleteRows: ParsableCommand {
               hops fg delete-rows users --entry id=7 --erase --yes
               hops fg delete-rows payments --where user_id=7 --erase --yes
             """)
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @Option(help: .init("One key, or a JSON object with it. Repeat for more keys.", valueName: "key=value,..."))
     var entry: [String] = []
     @Option(
@@ -38,12 +37,12 @@ struct GroupDeleteRows: ParsableCommand {
         guard [!entry.isEmpty, !conditions.isEmpty, file != nil].count(where: { $0 }) == 1 else {
             throw HopsError(.invalid, "give either --entry, --where or --file")
         }
-        var request = DeleteRowsRequest(Reference(name, version: version))
+        var request = DeleteRowsRequest(target.reference)
         request.entries = entry.isEmpty ? nil : try entry.map { try Value(entry: $0) }
         request.where = conditions.isEmpty ? nil : try combinations()
         (request.input, request.partialKey, request.erase) = (input.options, partialKey, erase)
         let keys = conditions.listed ?? file.map { "the keys in \($0)" } ?? counted(entry.count, "key")
-        guard try yes || Output.confirm("\(erase ? "Erase" : "Delete") the rows of \(keys) from \(name)?") else {
+        guard try yes || Output.confirm("\(erase ? "Erase" : "Delete") the rows of \(keys) from \(target.name)?") else {
             throw HopsError(.invalid, "the deletion is not confirmed", hint: "add --yes")
         }
         let (client, output) = (try global.client(), global.output)

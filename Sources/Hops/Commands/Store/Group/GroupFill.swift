@@ -10,8 +10,7 @@ struct GroupFill: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "fill", abstract: "Set some features of existing rows, and keep their other features.",
         discussion: "Each row of the file has the primary key, the event time and the features to set.")
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @Option(help: .init("CSV, Parquet or JSON file. Default: standard input.", valueName: "path")) var file: String?
     @Flag(help: "Skip the rows that the group does not have.") var ignoreUnknownRows: Bool = false
     @OptionGroup var input: InputFlags
@@ -22,7 +21,7 @@ struct GroupFill: ParsableCommand {
             throw HopsError(.invalid, "no rows to fill from", hint: "use --file, or pipe JSON or CSV to standard input")
         }
         let client = try global.client()
-        var request = FillRequest(Reference(name, version: version))
+        var request = FillRequest(target.reference)
         request.input = input.options
         request.input?.ignoreUnknownRows = ignoreUnknownRows ? true : nil
         request.file = try client.upload(file == "-" ? nil : file)

@@ -11,8 +11,7 @@ struct GroupInsert: ParsableCommand {
         commandName: "insert", abstract: "Insert rows from a file or from standard input.",
         discussion: "A row updates an earlier row with the same primary key, event time and partition key. "
             + "The features that it does not name keep their values.")
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @Option(help: .init("CSV, Parquet or JSON file.", valueName: "path")) var file: String?
     @Option(help: .init("Insert this many random rows with new keys.", valueName: "n")) var generate: Int?
     @Flag(help: "Write to the online store only.") var onlineOnly = false
@@ -29,7 +28,7 @@ struct GroupInsert: ParsableCommand {
                 .invalid, "no rows to insert", hint: "use --file or --generate, or pipe JSON or CSV to standard input")
         }
         let client = try global.client()
-        var request = InsertRequest(Reference(name, version: version))
+        var request = InsertRequest(target.reference)
         request.generate = generate
         request.onlineOnly = onlineOnly
         request.input = input.options

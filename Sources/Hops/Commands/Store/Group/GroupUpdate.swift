@@ -20,8 +20,7 @@ struct GroupUpdate: ParsableCommand {
         commandName: "update", abstract: "Add or widen features of a feature group, or change its checks and settings.",
         discussion: "Existing rows have null in a new feature until `hops fg fill` sets it. "
             + "Existing views get wider types and a new TTL, but no new features.")
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @Option(help: .init("New features and their types.", valueName: "name:type,...")) var addFeatures: [String] = []
     @Option(help: .init("Larger types for features, such as bigint for an int.", valueName: "name:type,..."))
     var widen: [String] = []
@@ -37,7 +36,7 @@ struct GroupUpdate: ParsableCommand {
         let hasSetting = online || [timeUnit, description, ttl].contains { $0 != nil }
         guard !(addFeatures + widen + removeCheck).isEmpty || !checks.all.isEmpty || hasSetting
         else { throw HopsError(.invalid, "no change is given", hint: "add --add-features, --check or another option") }
-        var request = UpdateGroupRequest(Reference(name, version: version))
+        var request = UpdateGroupRequest(target.reference)
         request.addFeatures = try Feature.list(parsing: addFeatures).map { Field($0.name, $0.type) }
         (request.addChecks, request.removeChecks, request.description) = (checks.all, removeCheck, description)
         request.timeUnit = try timeUnit.map { try TimeUnit(parsing: $0) }

@@ -64,12 +64,11 @@ struct ModelInfo: ParsableCommand {
 struct ModelDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a version of a model and its files.")
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        let model = try global.client().call(ModelOperations.delete, Reference(name, version: version))
+        let model = try global.client().call(ModelOperations.delete, target.reference)
         try global.output.done(model, "Deleted model \(model)")
     }
 }

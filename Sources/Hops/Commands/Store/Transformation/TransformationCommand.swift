@@ -100,12 +100,11 @@ struct FunctionCreate: ParsableCommand {
 struct FunctionDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a version of a Python function that no feature view uses.")
-    @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @OptionGroup var target: NameAndOnlyVersion
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        let function = try global.client().call(TransformationOperations.delete, Reference(name, version: version))
+        let function = try global.client().call(TransformationOperations.delete, target.reference)
         try global.output.done(function, "Deleted transformation function \(function)")
     }
 }

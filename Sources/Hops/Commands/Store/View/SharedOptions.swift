@@ -48,6 +48,14 @@ struct EntityOptions: ParsableArguments {
     }
 }
 
+/// The arguments `NAME [--version N]` of a change, which must not guess among several versions.
+struct NameAndOnlyVersion: ParsableArguments {
+    @Argument(help: "Name.") var name: String
+    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+
+    var reference: Reference { Reference(name, version: version) }
+}
+
 /// The view and the statistics that a read uses.
 struct ServedView: ParsableArguments {
     @Argument(help: "Name.") var name: String
